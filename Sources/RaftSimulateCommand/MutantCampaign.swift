@@ -12,7 +12,7 @@ struct MutantOptions: ParsableArguments {
     var mutant: [String] = []
     @Option(help: "Search from this many first seeds, through --seeds from each. The result is the median.")
     var baseSeeds = 5
-    @Flag(help: "Run only the seeds saved by an earlier search, and report whether each still detects its mutant.")
+    @Flag(help: "Run the seeds saved by an earlier search. Search --seeds only where one no longer detects its mutant.")
     var kept = false
     @Flag(help: "Save the seeds that were found.")
     var keep = false
@@ -36,9 +36,6 @@ struct MutantOptions: ParsableArguments {
         }
         guard areBuilt else { throw ValidationError(Self.refusal) }
         guard baseSeeds > 0 else { throw ValidationError("--base-seeds \(baseSeeds) is not above zero") }
-        guard !(kept && keep) else {
-            throw ValidationError("--kept runs the seeds that --keep has saved; pass only one of them")
-        }
         for wanted in mutant where DeclaredMutant.find(wanted) == nil {
             throw ValidationError(
                 "--mutant \(wanted) does not exist; choose one of: \(DeclaredMutant.all.map { "\($0.number) \($0.name)" }.joined(separator: ", "))"
@@ -178,10 +175,12 @@ struct MutantCampaign {
                     isGood = false
                 }
             case .clean:
-                say(
-                    "\(mutant.number) \(mutant.name): seed \(seed) NO LONGER DETECTS IT; search again with --keep"
-                )
-                isGood = false
+                // Any change of timing gives other runs. It is a fault only if no other seed detects the mutant.
+                let verdict = MutantVerdict(mutant, trials: [try search(mutant, base: 0)])
+                let result = verdict.firstKill.map { "seed \($0.seed) does; --keep saves it" } ?? "NO OTHER WAS FOUND"
+                say("\(mutant.number) \(mutant.name): seed \(seed) no longer detects it, and \(result)")
+                if verdict.firstKill == nil { isGood = false }
+                if options.keep { try keep(MutantSummary(verdicts: [verdict])) }
             case .timeUp:
                 say("\(mutant.number) \(mutant.name): the time ran out")
                 isGood = false

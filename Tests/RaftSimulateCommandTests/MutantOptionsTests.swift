@@ -23,7 +23,7 @@ struct MutantOptionsTests {
     @Test(
         "Invalid option combinations are refused",
         arguments: [
-            ["--mutant", "4.1"], ["--kept"], ["--keep"], ["--mutants", "--kept", "--keep"],
+            ["--mutant", "4.1"], ["--kept"], ["--keep"],
             ["--mutants", "--base-seeds", "0"], ["--mutants", "--mutant", "4"],
         ])
     func refused(_ arguments: [String]) throws {
