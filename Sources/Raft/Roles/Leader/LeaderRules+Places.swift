@@ -66,12 +66,10 @@ extension LeaderRules {
         let old = configuration.policy.timing
         var measured: [Duration] = []
         for voter in configuration.voters where voter != state.me {
-            guard let at = position(of: voter) else { continue }
-            guard let longest = progress[at].roundTrip.longest else {
-                // A voter that is down has no part in this, but one that has just come may be far away.
-                if isInContact(voter, state) { return old }
-                continue
-            }
+            // A voter that is down has no part in this: its last answers may have been slow for the same reason.
+            guard let at = position(of: voter), isInContact(voter, state) else { continue }
+            // One that has just come may be far away.
+            guard let longest = progress[at].roundTrip.longest else { return old }
             measured.append(longest)
         }
         guard !measured.isEmpty else { return old }

@@ -142,6 +142,15 @@ struct LeaderRulesPlacesTests {
         #expect(timing(desk)?.electionTimeout.lowerBound == .ms(400))
     }
 
+    @Test("The slow last answers of a voter that is down do not keep the timers long")
+    func voterDown() {
+        let desk = plain()
+        Places.pass(.seconds(4), desk, answering: [2: .ms(40), 3: .ms(200)])
+        #expect(timing(desk)?.electionTimeout.lowerBound == .ms(960))
+        Places.pass(.seconds(35), desk, answering: [2: .ms(40)])
+        #expect(timing(desk)?.electionTimeout.lowerBound == .ms(400))
+    }
+
     @Test("Short derived timers do not end the leadership of a node whose disk pauses for less than its own timeout")
     func pausedDisk() {
         let desk = plain()
