@@ -63,6 +63,8 @@ enum Effect: Sendable {
     case askReadIndex(NodeID, ReadIndexRequest)
     /// Checks whether anything listens at the leader's address. Posts `.found` if nothing does.
     case checkAddress(Suspicion)
+    /// Opens connections to these members, or keeps them open, without sending a request.
+    case prepareConnections(to: [NodeID])
     /// Forwards a caller's command to the leader, and returns the result to the caller.
     indirect case forward(LeaderHint, Proposal)
     case apply(CommittedRun)
@@ -139,7 +141,8 @@ struct Effects: Sendable {
             case .serveReads(let calls, _): .fail(calls, error)
             case .forward(_, let proposal): .fail([proposal.call], error)
             case .write, .reply, .replyAfterWrites, .requestVotes, .setStreams, .append, .heartbeat, .timeoutNow,
-                .passOn, .askReadIndex, .checkAddress, .rememberJoining, .keepHistoryID, .buildSnapshot, .abortBuild,
+                .passOn, .askReadIndex, .checkAddress, .prepareConnections, .rememberJoining, .keepHistoryID,
+                .buildSnapshot, .abortBuild,
                 .installSnapshot,
                 .sendSnapshot, .endSnapshot, .receiveSnapshot, .endReceipt, .discardSnapshot, .pruneSnapshots,
                 .sweepSessions, .digestState, .trace:

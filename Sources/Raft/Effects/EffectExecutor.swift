@@ -87,6 +87,8 @@ final class EffectExecutor: Sendable {
                 votes.onLoop { $0.ask(leader, .readIndex(request)) }
             case .checkAddress(let suspicion):
                 votes.onLoop { $0.checkAddress(suspicion) }
+            case .prepareConnections(to: let voters):
+                votes.onLoop { $0.prepareConnections(to: voters) }
             case .forward(let leader, let proposal):
                 forwards.onLoop { $0.forward(proposal, to: leader) }
             case .apply(let order):

@@ -20,11 +20,15 @@ extension Suspicion {
         since = state.now
     }
 
+    /// Whether nothing has confirmed or disproved the suspicion yet.
+    func isOpen(_ state: borrowing NodeState) -> Bool {
+        guard state.leader == leader, state.currentTerm == term, Self.isAllowed(state) else { return false }
+        return state.lastLeaderContact.map { $0 <= since } ?? true
+    }
+
     /// Call this when nothing listens at the leader's address. Returns whether this node now considers the leader gone.
     func confirm(_ state: inout NodeState, _ effects: inout Effects) -> Bool {
-        guard state.leader == leader, state.currentTerm == term, Self.isAllowed(state),
-            state.lastLeaderContact.map({ $0 <= since }) ?? true
-        else {
+        guard isOpen(state) else {
             state.settings.reached(.suspicionDropped)
             return false
         }

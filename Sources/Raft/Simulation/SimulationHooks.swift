@@ -92,6 +92,8 @@ package enum Mark: UInt8, CaseIterable, Sendable {
     case neverLeaderLed
     case leaderFoundGone
     case suspicionDropped
+    case preVoteHeld
+    case rivalPreferred
     case refusedForTheLiving
     case neverLeaderHandedOver
     case fullLeaderHandedOver

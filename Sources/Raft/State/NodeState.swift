@@ -252,9 +252,17 @@ struct NodeState: ~Copyable, Sendable {
     /// never lead, or if its log has no room for the commands that a leader gets.
     private var delaysElection: Bool { preference == .never || logShortage != nil }
 
+    /// Restarts the wait for a leader. With derived timers it ends in the first third of their range: candidates that begin
+    /// together agree on one of them, and only their later rounds need the whole range.
     mutating func resetElectionTimer() {
+        guard let derived = membership.timing?.electionTimeout else {
+            return resetElectionTimer(within: settings.electionTimeout)
+        }
+        resetElectionTimer(within: derived.lowerBound...(derived.lowerBound * 2 + derived.upperBound) / 3)
+    }
+
+    private mutating func resetElectionTimer(within usual: ClosedRange<Duration>) {
         shortRounds = 0
-        let usual = timing.electionTimeout
         let range = delaysElection ? usual.lowerBound * 3...usual.upperBound * 3 : usual
         electionTimer.reset(now: now, range: range, random: &random)
     }
@@ -271,10 +279,11 @@ struct NodeState: ~Copyable, Sendable {
     /// interval of each other. They split the vote more often, so their next rounds begin sooner than the election
     /// timeout.
     mutating func startRoundTimer() {
-        guard shortRounds > 0 else { return resetElectionTimer() }
+        guard shortRounds > 0 else { return resetElectionTimer(within: timing.electionTimeout) }
         let beat = timing.heartbeatInterval
-        electionTimer.reset(
-            now: now, range: delaysElection ? beat * 3...beat * 4 : beat...beat * 2, random: &random)
+        // A round must outlast a round trip. With derived timers that can take two heartbeat intervals.
+        let least = beat * ((membership.timing == nil ? 1 : 3) + (delaysElection ? 2 : 0))
+        electionTimer.reset(now: now, range: least...least + beat, random: &random)
     }
 
     /// This node's own leadership preference.

@@ -73,6 +73,7 @@ final class FallbackTransport: Transport {
 
     func start(_ receiver: any PeerReceiver) throws { try inner.start(receiver) }
     func stop() { inner.stop() }
+    func prepareConnection(to peer: NodeID, at address: String) { inner.prepareConnection(to: peer, at: address) }
 
     func connect(to peer: NodeID, at address: String, observer: any PeerLinkObserver) -> any PeerLink {
         connect(peer, address, observer) { [inner] in inner.connect(to: peer, at: $0, observer: $1) }

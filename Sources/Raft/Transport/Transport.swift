@@ -33,6 +33,12 @@ public protocol Transport: AnyObject, Sendable {
     /// timeout.
     func probe(_ peer: NodeID, at address: String, refused: @escaping @Sendable () -> Void)
 
+    /// A hint that a link to this member may be needed without warning, for an election. A transport whose connections
+    /// take time to open should keep one ready. The hint is repeated about once per second while it holds.
+    ///
+    /// The default implementation does nothing.
+    func prepareConnection(to peer: NodeID, at address: String)
+
     /// Closes the listener and every link. Callbacks end before this method returns, or soon after.
     func stop()
 }
@@ -45,6 +51,8 @@ extension Transport {
     }
 
     public func probe(_ peer: NodeID, at address: String, refused: @escaping @Sendable () -> Void) {}
+
+    public func prepareConnection(to peer: NodeID, at address: String) {}
 }
 
 /// A one-way link for requests to one peer.

@@ -86,6 +86,12 @@ final class PeerConnection: @unchecked Sendable {
         endIfUnused()
     }
 
+    /// Counts as a use, so that the connection stays open for a while.
+    func keepOpen() {
+        useCount += 1
+        endIfUnused()
+    }
+
     /// Ends the connection after a while, unless it is used again.
     private func endIfUnused() {
         guard links.isEmpty, callCount == 0 else { return }

@@ -104,6 +104,14 @@ public final class TLSTransport: Transport, @unchecked Sendable {
         return link
     }
 
+    public func prepareConnection(to peer: NodeID, at address: String) {
+        connections.eventLoop.execute { [self] in
+            // A link may have found the peer at another address.
+            if let known = connections.peers[peer], known.isUsable, known.address != address { return }
+            connection(to: peer, at: address, connections)?.keepOpen()
+        }
+    }
+
     private func attach(_ link: TLSPeerLink, _ address: String, _ connections: ConnectionSet) {
         guard !link.isClosed else { return }
         guard let connection = connection(to: link.peer, at: address, connections) else {

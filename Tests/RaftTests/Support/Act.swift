@@ -16,6 +16,7 @@ enum Act: Equatable {
     case askReadIndex(NodeID, mayUseLease: Bool)
     case forward(NodeID)
     case checkAddress(Suspicion)
+    case prepareConnections(to: [NodeID])
     case apply(from: LogIndex, through: LogIndex, calls: Int = 0)
     case buildSnapshot
     case abortBuild
@@ -61,6 +62,7 @@ enum Act: Equatable {
         case .askReadIndex(let leader, let request):
             self = .askReadIndex(leader, mayUseLease: request.mayUseLease)
         case .forward(let leader, _): self = .forward(leader.id)
+        case .prepareConnections(to: let peers): self = .prepareConnections(to: peers)
         case .checkAddress(let suspicion): self = .checkAddress(suspicion)
         case .apply(let order): self = .apply(from: order.first, through: order.through, calls: order.calls.count)
         case .buildSnapshot: self = .buildSnapshot
@@ -108,6 +110,7 @@ enum Act: Equatable {
         case .passOn: "pass on"
         case .askReadIndex: "ask for read index"
         case .forward: "forward"
+        case .prepareConnections: "prepare connections"
         case .checkAddress: "check address"
         case .apply: "apply"
         case .sweepSessions: "sweep sessions"

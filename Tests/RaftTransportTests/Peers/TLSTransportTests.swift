@@ -160,6 +160,7 @@ private final class Relay: Sendable {
     private let channels = Locked<[any Channel]>([])
     private let listener = Locked<(any Channel)?>(nil)
     var address: String { "127.0.0.1:\(listener.withLock { $0?.localAddress?.port ?? 0 })" }
+    var connectionCount: Int { channels.withLock { $0.count / 2 } }
 
     init(to port: Int) async throws {
         let group = MultiThreadedEventLoopGroup.singleton
@@ -190,6 +191,24 @@ struct TLSTransportTests {
 
     private func granted(_ round: UInt64) -> LinkRecorder.Event {
         .reply(.vote(VoteReply(phase: .vote, round: round, term: 3, isGranted: true)))
+    }
+
+    @Test("A prepared connection is opened without a link, and a later link uses it")
+    func prepared() async throws {
+        let one = try Member(1, authority)
+        let two = try Member(2, authority)
+        let relay = try await Relay(to: two.server.port)
+        one.transport.prepareConnection(to: 2, at: relay.address)
+        while one.node.admitted.withLock({ $0.isEmpty }) { try await Task.sleep(for: .milliseconds(5)) }
+        let recorder = LinkRecorder()
+        let link = one.transport.connect(to: 2, at: relay.address, observer: recorder)
+        link.send(vote(1))
+        #expect(await recorder.events.contains(granted(1)))
+        #expect(relay.connectionCount == 1)
+        link.close()
+        await relay.cut()
+        await one.stop()
+        await two.stop()
     }
 
     @Test("Entries with a long way to go arrive unchanged, whether they can be compressed or not")

@@ -10,9 +10,14 @@ struct CandidateRules: RoleRules {
     private(set) var granted: [NodeID] = []
     private var isTransfer: Bool
     private var hasAsked = false
+    /// Whether this candidate has given up a round for a rival. It does so only once, because the rival may be unable to
+    /// win.
+    private var hasYielded = false
 
     enum Phase: Equatable {
         case preVote
+        /// A rival goes first. No answer counts until the next round.
+        case yielding
         /// The vote for itself is being written to disk. No other voter is asked until it is durable.
         case storingOwnVote(WriteID)
         case vote
@@ -50,7 +55,9 @@ struct CandidateRules: RoleRules {
             state.settings.reached(.candidateYielded)
             return .handOver(state.passiveRole)  // This term has a leader.
         case .request(.vote(let request), let path):
-            return Voting.answer(request, path, &state, &effects) ? .become(state.passiveRole) : .stay
+            if Voting.answer(request, path, &state, &effects) { return .become(state.passiveRole) }
+            meetRival(request, &state, &effects)
+            return .stay
         case .request(.timeoutNow, _):
             state.settings.reached(.timeoutNowIgnored)
             return .stay
@@ -79,6 +86,25 @@ struct CandidateRules: RoleRules {
                 effects.add(.fail([call], state.tooStale("no leader is known")))
             }
             return .stay
+        }
+    }
+
+    /// Decides which of two candidates goes on when their pre-votes cross: the one with the newer log, or else with the
+    /// lower id. Both would vote for themselves otherwise. Random timers do not prevent that between data centers, where
+    /// a request travels as long as the timers differ.
+    private mutating func meetRival(_ rival: VoteRequest, _ state: inout NodeState, _ effects: inout Effects) {
+        guard phase == .preVote, rival.phase == .preVote, rival.term == state.currentTerm.next else { return }
+        if rival.lastLog < state.log.last {
+            // The rival cannot have this vote. It may have refused its own while it still heard the leader.
+            guard hasAsked, !granted.contains(rival.candidate) else { return }
+            hasAsked = false
+            ask(&state, &effects)
+        } else if rival.lastLog > state.log.last || rival.candidate < state.me, !hasYielded,
+            state.membership.current?.preference(of: rival.candidate) != .never
+        {
+            state.settings.reached(.rivalPreferred)
+            hasYielded = true
+            phase = .yielding
         }
     }
 

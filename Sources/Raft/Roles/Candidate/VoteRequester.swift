@@ -48,6 +48,12 @@ actor VoteRequester {
         transport.probe(suspicion.leader, at: address) { [mailbox] in mailbox.post(.found(suspicion)) }
     }
 
+    func prepareConnections(to voters: [NodeID]) {
+        for voter in voters {
+            if let address = address(voter) { transport.prepareConnection(to: voter, at: address) }
+        }
+    }
+
     private func link(to peer: NodeID, at address: String) -> VoteLink {
         if let at = links.firstIndex(where: { $0.peer == peer }) {
             let known = links[at].link

@@ -5,6 +5,12 @@ struct FollowerRules: RoleRules {
     /// successor may need its vote.
     private var stopAt: Instant?
     private var reads = RemoteReads()
+    private var earlyPreVotes = EarlyPreVotes()
+    /// When to prepare the connections to the other voters next.
+    private var nextPreparation: Instant?
+    private static let preparationInterval = Duration.seconds(1)
+    /// Connections between all voters grow with the square of their number.
+    private static let maximumPreparedCount = 15
 
     /// The same, or a little later while callers still wait for commands that the successor is about to commit.
     private func end(_ state: borrowing NodeState) -> Instant? {
@@ -31,6 +37,7 @@ struct FollowerRules: RoleRules {
     }
 
     mutating func handle(_ message: Message, _ state: inout NodeState, _ effects: inout Effects) -> Transition {
+        if earlyPreVotes.hold(message, state) { return .stay }
         if let transition = TermGate.check(
             message, isPassive: true, hearsLeader: { $0.hasHeardLeaderRecently }, &state, &effects)
         {
@@ -42,6 +49,7 @@ struct FollowerRules: RoleRules {
             return afterConfiguration(Following.append(request, path, &state, &effects), state)
         case .request(.heartbeat(let request), let path):
             let transition = afterConfiguration(Following.heartbeat(request, path, &state, &effects), state)
+            prepareForElection(state, &effects)
             return transition == .stay && state.mayLead && state.mustHonourLeaseUntil == nil
                 && state.settings.shouldInject(.earlyCampaign)
                 ? .become(.candidate(isTransfer: false)) : transition
@@ -55,7 +63,9 @@ struct FollowerRules: RoleRules {
         case .request(.timeoutNow(let request), _):
             return timeoutNow(request, state)
         case .connectionBroke(let peer):
-            if let suspicion = Suspicion(of: peer, state) { effects.add(.checkAddress(suspicion)) }
+            guard let suspicion = Suspicion(of: peer, state) else { return .stay }
+            earlyPreVotes.suspicion = suspicion
+            effects.add(.checkAddress(suspicion))
             return .stay
         case .found(let suspicion):
             if suspicion.confirm(&state, &effects) { state.shortenElectionTimeout() }
@@ -88,6 +98,17 @@ struct FollowerRules: RoleRules {
     /// a truncation, or committed.
     private func afterConfiguration(_ transition: Transition, _ state: borrowing NodeState) -> Transition {
         transition == .stay && !state.mayCampaign ? .become(.learner) : transition
+    }
+
+    /// Keeps connections to the other voters open. Opening one takes three round trips, and the election itself two.
+    private mutating func prepareForElection(_ state: borrowing NodeState, _ effects: inout Effects) {
+        let due = nextPreparation ?? state.now + Self.preparationInterval
+        nextPreparation = state.now < due ? due : state.now + Self.preparationInterval
+        guard state.now >= due, state.mayLead, let voters = state.membership.current?.voters,
+            voters.count <= Self.maximumPreparedCount
+        else { return }
+        let (me, leader) = (state.me, state.leader)
+        effects.add(.prepareConnections(to: voters.filter { $0 != me && $0 != leader }))
     }
 
     private func tick(_ state: inout NodeState, _ effects: inout Effects) -> Transition {
@@ -126,10 +147,14 @@ struct FollowerRules: RoleRules {
         return .become(.candidate(isTransfer: true))
     }
 
-    mutating func endStep(_ state: inout NodeState, _ effects: inout Effects) { reads.endStep(&state, &effects) }
+    mutating func endStep(_ state: inout NodeState, _ effects: inout Effects) {
+        reads.endStep(&state, &effects)
+        earlyPreVotes.endStep(&state, &effects)
+    }
 
     mutating func end(_ state: inout NodeState, _ effects: inout Effects) {
         reads.fail("this node no longer follows a leader", state, &effects)
+        earlyPreVotes.answerAll(&state, &effects)
     }
 
     func deadline(_ state: borrowing NodeState) -> Instant? {
