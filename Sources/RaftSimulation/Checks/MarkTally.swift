@@ -6,7 +6,8 @@ internal import Raft
 /// A coverage mark is a place in the code, or a situation, that some runs should reach.
 final class MarkTally: SimulationHooks, @unchecked Sendable {
     // @unchecked: used only by the thread that runs the scheduler.
-    private var bits: (UInt64, UInt64) = (0, 0)
+    /// The coverage marks that were reached.
+    private(set) var marks = MarkSet()
     private let armed: Set<UInt8>
     private var random: RandomSource
     var isDisturbing = true
@@ -31,13 +32,7 @@ final class MarkTally: SimulationHooks, @unchecked Sendable {
         self.random = random
     }
 
-    func reached(_ mark: Mark) {
-        if mark.rawValue < 64 {
-            bits.0 |= 1 << UInt64(mark.rawValue)
-        } else {
-            bits.1 |= 1 << UInt64(mark.rawValue - 64)
-        }
-    }
+    func reached(_ mark: Mark) { marks.insert(mark) }
 
     private func sessions(of node: NodeID) -> SessionChecker? { oldSessions[node] ?? sessions }
     func applied(_ event: SessionEvent, on node: NodeID) { sessions(of: node)?.applied(event, on: node) }
@@ -61,24 +56,16 @@ final class MarkTally: SimulationHooks, @unchecked Sendable {
             }
         return random.next() % odds == 0
     }
-
-    /// The coverage marks that were reached.
-    var marks: MarkSet { MarkSet(low: bits.0, high: bits.1) }
 }
 
 /// A set of coverage marks.
 public struct MarkSet: Hashable, Sendable {
-    var low: UInt64 = 0
-    var high: UInt64 = 0
+    /// One bit for every possible raw value.
+    private var words = SIMD4<UInt64>.zero
 
-    init(low: UInt64, high: UInt64) {
-        self.low = low
-        self.high = high
-    }
+    mutating func insert(_ mark: Mark) { words[Int(mark.rawValue / 64)] |= 1 << (mark.rawValue % 64) }
 
-    private func contains(_ mark: Mark) -> Bool {
-        (mark.rawValue < 64 ? low >> UInt64(mark.rawValue) : high >> UInt64(mark.rawValue - 64)) & 1 == 1
-    }
+    private func contains(_ mark: Mark) -> Bool { words[Int(mark.rawValue / 64)] >> (mark.rawValue % 64) & 1 == 1 }
 
     /// The names of the marks that only runs with membership changes can reach.
     public static let namesOfChurn = Set(
