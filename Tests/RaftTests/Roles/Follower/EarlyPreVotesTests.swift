@@ -18,7 +18,7 @@ struct EarlyPreVotesTests {
 
     private func heartbeat() -> [Act] {
         desk.now += .ms(100)
-        let request = HeartbeatRequest(term: 5, leader: 2, stream: StreamID(1), round: 1, commit: 0)
+        let request = HeartbeatRequest(term: 5, leader: 2, stream: StreamID(1), round: 1, commit: 0, leaderCommit: 0)
         return desk.step([desk.request(.heartbeat(request))]).acts
     }
 
