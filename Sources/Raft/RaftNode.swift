@@ -232,7 +232,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
             forward: options.forward?(call, options.timeout.map { loop.now + $0 }))
     }
 
-    func offer(_ message: Message, _ call: PendingCall) { handle.mailbox.offer(message, call, settings) }
+    func offer(_ message: consuming Message, _ call: PendingCall) { handle.mailbox.offer(message, call, settings) }
 
     /// Reads the state machine.
     ///

@@ -30,25 +30,31 @@ public final class MessageQueue<Message: Sendable>: Sendable {
 
     /// Adds a message that must not be lost, such as a result of the disk, regardless of the limit.
     @discardableResult
-    public func post(_ message: Message) -> Bool { add(message, limit: .max) == .accepted }
+    public func post(_ message: consuming Message) -> Bool { add(message, limit: .max) == .accepted }
 
     /// Adds a message if there is room for it.
     ///
     /// - Parameter headroom: How far this message may exceed the limit, so that messages of one kind cannot keep out
     ///   another.
-    public func offer(_ message: Message, headroom: Int = 0) -> Offer {
+    public func offer(_ message: consuming Message, headroom: Int = 0) -> Offer {
         add(message, limit: maximumCount.addingReportingOverflow(headroom).overflow ? .max : maximumCount + headroom)
     }
 
-    private func add(_ message: Message, limit: Int) -> Offer {
-        let (offer, sleeper) = contents.withLock { contents -> (Offer, (any Activated)?) in
-            if contents.isClosed { return (.closed, nil) }
-            if contents.messages.count >= limit { return (.full, nil) }
-            contents.messages.append(message)
-            return (.accepted, contents.messages.count == 1 ? contents.owner : nil)
+    private func add(_ message: consuming Message, limit: Int) -> Offer {
+        // Not `withLock`: a closure would have to copy the message.
+        contents.lock()
+        guard !contents.value.isClosed, contents.value.messages.count < limit else {
+            let refusal: Offer = contents.value.isClosed ? .closed : .full
+            contents.unlock()
+            // Released outside the lock, because it may hold the last reference to anything.
+            withExtendedLifetime(message) {}
+            return refusal
         }
+        contents.value.messages.append(message)
+        let sleeper = contents.value.messages.count == 1 ? contents.value.owner : nil
+        contents.unlock()
         if let sleeper { loop.post(sleeper) }
-        return offer
+        return .accepted
     }
 
     /// Adds the messages in this order as long as there is room, under one lock.

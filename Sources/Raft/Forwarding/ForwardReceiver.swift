@@ -100,7 +100,7 @@ struct ForwardReceiver: Sendable {
 
 extension MessageQueue<Raft.Message> {
     /// Adds a caller's message, or fails the call if the mailbox is full or closed.
-    func offer(_ message: Message, _ call: PendingCall, _ settings: Configuration) {
+    func offer(_ message: consuming Message, _ call: PendingCall, _ settings: Configuration) {
         refuse(call, offer(message), settings)
     }
 

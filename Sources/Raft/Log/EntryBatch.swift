@@ -88,12 +88,15 @@ public struct EntryBatch: Sendable {
     private let records: Range<Int>
     /// Which of the rare kinds `storage` may contain. Almost every batch therefore need not be searched for them.
     private let flags: UInt8
+    /// Stored, so that a search among batches need not load their records.
+    public let firstIndex: LogIndex
 
     private init(storage: [UInt8], offsets: [UInt32], records: Range<Int>, flags: UInt8) {
         self.storage = storage
         self.offsets = offsets
         self.records = records
         self.flags = flags
+        firstIndex = Self.id(in: storage, at: offsets[records.lowerBound]).index
     }
 
     private func slice(_ records: Range<Int>) -> EntryBatch {
@@ -116,13 +119,14 @@ public struct EntryBatch: Sendable {
         storage[Int(offsets[records.lowerBound])..<Int(offsets[records.upperBound])]
     }
     public var byteCount: Int { Int(offsets[records.upperBound] - offsets[records.lowerBound]) }
-    public var firstIndex: LogIndex { id(at: 0).index }
     public var lastIndex: LogIndex { firstIndex.advanced(by: count - 1) }
     public var first: LogID { id(at: 0) }
     public var last: LogID { id(at: count - 1) }
 
-    private func id(at position: Int) -> LogID {
-        let start = Int(offsets[records.lowerBound + position])
+    private func id(at position: Int) -> LogID { Self.id(in: storage, at: offsets[records.lowerBound + position]) }
+
+    private static func id(in storage: [UInt8], at offset: UInt32) -> LogID {
+        let start = Int(offset)
         return storage.withUnsafeBytes { all in
             LogID(
                 term: Term(UInt64(littleEndian: all.loadUnaligned(fromByteOffset: start + 16, as: UInt64.self))),

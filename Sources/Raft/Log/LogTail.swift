@@ -82,10 +82,10 @@ struct LogTail: Sendable {
     func entries(from first: LogIndex, through limit: LogIndex, maximumBytes: Int) -> [EntryBatch]? {
         let limit = min(limit, last.index)
         guard first <= limit else { return [] }
-        guard let oldest = batches.first, oldest.firstIndex <= first else { return nil }
-        // Usually this is the newest batch, which was appended in the current step.
-        var low = batches[batches.count - 1].firstIndex <= first ? batches.count - 1 : 0
-        var high = batches.count - 1
+        guard !batches.isEmpty, batches[0].firstIndex <= first else { return nil }
+        // Usually this is one of the newest batches, so the search goes back from the end in growing steps.
+        var (low, high, step) = (batches.count - 1, batches.count - 1, 1)
+        while batches[low].firstIndex > first { (low, high, step) = (max(0, low - step), low - 1, step * 2) }
         while low < high {
             let middle = (low + high + 1) / 2
             if batches[middle].firstIndex <= first { low = middle } else { high = middle - 1 }

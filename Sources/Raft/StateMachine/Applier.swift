@@ -383,30 +383,25 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
     /// Passes each output to the caller who proposed the command. Outputs are in the order of the commands; entries
     /// that are not commands have none.
     private func resume(_ calls: [(index: LogIndex, call: PendingCall)], _ entries: [EntryBatch]) {
-        var waiting = calls[...]
+        var next = 0
         var position = 0
         for batch in entries {
             for at in 0..<batch.count {
                 let kind = batch.kind(at: at)
                 guard kind == .command || kind == .blank else { continue }
-                guard let next = waiting.first else { return }
-                let isAwaited = next.index == batch.firstIndex.advanced(by: at)
-                guard kind == .command else {
-                    if isAwaited {
-                        waiting.removeFirst()
-                        unsafeDowncast(next.call, to: PendingBarrier.self).succeed(next.index)
-                    }
-                    continue
-                }
-                if isAwaited {
-                    waiting.removeFirst()
-                    if position < outputs.count {
-                        unsafeDowncast(next.call, to: PendingOutput<Machine.Output>.self).succeed(outputs[position])
+                guard next < calls.count else { return }
+                if calls[next].index == batch.firstIndex.advanced(by: at) {
+                    let (index, call) = calls[next]
+                    next += 1
+                    if kind == .blank {
+                        unsafeDowncast(call, to: PendingBarrier.self).succeed(index)
+                    } else if position < outputs.count {
+                        unsafeDowncast(call, to: PendingOutput<Machine.Output>.self).succeed(outputs[position])
                     } else {
-                        next.call.fail(unknown)
+                        call.fail(unknown)
                     }
                 }
-                position += 1
+                if kind == .command { position += 1 }
             }
         }
     }

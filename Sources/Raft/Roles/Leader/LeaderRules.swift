@@ -91,18 +91,14 @@ struct LeaderRules: RoleRules {
     mutating func handle(_ message: Message, _ state: inout NodeState, _ effects: inout Effects) -> Transition {
         notePause(state)
         switch message {
-        case .request, .reply:
-            if let transition = checkTerm(message, &state, &effects) { return transition }
-        default: break
-        }
-        switch message {
         case .propose(let proposal):
             propose(proposal, state, &effects)
         case .read(let call, let consistency):
             read(call, consistency, &state, &effects)
         case .request(let request, let path):
-            return answer(request, path, &state, &effects)
+            return checkTerm(message, &state, &effects) ?? answer(request, path, &state, &effects)
         case .reply(let reply, let from):
+            if let transition = checkTerm(message, &state, &effects) { return transition }
             note(reply, from, state, &effects)
         case .durable(let id):
             _ = state.finishWrites(through: id, &effects)
@@ -204,12 +200,11 @@ struct LeaderRules: RoleRules {
     // MARK: Proposals
 
     private mutating func propose(_ proposal: Proposal, _ state: borrowing NodeState, _ effects: inout Effects) {
-        let settings = state.settings
         let bytes = proposal.payload.count + EntryFormat.headerSize
-        if proposal.payload.count > settings.maximumCommandBytes {
+        if proposal.payload.count > state.settings.maximumCommandBytes {
             let error = RaftError(
                 .tooLarge,
-                "a command of \(proposal.payload.count) bytes is above the limit of \(settings.maximumCommandBytes) (maximumCommandBytes)"
+                "a command of \(proposal.payload.count) bytes is above the limit of \(state.settings.maximumCommandBytes) (maximumCommandBytes)"
             )
             effects.add(.fail([proposal.call], error))
         } else if let term = proposal.term, term != state.currentTerm {
@@ -228,18 +223,18 @@ struct LeaderRules: RoleRules {
         } else if membershipWork.stepDownDeadline != nil {
             effects.add(.fail([proposal.call], state.notLeader()))
         } else if let shortage = state.logShortage {
-            settings.reached(.proposalRefusedWhenFull)
+            state.settings.reached(.proposalRefusedWhenFull)
             let error = RaftError(
                 .outOfSpace,
                 "node \(state.me) leads but accepts no commands until its log has room again: \(shortage.message)")
             effects.add(.fail([proposal.call], error))
-        } else if proposals.byteCount + gatheredBytes + bytes > settings.maximumUncommittedBytes,
+        } else if proposals.byteCount + gatheredBytes + bytes > state.settings.maximumUncommittedBytes,
             proposals.byteCount + gatheredBytes > 0
         {
-            settings.reached(.overloaded)
+            state.settings.reached(.overloaded)
             let error = RaftError(
                 .overloaded,
-                "\(proposals.byteCount + gatheredBytes) bytes wait to be committed; the limit is \(settings.maximumUncommittedBytes) (maximumUncommittedBytes). Try again soon"
+                "\(proposals.byteCount + gatheredBytes) bytes wait to be committed; the limit is \(state.settings.maximumUncommittedBytes) (maximumUncommittedBytes). Try again soon"
             )
             effects.add(.fail([proposal.call], error))
         } else {
