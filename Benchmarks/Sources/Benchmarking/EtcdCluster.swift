@@ -7,10 +7,8 @@ internal import Glibc
 /// an election timeout of 1000 ms, and a sync for every entry.
 public final class EtcdCluster {
     private let processes: [Process]
-    private let endpoints: [String]
-    private let tool: String
+    public let generator: EtcdLoadGenerator
     private let directory: String
-    private let credentials: Credentials
 
     /// The paths of PEM files.
     public struct Credentials: Sendable {
@@ -19,25 +17,16 @@ public final class EtcdCluster {
         public var authority: String
     }
 
-    /// The results of etcd's load generator.
-    public struct Figures: Sendable {
-        public var perSecond: Double
-        public var p50Milliseconds: Double
-        public var p99Milliseconds: Double
-    }
-
     /// - Parameters:
     ///   - etcd: The path of the `etcd` program, version 3.5.18 or later.
     ///   - tool: The path of the `benchmark` program from etcd's source tree.
     ///   - directory: The directory for the data. It must not exist yet.
     public init(etcd: String, tool: String, directory: String, _ credentials: Credentials) throws {
-        self.tool = tool
         self.directory = directory
-        self.credentials = credentials
         try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
         let ports = try Loopback.freePorts(9)
         let addresses = ports.map { "https://127.0.0.1:\($0)" }
-        endpoints = Array(addresses[0..<3])
+        generator = EtcdLoadGenerator(tool: tool, endpoints: Array(addresses[0..<3]), credentials: credentials)
         let members = (0..<3).map { "m\($0)=\(addresses[3 + $0])" }.joined(separator: ",")
         let (certificate, key, authority) = (credentials.certificate, credentials.key, credentials.authority)
         processes = try (0..<3).map { member in
@@ -62,7 +51,7 @@ public final class EtcdCluster {
         let deadline = ContinuousClock.now + .seconds(30)
         while true {
             do {
-                _ = try load(
+                _ = try generator.load(
                     ["put", "--key-size", "16", "--val-size", "16", "--total", "200"], connections: 1, clients: 1)
                 return
             } catch {
@@ -77,36 +66,6 @@ public final class EtcdCluster {
 
     /// The resources that all members have used so far.
     public func usage() throws -> Program.Usage { try Program.usage(ofAll: processes.map(\.processIdentifier)) }
-
-    /// Runs etcd's load generator, which calls the leader.
-    public func load(
-        _ arguments: [String], connections: Int, clients: Int
-    ) throws -> (figures: Figures, processorTime: Double) {
-        let run = try Program.run(
-            tool,
-            [
-                "--endpoints", endpoints.joined(separator: ","), "--cacert", credentials.authority, "--cert",
-                credentials.certificate, "--key", credentials.key, "--conns", "\(connections)", "--clients",
-                "\(clients)", "--precise", "--target-leader",
-            ] + arguments)
-        guard let figures = Self.parse(run.output) else {
-            throw BenchmarkError("etcd's benchmark failed; the end of its output: \(run.output.suffix(500))")
-        }
-        return (figures, run.processorTime)
-    }
-
-    /// Parses the output of the load generator. Returns nil if it shows no results, or if a call failed.
-    static func parse(_ text: String) -> Figures? {
-        guard !text.contains("Error distribution") else { return nil }
-        func number(behind label: String) -> Double? {
-            guard let range = text.range(of: label) else { return nil }
-            return text[range.upperBound...].split(whereSeparator: \.isWhitespace).first.flatMap { Double($0) }
-        }
-        guard let rate = number(behind: "Requests/sec:"), let median = number(behind: "50% in"),
-            let late = number(behind: "99% in")
-        else { return nil }
-        return Figures(perSecond: rate, p50Milliseconds: median * 1000, p99Milliseconds: late * 1000)
-    }
 
     /// Kills the members and removes their data.
     public func close() {

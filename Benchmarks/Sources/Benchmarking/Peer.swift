@@ -54,7 +54,16 @@ public struct Peer: Sendable {
 
     /// Runs the program, and returns the commands per second that it measured.
     public func commandsPerSecond(_ load: Load) throws -> Double {
-        let output = try Program.run(path, arguments(load)).output
+        guard isOpenraft else { return try rate(with: arguments(load)) }
+        // Its default of 16 threads is slower on a small machine, so the better of two settings counts.
+        let rates = try [1, ProcessInfo.processInfo.activeProcessorCount].map {
+            try rate(with: arguments(load) + ["--server-workers", "\($0)"])
+        }
+        return max(rates[0], rates[1])
+    }
+
+    private func rate(with arguments: [String]) throws -> Double {
+        let output = try Program.run(path, arguments).output
         guard let rate = isOpenraft ? Self.openraftRate(in: output) : Self.rate(in: output) else {
             throw BenchmarkError(
                 "\(path) printed no result that is understood; the end of its output: \"\(output.suffix(300))\"")

@@ -86,6 +86,13 @@ public final class ServerCluster: Sendable {
         .init(certificate: certificate("floor"), key: key("floor"), authority: certificate("ca"))
     }
 
+    /// Sets up etcd's load generator, the program at `tool`, as a client of the running nodes.
+    public func generator(_ tool: String) -> EtcdLoadGenerator {
+        EtcdLoadGenerator(
+            tool: tool, endpoints: running.map { "https://127.0.0.1:\($0.port)" },
+            credentials: .init(certificate: certificate("client"), key: key("client"), authority: certificate("ca")))
+    }
+
     /// Returns the environment variables with which the `raft` program finds the cluster.
     public func environment() throws -> [String: String] {
         let path = directory + "/context.json"

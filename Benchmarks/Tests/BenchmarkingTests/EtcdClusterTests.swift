@@ -18,7 +18,7 @@ struct EtcdClusterTests {
 
     @Test("The rate and the percentiles are parsed")
     func figures() throws {
-        let figures = try #require(EtcdCluster.parse(text))
+        let figures = try #require(EtcdLoadGenerator.parse(text))
         #expect(figures.perSecond == 8041.2381)
         #expect(abs(figures.p50Milliseconds - 7.3) < 1e-9)
         #expect(abs(figures.p99Milliseconds - 21.1) < 1e-9)
@@ -26,7 +26,7 @@ struct EtcdClusterTests {
 
     @Test("A run in which a call failed has no figures", arguments: ["\nError distribution:\n  [1]\tno leader", nil])
     func failed(_ more: String?) {
-        #expect((EtcdCluster.parse(text + (more ?? "")) == nil) == (more != nil))
-        #expect(EtcdCluster.parse("panic: no such host") == nil)
+        #expect((EtcdLoadGenerator.parse(text + (more ?? "")) == nil) == (more != nil))
+        #expect(EtcdLoadGenerator.parse("panic: no such host") == nil)
     }
 }

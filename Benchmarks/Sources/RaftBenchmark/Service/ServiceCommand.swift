@@ -25,6 +25,8 @@ struct ServiceCommand: AsyncParsableCommand {
             put, 1 client             At most 1.3 times one fdatasync and two TLS
                                       round trips in the median.
             get, 1024 clients         Eight times etcd's throughput.
+            with --etcd-protocol      Three times etcd's puts, four times its
+                                      reads, and at most half of its p99.
             """)
 
     @OptionGroup var cluster: ClusterOptions
@@ -32,6 +34,7 @@ struct ServiceCommand: AsyncParsableCommand {
     var etcd: String?
     @Option(help: ArgumentHelp("The `benchmark` program from etcd's source tree.", valueName: "path"))
     var etcdBenchmark: String?
+    @Flag(help: "Load swift-raft with etcd's generator too, through etcd's protocol.") var etcdProtocol = false
     @Option(help: ArgumentHelp("The numbers of concurrent clients, one series each.", valueName: "list"))
     var clients = "1,64,1024"
     @Option(help: "The kinds of calls: put, get.") var workloads: [Workload] = [.put, .get]
@@ -49,6 +52,9 @@ struct ServiceCommand: AsyncParsableCommand {
         _ = try counts
         guard (etcd == nil) == (etcdBenchmark == nil) else {
             throw ValidationError("--etcd and --etcd-benchmark must be given together")
+        }
+        guard !etcdProtocol || etcd != nil else {
+            throw ValidationError("--etcd-protocol needs --etcd and --etcd-benchmark")
         }
         guard (100...100_000_000).contains(operations) else {
             throw ValidationError("--operations \(operations): 100 to 100000000")

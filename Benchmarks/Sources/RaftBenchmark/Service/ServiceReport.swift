@@ -9,19 +9,26 @@ struct ServiceReport: Codable, Sendable {
         var p99Milliseconds: Double
         /// The processor time of members and clients.
         var cpuMicrosecondsPerCall: Double
+        /// The clients' part of it. Nil in reports of the first release.
+        var clientMicrosecondsPerCall: Double?
 
         init(medianOf passes: [Figures]) {
             func median(_ value: (Figures) -> Double) -> Double { Benchmarking.median(passes.map(value)) }
             self.init(
                 perSecond: median(\.perSecond), p50Milliseconds: median(\.p50Milliseconds),
-                p99Milliseconds: median(\.p99Milliseconds), cpuMicrosecondsPerCall: median(\.cpuMicrosecondsPerCall))
+                p99Milliseconds: median(\.p99Milliseconds), cpuMicrosecondsPerCall: median(\.cpuMicrosecondsPerCall),
+                clientMicrosecondsPerCall: median { $0.clientMicrosecondsPerCall ?? 0 })
         }
 
-        init(perSecond: Double, p50Milliseconds: Double, p99Milliseconds: Double, cpuMicrosecondsPerCall: Double) {
+        init(
+            perSecond: Double, p50Milliseconds: Double, p99Milliseconds: Double, cpuMicrosecondsPerCall: Double,
+            clientMicrosecondsPerCall: Double
+        ) {
             self.perSecond = perSecond
             self.p50Milliseconds = p50Milliseconds
             self.p99Milliseconds = p99Milliseconds
             self.cpuMicrosecondsPerCall = cpuMicrosecondsPerCall
+            self.clientMicrosecondsPerCall = clientMicrosecondsPerCall
         }
     }
 
@@ -45,6 +52,7 @@ struct ServiceReport: Codable, Sendable {
 
     var valueSize: Int
     var passes: Int
+    var usesEtcdProtocol: Bool?
     var series: [Series]
     var memory: Memory
     var floors: Floors
@@ -52,6 +60,7 @@ struct ServiceReport: Codable, Sendable {
     var text: String {
         var table = TextTable([
             "CALL", "CLIENTS", "CALLS/S", "ETCD", "RATIO", "P50 ms", "ETCD", "P99 ms", "ETCD", "CPU µs/CALL", "ETCD",
+            "IN CLIENTS", "ETCD",
         ])
         for series in series {
             let (ours, etcd) = (series.ours, series.etcd)
@@ -59,7 +68,8 @@ struct ServiceReport: Codable, Sendable {
                 series.workload.rawValue, "\(series.clients)", shown(ours.perSecond), shown(etcd?.perSecond),
                 shown(series.ratio), shown(ours.p50Milliseconds), shown(etcd?.p50Milliseconds),
                 shown(ours.p99Milliseconds), shown(etcd?.p99Milliseconds), shown(ours.cpuMicrosecondsPerCall),
-                shown(etcd?.cpuMicrosecondsPerCall),
+                shown(etcd?.cpuMicrosecondsPerCall), shown(ours.clientMicrosecondsPerCall),
+                shown(etcd?.clientMicrosecondsPerCall),
             ])
         }
         return "values of \(valueSize) bytes, medians of \(passes)\n" + table.text
@@ -75,13 +85,17 @@ struct ServiceReport: Codable, Sendable {
         }
         for series in series {
             let name = "\(series.workload.rawValue), \(series.clients) clients"
+            let tail = series.etcd.map { $0.p99Milliseconds / series.ours.p99Milliseconds }
+            if usesEtcdProtocol == true {
+                guard [64, 1024].contains(series.clients) else { continue }
+                goal("\(name): throughput / etcd's", series.ratio, atLeast: series.workload == .put ? 3 : 4)
+                goal("\(name): etcd's p99 / ours", tail, atLeast: 2)
+                continue
+            }
             switch (series.workload, series.clients) {
             case (.put, 64), (.put, 1024):
                 goal("\(name): throughput / etcd's", series.ratio, atLeast: 5)
-                goal(
-                    "\(name): etcd's p99 / ours",
-                    series.etcd.map { $0.p99Milliseconds / series.ours.p99Milliseconds },
-                    atLeast: 3)
+                goal("\(name): etcd's p99 / ours", tail, atLeast: 3)
                 goal("\(name): 28 µs / processor time", 28 / series.ours.cpuMicrosecondsPerCall, atLeast: 1)
             case (.put, 1):
                 if let sync = floors.fdatasync.p50Milliseconds, let trip = floors.tlsRoundTrip.p50Milliseconds {

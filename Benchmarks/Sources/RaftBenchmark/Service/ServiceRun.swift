@@ -31,6 +31,7 @@ struct ServiceRun {
                 etcd: program, tool: tool, directory: cluster.directory + "/etcd", cluster.credentials)
         }
         defer { etcd?.close() }
+        let generator = options.etcdProtocol ? options.etcdBenchmark.map(cluster.generator) : nil
         let places = try options.workloads.flatMap { workload in
             try options.counts.map { Place(workload: workload, clients: $0) }
         }
@@ -40,16 +41,17 @@ struct ServiceRun {
             Output.note(pass == 0 ? "warming up" : "pass \(pass) of \(options.passes)")
             for place in places {
                 Self.settle()
-                let figures = try measureOurs(place, environment)
+                let figures =
+                    try generator.map { try measure(place, with: $0, cluster.usage) } ?? measureOurs(place, environment)
                 Self.settle()
-                let theirFigures = try etcd.map { try measure($0, place) }
+                let theirFigures = try etcd.map { try measure(place, with: $0.generator, $0.usage) }
                 guard pass > 0 else { continue }
                 ours[place, default: []].append(figures)
                 if let theirFigures { theirs[place, default: []].append(theirFigures) }
             }
         }
         return ServiceReport(
-            valueSize: options.valueSize, passes: options.passes,
+            valueSize: options.valueSize, passes: options.passes, usesEtcdProtocol: options.etcdProtocol,
             series: places.map { place in
                 ServiceReport.Series(
                     workload: place.workload, clients: place.clients, ours: .init(medianOf: ours[place]!),
@@ -103,10 +105,13 @@ struct ServiceRun {
         return ServiceReport.Figures(
             perSecond: result.donePerSecond, p50Milliseconds: result.all.p50Nanoseconds / 1e6,
             p99Milliseconds: result.all.p99Nanoseconds / 1e6,
-            cpuMicrosecondsPerCall: spent * 1e6 / Double(calls(place)))
+            cpuMicrosecondsPerCall: spent * 1e6 / Double(calls(place)),
+            clientMicrosecondsPerCall: run.processorTime * 1e6 / Double(calls(place)))
     }
 
-    private func measure(_ etcd: EtcdCluster, _ place: Place) throws -> ServiceReport.Figures {
+    private func measure(_ place: Place, with generator: EtcdLoadGenerator, _ usage: () throws -> Program.Usage) throws
+        -> ServiceReport.Figures
+    {
         let key = "benchkey12345678"
         let arguments =
             switch place.workload {
@@ -114,13 +119,14 @@ struct ServiceRun {
                 ["put", "--key-size", "16", "--val-size", "\(options.valueSize)", "--key-space-size", "100000"]
             case .get: ["range", key, "--consistency", "l"]
             }
-        let before = try etcd.usage().processorTime
-        let (figures, clientTime) = try etcd.load(
+        let before = try usage().processorTime
+        let (figures, clientTime) = try generator.load(
             arguments + ["--total", "\(calls(place))"], connections: min(place.clients, options.connections),
             clients: place.clients)
-        let spent = try etcd.usage().processorTime - before + clientTime
+        let spent = try usage().processorTime - before + clientTime
         return ServiceReport.Figures(
             perSecond: figures.perSecond, p50Milliseconds: figures.p50Milliseconds,
-            p99Milliseconds: figures.p99Milliseconds, cpuMicrosecondsPerCall: spent * 1e6 / Double(calls(place)))
+            p99Milliseconds: figures.p99Milliseconds, cpuMicrosecondsPerCall: spent * 1e6 / Double(calls(place)),
+            clientMicrosecondsPerCall: clientTime * 1e6 / Double(calls(place)))
     }
 }
