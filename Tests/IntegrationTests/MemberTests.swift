@@ -62,6 +62,7 @@ struct MemberTests {
         let added = try await cluster.run("member", "add", "4", address, "--wait", "--timeout", "30s")
         #expect(added.code == 0, "\(added.errors)")
         #expect(added.text.contains("learner"))
+        #expect(!added.text.contains("cannot be reached") && !added.text.contains(/learner +\?/), "\(added.text)")
         #expect(try await members(cluster).learners == [4])
         #expect(try await cluster.run("member", "add", "4", address).code == 0, "it is a member already")
 

@@ -42,7 +42,7 @@ struct MemberChangeOptions: ParsableArguments {
                 throw await Self.explained(error, request, waiting, client, context)
             }
             // The change is committed. It has succeeded even if no node answers this request.
-            return try? await MemberList.gather(client, context)
+            return try? await Self.members(after: request, waiting, client, context)
         }
         guard let members else { return }
         switch client.output {
@@ -56,6 +56,20 @@ struct MemberChangeOptions: ParsableArguments {
 }
 
 extension MemberChangeOptions {
+    /// The leader reports its peers once per heartbeat, so its first report may be from before a new member caught up.
+    private static func members(
+        after request: ConfigurationRequest, _ waiting: Bool, _ client: KeyValueClient, _ context: ClusterContext
+    ) async throws -> MemberView {
+        var members = try await MemberList.gather(client, context)
+        guard waiting, case .membership(.add(let id, _, _)) = request else { return members }
+        let end = ContinuousClock.now + .seconds(2)
+        while members.rows.contains(where: { $0.id == id.rawValue && $0.lag == nil }), ContinuousClock.now < end {
+            try await Task.sleep(for: .milliseconds(50))
+            members = try await MemberList.gather(client, context)
+        }
+        return members
+    }
+
     /// Adds why the leader cannot reach a new member that did not catch up in time.
     private static func explained(
         _ error: RaftClientError, _ request: ConfigurationRequest, _ waiting: Bool, _ client: KeyValueClient,
