@@ -29,7 +29,7 @@ extension Simulation {
 
         guest?.beginAudit(writes: 10, through: core.map(\.id))
         if guest == nil { workload.beginAudit(writes: 10, through: core) }
-        try wait(until: scheduler.now + timeout * 50 + .seconds(10), "L2", "ten writes and reads did not succeed") {
+        try wait(until: auditDeadline(core), "L2", "ten writes and reads did not succeed") {
             [self] in guest?.auditIsDone ?? workload.auditIsDone
         }
         if let guest { try come(of: guest, on: core) }
@@ -41,6 +41,15 @@ extension Simulation {
         if guest == nil { try takeWrites(core) }
         try shrink(core)
         try checkHistory()
+    }
+
+    /// When the last writes and reads must have succeeded. They queue behind the entries that a node lacks, and with the
+    /// smallest limits each of those takes a round trip between zones. As much again is allowed for repeated calls.
+    func auditDeadline(_ core: [SimulatedNode]) -> Instant {
+        let ends = core.compactMap { $0.node?.status.last.index }
+        // After a recovery, indexes have a gap that is no backlog.
+        let backlog = min((ends.max() ?? 0).distance(above: ends.min() ?? 0), 10_000)
+        return scheduler.now + timeout * 50 + .seconds(10) + .nanoseconds(profile.layout.longestDelay) * (4 * backlog)
     }
 
     /// Stops all clients.
