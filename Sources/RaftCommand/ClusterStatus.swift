@@ -13,6 +13,8 @@ struct ClusterStatus: Hashable {
         var problem: String?
         var zone: String?
         var isWitness = false
+        /// The endpoint at which it answered; nil if it did not.
+        var answeredAt: String?
 
         var role: String {
             guard let status else { return "unreachable" }
@@ -50,7 +52,7 @@ struct ClusterStatus: Hashable {
             switch answer.result {
             case .success(let status):
                 let address = members.first { $0.id == status.id }?.address ?? answer.endpoint
-                return Node(id: status.id.rawValue, address: address, status: status, problem: nil)
+                return Node(id: status.id.rawValue, address: address, status: status, answeredAt: answer.endpoint)
             case .failure(let error):
                 let id = members.first { $0.address == answer.endpoint }?.id.rawValue
                 return Node(id: id, address: answer.endpoint, status: nil, problem: error.message)

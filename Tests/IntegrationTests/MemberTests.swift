@@ -8,6 +8,7 @@ struct MemberTests {
     struct Members: Decodable {
         struct Row: Decodable {
             let id: Int
+            let address: String
             let voter: Bool
             let leader: Bool
             let incarnation: String?
@@ -90,6 +91,23 @@ struct MemberTests {
         #expect(try await cluster.run("get", "a").text == "1")
         four.signal(SIGTERM)
         #expect(try await four.ending().code == 0)
+    }
+
+    @Test("The list of members warns of a mistyped address until it is corrected")
+    func mistypedAddress() async throws {
+        let cluster = try await DevCluster()
+        try await cluster.putUntilDone("a", "1")
+        let addresses = try await members(cluster).members.map(\.address)
+        for (wrong, reason) in [(addresses[0], "node 1 answers there"), ("127.0.0.1:9", "nobody answers there")] {
+            #expect(try await cluster.run("member", "move", "2", wrong, "--timeout", "30s").code == 0)
+            try await eventually("the list says that \(reason)") {
+                let list = try await cluster.run("member", "list")
+                return list.code == 0 && list.errors.contains("node 2 has the address \(wrong), but \(reason)")
+                    && list.errors.contains("`raft member move 2 \(addresses[1])`")
+            }
+        }
+        #expect(try await cluster.run("member", "move", "2", addresses[1], "--timeout", "30s").code == 0)
+        try await eventually("the warning is gone") { try await cluster.run("member", "list").errors.isEmpty }
     }
 
     @Test("A member that lost its disk returns after it is removed, added with an empty directory and promoted")

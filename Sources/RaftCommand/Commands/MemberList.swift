@@ -16,8 +16,9 @@ struct MemberList: AsyncParsableCommand {
     @OptionGroup var options: ClientOptions
 
     func run() async throws {
-        let members = try await options.withClient(.admin) { client, context in
-            try await Self.gather(client, context)
+        let (members, warnings) = try await options.withClient(.admin) { client, context in
+            let status = try await Status.gather(client, context)
+            return (MemberView(status), await AddressCheck.warnings(status, client))
         }
         switch options.output {
         case .table:
@@ -25,6 +26,7 @@ struct MemberList: AsyncParsableCommand {
             for note in members.notes { try Console.out("\(note)\n") }
         case .json: try Console.out(members.json.text + "\n")
         }
+        for warning in warnings { Console.error(warning) }
     }
 
     /// - Throws: when no node answers.

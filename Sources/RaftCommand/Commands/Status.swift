@@ -46,15 +46,16 @@ struct Status: AsyncParsableCommand {
         return ClusterStatus(cluster: context.cluster, answers: answers)
     }
 
-    private static func ask(
-        _ client: KeyValueClient, _ endpoints: [String]
+    /// Asks the endpoints concurrently. The answers are in their order.
+    static func ask(
+        _ client: KeyValueClient, _ endpoints: [String], timeout: Duration? = nil
     ) async -> [(endpoint: String, result: Result<MemberStatus, RaftClientError>)] {
         await withTaskGroup { group in
             for (position, endpoint) in endpoints.enumerated() {
                 group.addTask {
                     let result: Result<MemberStatus, RaftClientError>
                     do throws(RaftClientError) {
-                        result = .success(try await client.status(of: endpoint))
+                        result = .success(try await client.status(of: endpoint, timeout: timeout))
                     } catch {
                         result = .failure(error)
                     }
