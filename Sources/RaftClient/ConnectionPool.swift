@@ -71,7 +71,8 @@ final class ConnectionPool: Sendable {
         }
         guard let result = await attempt.value(within: limit, on: clock) else {
             if Task.isCancelled { throw RPCStatus(.cancelled, "the caller cancelled", wasSent: false) }
-            throw RPCStatus(.deadlineExceeded, "\(endpoint): no connection within \(limit)", wasSent: false)
+            throw RPCStatus(
+                .deadlineExceeded, "\(endpoint): no connection within \(limit.milliseconds) ms", wasSent: false)
         }
         return try result.get()
     }
@@ -114,7 +115,7 @@ final class ConnectionPool: Sendable {
         // The node may have refused the certificate just after the connection was opened.
         case .success(let channel): channel.failure
         case .failure(let status): status
-        case nil: RPCStatus(.deadlineExceeded, "no connection within \(limit)", wasSent: false)
+        case nil: RPCStatus(.deadlineExceeded, "no connection within \(limit.milliseconds) ms", wasSent: false)
         }
     }
 
