@@ -118,6 +118,7 @@ final class Environment {
     func write<Result>(_ body: (StateWriter) throws -> Result) throws -> Result {
         try checkMap()
         releaseReader()
+        let start = writeBack?.beginChange()
         while true {
             var begun: OpaquePointer?
             try Self.check(mdb_txn_begin(environment, nil, 0, &begun), "begin a transaction")
@@ -141,7 +142,7 @@ final class Environment {
             do {
                 try Self.check(mdb_txn_commit(transaction), "commit")
                 sum.commit()
-                if let writeBack { try writeBack.changed(usedBytes: usedBytes()) }
+                if let writeBack { try writeBack.changed(since: start, usedBytes: usedBytes()) }
                 return result
             } catch is MapFull {
                 try grow()

@@ -9,7 +9,7 @@ internal import Raft
 ///
 /// This class does not make anything durable.
 final class WriteBack: Sendable {
-    /// A pass over the file begins when this process has written this much, to any file, since the last pass began.
+    /// A pass over the file begins when this much of it has changed since the last pass began.
     static let roundBytes = 64 << 20
     /// A smaller file needs no passes: the kernel writes it quickly, and its pages may change many times before that.
     static let leastBytes = 128 << 20
@@ -23,22 +23,19 @@ final class WriteBack: Sendable {
         /// Writes a part of a file back, and waits for it. Returns 0 on success, 1 if the system does not support it,
         /// and -1 with errno on failure.
         var writeBack: @Sendable (_ file: Int32, _ offset: Int64, _ length: Int64) -> Int32 = raft_write_back
-        /// The number of bytes that this process has written so far, including through memory maps. A page that changes
+        /// The number of bytes that this thread has written so far, including through memory maps. A page that changes
         /// several times before it is on the disk counts once.
-        var writtenBytes: @Sendable () -> Int = { Self.written(by: 0) }
-
-        /// - Parameter who: 0 for RUSAGE_SELF or, on Linux, 1 for RUSAGE_THREAD. The type of these constants differs
-        ///   between systems.
-        static func written(by who: Int32) -> Int {
+        var writtenBytes: @Sendable () -> Int = {
             var usage = rusage()
-            getrusage(who, &usage)
+            // 1 is RUSAGE_THREAD, which Glibc does not export.
+            getrusage(1, &usage)
             return usage.ru_oublock * 512
         }
     }
 
     private struct State {
-        /// The value of `System.writtenBytes` when the last pass began.
-        var writtenBytes = 0
+        /// How much has changed since the last pass began; nil while the file is small, and changes are not counted.
+        var changedBytes: Int?
         var isUnderWay = false
         var failure: RaftError?
     }
@@ -68,12 +65,23 @@ final class WriteBack: Sendable {
 
     deinit { close(file) }
 
+    /// Call this before a change, on the thread that makes it.
+    ///
+    /// Only what this thread writes until ``changed(since:usedBytes:)`` counts. The count of the process includes the
+    /// log, for which Linux may count several times the appended bytes.
+    func beginChange() -> Int? { state.withLock { $0.changedBytes != nil } ? system.writtenBytes() : nil }
+
     /// Reports that the file has changed, and how much of it is in use.
     ///
+    /// - Parameter start: the result of ``beginChange()``.
     /// - Throws: the error of an earlier change that could not be written. The file may then return older data.
-    func changed(usedBytes: Int) throws(RaftError) {
+    func changed(since start: Int?, usedBytes: Int) throws(RaftError) {
+        guard start != nil || usedBytes >= Self.leastBytes else { return }
+        // Before changes were counted, all of the file may have changed.
+        let byteCount = start.map { system.writtenBytes() - $0 } ?? usedBytes
         let (failure, begins) = state.withLock { state in
-            (state.failure, !state.isUnderWay && usedBytes >= Self.leastBytes && beginsRound(&state))
+            state.changedBytes = (state.changedBytes ?? 0) + byteCount
+            return (state.failure, !state.isUnderWay && beginsRound(&state))
         }
         if let failure { throw failure }
         if begins { resume(at: 0, after: .zero) }
@@ -81,9 +89,8 @@ final class WriteBack: Sendable {
 
     /// Starts a new pass if enough was written since the last one began.
     private func beginsRound(_ state: inout State) -> Bool {
-        let written = system.writtenBytes()
-        state.isUnderWay = written - state.writtenBytes >= Self.roundBytes
-        if state.isUnderWay { state.writtenBytes = written }
+        state.isUnderWay = state.changedBytes ?? 0 >= Self.roundBytes
+        if state.isUnderWay { state.changedBytes = 0 }
         return state.isUnderWay
     }
 

@@ -11,7 +11,7 @@ struct WriteBackTests {
     private let scheduler = Scheduler(seed: 1)
     private let loop: SimulatedLoop
     private let path: String
-    /// The number of bytes that the process is said to have written.
+    /// The number of bytes that the thread is said to have written.
     private let written = Locked(0)
     /// The offsets at which chunks of the file were written back.
     private let pieces = Locked<[Int64]>([])
@@ -24,77 +24,78 @@ struct WriteBackTests {
         try Data(count: 5 << 19).write(to: URL(fileURLWithPath: path))
     }
 
-    /// - Parameter whileWriting: the number of bytes that the process writes during the first chunk.
-    private func make(result: Int32 = 0, whileWriting: Int = 0) throws -> WriteBack {
+    /// - Parameter whileWriting: called during the first chunk.
+    private func make(result: Int32 = 0, whileWriting: @escaping @Sendable () -> Void = {}) throws -> WriteBack {
         try WriteBack(
             path, on: loop,
             system: WriteBack.System(
-                writeBack: { [pieces, written] _, offset, _ in
+                writeBack: { [pieces] _, offset, _ in
                     let isFirst = pieces.withLock { pieces in
                         pieces.append(offset)
                         return pieces.count == 1
                     }
-                    if isFirst { written.withLock { $0 += whileWriting } }
+                    if isFirst { whileWriting() }
                     errno = EIO
                     return result
                 }, writtenBytes: { [written] in written.withLock { $0 } }),
             whenLost: { [isLost] in isLost.withLock { $0 = true } })
     }
 
-    private func write(_ byteCount: Int) { written.withLock { $0 += byteCount } }
-
-    private func runUntilIdle() {
+    /// Changes the file, and waits for the passes that follow.
+    private func change(_ byteCount: Int, _ writeBack: WriteBack, usedBytes: Int = WriteBack.leastBytes) throws {
+        let start = writeBack.beginChange()
+        written.withLock { $0 += byteCount }
+        try writeBack.changed(since: start, usedBytes: usedBytes)
         while scheduler.step() {}
     }
 
-    @Test("After enough writes the whole file is written back in chunks, and again only after as many new writes")
+    @Test("A file that has become large is written back in chunks, and again only after enough new changes")
     func rounds() throws {
         let writeBack = try make()
-        write(WriteBack.roundBytes - 1)
-        try writeBack.changed(usedBytes: WriteBack.leastBytes)
-        runUntilIdle()
-        #expect(pieces.withLock { $0 } == [])
-        write(1)
-        for _ in 0..<3 { try writeBack.changed(usedBytes: WriteBack.leastBytes) }
-        runUntilIdle()
+        try change(1, writeBack)
         #expect(pieces.withLock { $0 } == [0, 1 << 20, 2 << 20])
-        write(WriteBack.roundBytes - 1)
-        try writeBack.changed(usedBytes: WriteBack.leastBytes)
-        runUntilIdle()
+        try change(WriteBack.roundBytes - 1, writeBack)
         #expect(pieces.withLock { $0.count } == 3)
-        write(1)
-        try writeBack.changed(usedBytes: WriteBack.leastBytes)
-        runUntilIdle()
+        try change(1, writeBack)
         #expect(pieces.withLock { $0.count } == 6)
+    }
+
+    @Test("Writes to other files start no pass")
+    func otherFiles() throws {
+        let writeBack = try make()
+        try change(1, writeBack)
+        written.withLock { $0 += 10 * WriteBack.roundBytes }
+        try change(1, writeBack)
+        #expect(pieces.withLock { $0.count } == 3)
     }
 
     @Test("Writing back a small state is left to the system")
     func small() throws {
-        let writeBack = try make()
-        write(1 << 40)
-        try writeBack.changed(usedBytes: WriteBack.leastBytes - 1)
-        runUntilIdle()
+        try change(1 << 40, try make(), usedBytes: WriteBack.leastBytes - 1)
         #expect(pieces.withLock { $0 } == [])
     }
 
     @Test("Data written during a round is written back in another round, even without further changes")
     func afterTheLastChange() throws {
-        let writeBack = try make(whileWriting: WriteBack.roundBytes)
-        write(WriteBack.roundBytes)
-        try writeBack.changed(usedBytes: WriteBack.leastBytes)
-        runUntilIdle()
+        let running = Locked<WriteBack?>(nil)
+        let writeBack = try make { [written] in
+            guard let writeBack = running.withLock({ $0.take() }) else { return }
+            let start = writeBack.beginChange()
+            written.withLock { $0 += WriteBack.roundBytes }
+            try? writeBack.changed(since: start, usedBytes: WriteBack.leastBytes)
+        }
+        running.withLock { $0 = writeBack }
+        try change(1, writeBack)
         #expect(pieces.withLock { $0 } == [0, 1 << 20, 2 << 20, 0, 1 << 20, 2 << 20])
     }
 
     @Test("A failed write-back is reported at once, and fails the next and all later changes")
     func failure() throws {
         let writeBack = try make(result: -1)
-        write(WriteBack.roundBytes)
-        try writeBack.changed(usedBytes: WriteBack.leastBytes)
-        runUntilIdle()
+        try change(1, writeBack)
         #expect(isLost.withLock { $0 })
         for _ in 0..<2 {
-            let error = #expect(throws: RaftError.self) { try writeBack.changed(usedBytes: WriteBack.leastBytes) }
+            let error = #expect(throws: RaftError.self) { try change(1, writeBack) }
             #expect(error?.code == .storage)
             #expect(error.map { "\($0)" }?.contains(path) == true)
         }
@@ -104,11 +105,7 @@ struct WriteBackTests {
     @Test("On a file system that does not support it nothing is written back")
     func unable() throws {
         let writeBack = try make(result: 1)
-        write(WriteBack.roundBytes)
-        for _ in 0..<2 {
-            try writeBack.changed(usedBytes: WriteBack.leastBytes)
-            runUntilIdle()
-        }
+        for _ in 0..<2 { try change(1, writeBack) }
         #expect(pieces.withLock { $0 } == [0])
     }
 
@@ -125,13 +122,13 @@ struct WriteBackTests {
 
     @Test("The system's count of written bytes includes writes through a memory map")
     func count() throws {
-        let start = WriteBack.System.written(by: 1)
+        let start = WriteBack.System().writtenBytes()
         try Data(count: 1 << 20).write(to: URL(fileURLWithPath: directory.file("plain")))
         // Nothing is counted if the files are only in memory.
-        guard WriteBack.System.written(by: 1) > start else { return }
+        guard WriteBack.System().writtenBytes() > start else { return }
         let machine = try KeyValueMachine(in: directory, mapBytes: 16 << 20)
-        let before = WriteBack.System.written(by: 1)
+        let before = WriteBack.System().writtenBytes()
         try machine.run(from: 1, [.put("a", String(repeating: "1", count: 1 << 20))])
-        #expect(WriteBack.System.written(by: 1) - before >= 1 << 20)
+        #expect(WriteBack.System().writtenBytes() - before >= 1 << 20)
     }
 }
