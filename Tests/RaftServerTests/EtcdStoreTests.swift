@@ -1,4 +1,5 @@
 import Raft
+import RaftClient
 import RaftEtcd
 import RaftTransport
 import TestTraits
@@ -8,6 +9,17 @@ import Testing
 
 @Suite("The key-value state behind etcd's interface", .live, .timeLimit(.minutes(10)))
 struct EtcdStoreTests {
+    @Test("A write is forwarded in the name of its own caller and method, whoever wrote before")
+    func forwardedCallers() async throws {
+        let lab = try await EtcdLab()
+        let (put, delete) = (ClientMethods.put, ClientMethods.delete)
+        for (name, method) in [("a", put), ("a", put), ("b", put), ("b", delete), ("a", delete)] {
+            let caller = lab.store.forwardedCaller(try Principal(cluster: "c", role: .client, name: name), method)
+            #expect(caller == ForwardedCaller(identity: "raft://c/client/\(name)", method: method.name))
+        }
+        await lab.node.stop()
+    }
+
     @Test("Keys have the revisions, versions and counts that clients of etcd expect")
     func keys() async throws {
         let lab = try await EtcdLab()

@@ -73,13 +73,13 @@ extension HTTP2Connection {
                     connection.answered(method, since: arrival)
                 }
                 stream.use = .finished
-                send(response, on: stream)
-                codec.write(.callSuccess, on: stream.id, isLast: true)
+                codec.respond(response, on: stream.id)
             case .failure(let status): refuse(stream, status, method)
             }
         case .output(let stream, .message(let message)):
             guard case .messages = stream.use else { return }
-            send(message, on: stream, isNoted: true)
+            sendHead(on: stream)
+            codec.write(message, isMessage: true, on: stream.id, isNoted: true)
         case .output(let stream, .end(let status)):
             guard case .messages(let method, _, let handler) = stream.use else { return }
             handler.ended()
@@ -96,11 +96,6 @@ extension HTTP2Connection {
         guard !stream.hasResponseHead else { return }
         stream.hasResponseHead = true
         codec.write(.callHead, on: stream.id, isLast: false)
-    }
-
-    private func send(_ message: [UInt8], on stream: HTTP2Stream, isNoted: Bool = false) {
-        sendHead(on: stream)
-        codec.write(message, isMessage: true, on: stream.id, isNoted: isNoted)
     }
 
     /// Ends a stream with an error. Without a message before it, header fields and trailers are one.

@@ -19,8 +19,9 @@ final class HTTP2Stream: @unchecked Sendable {
     }
 
     let id: HTTP2Codec.StreamID
-    var use = Use.finished
-    var reader: MessageReader
+    // No exclusivity checks at run time: no access calls code that could reach the stream.
+    @exclusivity(unchecked) var use = Use.finished
+    @exclusivity(unchecked) var reader: MessageReader
     /// Whether the header fields of the response were sent.
     var hasResponseHead = false
     /// Whether the client has sent the end of its request.

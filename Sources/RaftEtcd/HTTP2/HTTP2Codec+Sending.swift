@@ -50,10 +50,7 @@ extension HTTP2Codec {
     ) {
         guard let place = streams.index(forKey: id) else { return }
         let size = bytes.count + (isMessage ? 5 : 0)
-        let room = min(maximumOutboundFrame, outboundWindow, streams.values[place].outboundWindow)
-        guard streams.values[place].queue.isEmpty, isWritable, output.readableBytes < Self.maximumOutputBytes,
-            size <= max(0, room)
-        else {
+        guard canSend(size, on: streams.values[place]) else {
             let framed = isMessage ? Self.head(of: bytes) + bytes : bytes
             queuedBytes += size
             streams.values[place].queue.append(.data(framed, sentCount: 0, isLast: isLast, isNoted: isNoted))
@@ -62,13 +59,54 @@ extension HTTP2Codec {
         outboundWindow -= size
         streams.values[place].outboundWindow -= size
         putHead(size, type: 0, flags: isLast ? 1 : 0, id)
-        if isMessage {
-            output.writeInteger(0, as: UInt8.self)
-            output.writeInteger(UInt32(truncatingIfNeeded: bytes.count))
-        }
+        if isMessage { output.writeMultipleIntegers(0 as UInt8, UInt32(truncatingIfNeeded: bytes.count)) }
         output.writeBytes(bytes)
         if isNoted { notices.append(.left(id)) }
         if isLast { endOutput(id) }
+    }
+
+    /// Writes the whole response of a successful call: header fields, one message and trailers.
+    ///
+    /// The bytes are those of three single writes, whose 17 accesses to the buffer were a sixth of the cost of a read.
+    mutating func respond(_ message: [UInt8], on id: StreamID) {
+        let size = message.count + 5
+        guard let fields = encoder.shortestCall, let stream = streams[id], canSend(size, on: stream) else {
+            write(.callHead, on: id, isLast: false)
+            write(message, isMessage: true, on: id)
+            return write(.callSuccess, on: id, isLast: true)
+        }
+        outboundWindow -= size
+        reserveOutput(size)
+        // Three heads of frames, and three bytes of fields.
+        output.writeWithUnsafeMutableBytes(minimumWritableBytes: 3 * 9 + 3 + size) { room in
+            var end = 0
+            func put<Number: FixedWidthInteger & BitwiseCopyable>(_ number: Number) {
+                room.storeBytes(of: number.bigEndian, toByteOffset: end, as: Number.self)
+                end += MemoryLayout<Number>.size
+            }
+            func putFrame(_ size: Int, type: UInt8, flags: UInt8) {
+                put(Self.head(size, type: type))
+                put(flags)
+                put(id)
+            }
+            putFrame(2, type: 1, flags: 4)
+            put(fields.head)
+            putFrame(size, type: 0, flags: 0)
+            put(0 as UInt8)
+            put(UInt32(truncatingIfNeeded: message.count))
+            message.withUnsafeBytes { UnsafeMutableRawBufferPointer(rebasing: room[end...]).copyMemory(from: $0) }
+            end += message.count
+            putFrame(1, type: 1, flags: 5)
+            put(fields.success)
+            return end
+        }
+        endOutput(id)
+    }
+
+    /// Whether this much data may leave now, as one frame.
+    private func canSend(_ size: Int, on stream: HTTP2StreamState) -> Bool {
+        stream.queue.isEmpty && isWritable && output.readableBytes < Self.maximumOutputBytes
+            && size <= max(0, min(maximumOutboundFrame, outboundWindow, stream.outboundWindow))
     }
 
     /// Returns what must be written to the socket now; nil if there is nothing.
@@ -178,12 +216,19 @@ extension HTTP2Codec {
 
     // MARK: Frames
 
-    private mutating func putHead(_ size: Int, type: UInt8, flags: UInt8, _ id: StreamID) {
-        // Growing step by step would copy the first answers several times.
+    /// The first four bytes of a frame.
+    private static func head(_ size: Int, type: UInt8) -> UInt32 {
+        UInt32(truncatingIfNeeded: size) << 8 | UInt32(type)
+    }
+
+    /// Growing step by step would copy the first answers several times.
+    private mutating func reserveOutput(_ size: Int) {
         if output.capacity == 0 { output.reserveCapacity(max(expectedOutputBytes, size + 64)) }
-        output.writeInteger(UInt32(truncatingIfNeeded: size) << 8 | UInt32(type))
-        output.writeInteger(flags)
-        output.writeInteger(id)
+    }
+
+    private mutating func putHead(_ size: Int, type: UInt8, flags: UInt8, _ id: StreamID) {
+        reserveOutput(size)
+        output.writeMultipleIntegers(Self.head(size, type: type), flags, id)
     }
 
     private mutating func put(_ fields: ResponseFields, _ id: StreamID, isLast: Bool) {
@@ -193,7 +238,7 @@ extension HTTP2Codec {
         encoder.write(fields, into: &output)
         let size = output.writerIndex - start - 9
         if size > maximumOutboundFrame { return split(from: start, size, id, isLast: isLast) }
-        output.setInteger(UInt32(truncatingIfNeeded: size) << 8 | 1, at: start)
+        output.setInteger(Self.head(size, type: 1), at: start)
     }
 
     /// Writes a block that is too large for one frame once more, as several.

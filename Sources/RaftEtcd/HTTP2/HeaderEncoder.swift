@@ -35,6 +35,11 @@ struct HeaderEncoder {
     private var hasType = false
     private var hasSuccess = false
 
+    /// What ``write(_:into:)`` writes for the head and the trailers of a call; nil unless both are in the client's table.
+    var shortestCall: (head: UInt16, success: UInt8)? {
+        usesTable && hasSuccess ? (0x8880 | UInt16(Self.firstIndex + 1), 0x80 | Self.firstIndex) : nil
+    }
+
     /// The client has limited the size of the table. It never has to be as large as the client allows.
     mutating func limitTable(to size: Int) {
         guard usesTable, size < Self.tableSize else { return }

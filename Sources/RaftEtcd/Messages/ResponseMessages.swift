@@ -75,6 +75,7 @@ extension EtcdHeader {
     /// Returns a response that consists of the header and some other fields.
     func response(_ write: (inout WireWriter) -> Void = { _ in }) -> [UInt8] {
         var writer = WireWriter()
+        writer.reserve(64)
         writer.put(self)
         write(&writer)
         return writer.bytes

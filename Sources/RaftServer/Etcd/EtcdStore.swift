@@ -30,6 +30,8 @@ final class EtcdStore: EtcdBackend {
     /// The size of the requests that wait for a leader.
     let waitingBytes = Atomic(0)
     private let clusterID: UInt64
+    /// The caller of the last write. Writes come in runs, and building its name anew is 6 % of the cost of a put.
+    private let lastWriter = Locked<(principal: Principal, caller: ForwardedCaller)?>(nil)
 
     /// The timeout of a caller that gives none.
     static let longestCall = Duration.seconds(60)
@@ -188,6 +190,15 @@ final class EtcdStore: EtcdBackend {
         }
     }
 
+    func forwardedCaller(_ principal: Principal, _ method: Method) -> ForwardedCaller {
+        lastWriter.withLock { last in
+            if let last, last.principal == principal, last.caller.method == method.name { return last.caller }
+            let caller = ForwardedCaller(identity: principal.uri, method: method.name)
+            last = (principal, caller)
+            return caller
+        }
+    }
+
     /// - Parameters:
     ///   - method: the method of our own clients that has the same effect. The leader checks that the caller may call
     ///     it.
@@ -196,7 +207,7 @@ final class EtcdStore: EtcdBackend {
         _ command: KeyValueCommand, _ method: Method, _ caller: EtcdCaller, after wait: LeaderWait? = nil,
         _ answer: @escaping Answer<Value>, _ read: @escaping @Sendable (KeyValueOutput) -> Value?
     ) {
-        let forwarded = ForwardedCaller(identity: caller.principal.uri, method: method.name)
+        let forwarded = forwardedCaller(caller.principal, method)
         let timeout = caller.timeout ?? Self.longestCall
         node.propose(
             command, forwarding: .toLeader(for: forwarded), within: wait?.rest(of: timeout) ?? timeout

@@ -114,6 +114,33 @@ struct HTTP2CodecTests {
         }
     }
 
+    @Test("A response that is written at once has the same bytes as one in parts, whatever room the client gives")
+    func wholeResponses() {
+        for seed in 0..<40 as Range<UInt64> {
+            var random = RandomSource(seed: seed)
+            func pick<Value>(_ values: Value...) -> Value { values[Int(random.next() % UInt64(values.count))] }
+            var (whole, parts) = (Lab(), Lab())
+            for id in stride(from: 1 as UInt32, to: 40, by: 2) {
+                let table = id == 21 ? pick([], Lab.setting(1, 0)) : []
+                let room = pick([], [], Lab.frame(8, 0, 0, Lab.number(5000)), Lab.setting(4, pick(14, 15, 65_535)))
+                let input = table + room + Lab.request(id, isLast: pick(true, false))
+                let message = [UInt8](repeating: UInt8(id), count: pick(0, 10, 10, 300, 16_379, 16_380))
+                whole.send(input)
+                parts.send(input)
+                whole.codec.isWritable = pick(true, true, true, false)
+                parts.codec.isWritable = whole.codec.isWritable
+                whole.codec.respond(message, on: id)
+                parts.codec.write(.callHead, on: id, isLast: false)
+                parts.codec.write(message, isMessage: true, on: id)
+                parts.codec.write(.callSuccess, on: id, isLast: true)
+                #expect(whole.codec.isOpen(id) == parts.codec.isOpen(id), "seed \(seed)")
+            }
+            whole.flush()
+            parts.flush()
+            #expect(whole.fault == nil && whole.sent == parts.sent, "seed \(seed)")
+        }
+    }
+
     @Test("A request that breaks a rule ends alone")
     func streamFaults() {
         let cases: [(String, [UInt8], HTTP2Fault)] = [
