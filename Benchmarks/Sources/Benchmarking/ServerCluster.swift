@@ -254,12 +254,15 @@ public final class ServerCluster: Sendable {
 
     /// Creates a client with the role `client` that begins with these endpoints.
     ///
-    /// - Parameter maximumPause: The maximum pause before the client tries again; nil for the default.
+    /// - Parameters:
+    ///   - maximumPause: The maximum pause before the client tries again; nil for the default.
+    ///   - timeout: The time for each call; nil for the default.
     public func client(
-        _ endpoints: [String], usesSessions: Bool = false, maximumPause: Duration? = nil
+        _ endpoints: [String], usesSessions: Bool = false, maximumPause: Duration? = nil, timeout: Duration? = nil
     ) throws -> KeyValueClient {
         var options = KeyValueClient.Options()
         options.usesSessions = usesSessions
+        if let timeout { options.timeout = timeout }
         if let maximumPause {
             options.maximumPause = maximumPause
             options.minimumPause = min(options.minimumPause, maximumPause)

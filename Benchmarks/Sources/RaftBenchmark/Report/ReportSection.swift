@@ -6,7 +6,7 @@ enum ReportSection: String, CaseIterable {
     case counts, codec, tls, mailbox, log, apply, snapshot, cluster, durable, service, failover, stalls, watch
     case membership
     case snapshotMove = "snapshot-move"
-    case flood
+    case flood, scale
 
     var title: String {
         switch self {
@@ -26,6 +26,7 @@ enum ReportSection: String, CaseIterable {
         case .membership: "Membership changes under load"
         case .snapshotMove: "Sending a large state to a new member"
         case .flood: "Puts during a flood of handshakes"
+        case .scale: "Calls and memory as the number of keys grows"
         }
     }
 
@@ -36,7 +37,7 @@ enum ReportSection: String, CaseIterable {
         case .counts, .cluster, .durable: 3
         case .service: 8
         case .failover, .stalls: 4
-        case .watch: 2
+        case .watch, .scale: 2
         case .membership, .snapshotMove, .flood: 2
         }
     }
@@ -50,6 +51,7 @@ enum ReportSection: String, CaseIterable {
         let arguments: [String] =
             switch self {
             case .counts: data
+            case .scale: cluster
             case .log: ["--batches", times(0.01, 1000, 10_000), "--mebibytes", times(0.06, 256, 1024)] + data
             case .codec: ["--passes", times(3, 3, 15)] + data
             case .tls: ["--passes", times(8, 3, 9)] + data
@@ -95,6 +97,7 @@ enum ReportSection: String, CaseIterable {
         }
         switch self {
         case .counts: return (try decoded(CountsReport.self).text, [])
+        case .scale: return (try decoded(ScaleReport.self).text, [])
         case .codec: return ofCodec(try decoded(CodecReport.self))
         case .tls: return ofTLS(try decoded(TLSReport.self))
         case .mailbox:
