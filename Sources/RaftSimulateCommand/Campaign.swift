@@ -6,6 +6,8 @@ struct Campaign {
     let runs: any Collection<SeedRun>
     let jobs: Int
     let minutes: Double?
+    /// Runs that lack one of these are skipped.
+    var required: [SimulationProfile.Feature] = []
 
     func run() async -> Outcome {
         let begin = Date()
@@ -13,14 +15,19 @@ struct Campaign {
         var outcome = Outcome()
         let count = runs.count
         var source = runs.makeIterator() as any IteratorProtocol<SeedRun>
-        await concurrently(jobs) {
-            deadline.map { Date() < $0 } ?? true ? source.next() : nil
+        var skippedCount = 0
+        await concurrently(jobs) { () -> SeedRun? in
+            while deadline.map({ Date() < $0 }) ?? true, let run = source.next() {
+                if run.features.isSuperset(of: required) { return run }
+                skippedCount += 1
+            }
+            return nil
         } _: { run in
             (run, Result { try run.run() })
         } done: { run, result in
             outcome.add(run, result)
             if case .failure(let error) = result { print("\(run.line): \(error)") }
-            if outcome.done % 100 == 0 { progress(outcome.done, of: count, since: begin) }
+            if outcome.done % 100 == 0 { progress(outcome.done + skippedCount, of: count, since: begin) }
         }
         outcome.seconds = Date().timeIntervalSince(begin)
         return outcome
@@ -42,10 +49,12 @@ struct Campaign {
         private(set) var failed: [(run: SeedRun, text: String)] = []
         private var hashes: [(run: SeedRun, hash: UInt64)] = []
         private var reached = [Int](repeating: 0, count: MarkSet.names.count)
+        private var featureCounts: [SimulationProfile.Feature: Int] = [:]
         var seconds = 0.0
 
         mutating func add(_ run: SeedRun, _ result: Result<SimulationReport, any Error>) {
             done += 1
+            for feature in run.features { featureCounts[feature, default: 0] += 1 }
             switch result {
             case .success(let report):
                 events += report.events
@@ -62,6 +71,12 @@ struct Campaign {
             let ratio = Int(Double(virtual.components.seconds) / max(seconds, 0.001))
             return
                 "\(done) seeds, \(events) events, \(operations) operations in \(Int(seconds)) s (\(rate) events a second, \(ratio) times real time), \(failed.count) failed"
+        }
+
+        /// How many of the runs had each feature.
+        var featureSummary: String {
+            SimulationProfile.Feature.allCases.map { "with \($0.rawValue): \(featureCounts[$0] ?? 0)" }
+                .joined(separator: ", ")
         }
 
         var failureLines: String {

@@ -48,6 +48,10 @@ struct RaftSimulate: AsyncParsableCommand {
     var nodes: Int?
     @Option(help: "The kind of run: \(SimulationProfile.Name.allCases.map(\.rawValue).joined(separator: ", ")).")
     var profile = SimulationProfile.Name.swarm
+    @Option(
+        name: .customLong("with"),
+        help: ArgumentHelp("Skip the seeds whose runs lack this. May be repeated.", valueName: "feature"))
+    var required: [SimulationProfile.Feature] = []
     @Option(help: "The number of seeds to run at the same time.")
     var jobs = ProcessInfo.processInfo.activeProcessorCount
     @Option(help: "Start no more seeds after this many minutes.")
@@ -93,6 +97,9 @@ struct RaftSimulate: AsyncParsableCommand {
         guard events > 0, jobs > 0 else { throw ValidationError("--events and --jobs must be above zero") }
         if let nodes, !(1...7).contains(nodes) { throw ValidationError("--nodes \(nodes) is not within 1 to 7") }
         if seed == nil, trace || shrink { throw ValidationError("--trace and --shrink need --seed N") }
+        if !required.isEmpty, isForOne || check != nil || mutants.mutants {
+            throw ValidationError("--with selects among the seeds of a campaign; use it with --seeds or --seed-file")
+        }
         if save != nil, !shrink { throw ValidationError("--save writes the result of --shrink; pass both") }
         if let minutes, minutes <= 0 { throw ValidationError("--minutes \(minutes) is not above zero") }
     }
@@ -156,8 +163,13 @@ struct RaftSimulate: AsyncParsableCommand {
         } else {
             runs = try range().lazy.map { SeedRun($0, nodes: nodes, events: events, profile: profile) }
         }
-        let outcome = await Campaign(runs: runs, jobs: jobs, minutes: minutes).run()
+        let outcome = await Campaign(runs: runs, jobs: jobs, minutes: minutes, required: required).run()
+        guard outcome.done > 0 || required.isEmpty else {
+            let features = required.map(\.rawValue).joined(separator: " and ")
+            throw ValidationError("no run has \(features); try more seeds, or another --profile or --nodes")
+        }
         print(outcome.summary)
+        if !required.isEmpty || marks { print(outcome.featureSummary) }
         if marks || requireMarks { print(outcome.markTable) }
         if let hashes { try outcome.hashLines.write(toFile: hashes, atomically: true, encoding: .utf8) }
         if let ledger {
@@ -180,3 +192,4 @@ struct RaftSimulate: AsyncParsableCommand {
 }
 
 extension SimulationProfile.Name: ExpressibleByArgument {}
+extension SimulationProfile.Feature: ExpressibleByArgument {}

@@ -35,6 +35,11 @@ struct SeedRun: Hashable, Sendable {
     /// The profiles `long` and `idle` run for half an hour of virtual time, regardless of the number of events.
     var virtualTime: Duration? { profile == .long || profile == .idle ? .seconds(1800) : nil }
 
+    var features: Set<SimulationProfile.Feature> {
+        let drawn = SimulationProfile(ofRun: seed, nodeCount: nodes, name: profile)
+        return Set(SimulationProfile.Feature.allCases.filter(drawn.has))
+    }
+
     func run() throws -> SimulationReport { try simulation().run(events: events, virtualTime: virtualTime) }
 
     /// The command line options for this run.

@@ -55,4 +55,33 @@ struct SeedRunTests {
         let late = await Campaign(runs: (1...3).map { SeedRun($0, events: 500) }, jobs: 1, minutes: -1).run()
         #expect(late.done == 0)
     }
+
+    @Test("The features of a seed are those of its run", arguments: [SimulationProfile.Name.swarm, .churn])
+    func features(profile: SimulationProfile.Name) throws {
+        var seen: Set<SimulationProfile.Feature> = []
+        for run in (0..<60).map({ SeedRun($0, profile: profile) }) {
+            let drawn = try run.simulation().profile
+            #expect(run.features == Set(SimulationProfile.Feature.allCases.filter(drawn.has)))
+            seen.formUnion(run.features)
+        }
+        #expect(seen == Set(SimulationProfile.Feature.allCases))
+    }
+
+    @Test("A campaign skips the seeds that lack a required feature")
+    func selection() async throws {
+        let runs = (0..<300).map { SeedRun($0, events: 100) }
+        let wanted = runs.filter { $0.features.isSuperset(of: [.zoneFaults, .witness]) }
+        try #require((1...20).contains(wanted.count))
+        let outcome = await Campaign(runs: runs, jobs: 2, minutes: nil, required: [.zoneFaults, .witness]).run()
+        #expect(outcome.hashLines.split(separator: "\n").map { String($0.prefix { $0 != "\t" }) } == wanted.map(\.line))
+        let count = wanted.count
+        #expect(outcome.featureSummary == "with zones: \(count), with zone-faults: \(count), with witness: \(count)")
+    }
+
+    @Test("A selection that no run meets is an error, not a success")
+    func emptySelection() async throws {
+        let command = try RaftSimulate.parse(["--profile", "calm", "--with", "zones", "--seeds", "0..<100"])
+        let error = await #expect(throws: ValidationError.self) { try await command.run() }
+        #expect(error?.message.hasPrefix("no run has zones") == true)
+    }
 }
