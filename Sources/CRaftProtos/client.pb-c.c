@@ -1042,6 +1042,96 @@ void   raft__client__v1__await_copies_response__free_unpacked
   assert(message->base.descriptor == &raft__client__v1__await_copies_response__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
+void   raft__client__v1__report_writes_request__init
+                     (Raft__Client__V1__ReportWritesRequest         *message)
+{
+  static const Raft__Client__V1__ReportWritesRequest init_value = RAFT__CLIENT__V1__REPORT_WRITES_REQUEST__INIT;
+  *message = init_value;
+}
+size_t raft__client__v1__report_writes_request__get_packed_size
+                     (const Raft__Client__V1__ReportWritesRequest *message)
+{
+  assert(message->base.descriptor == &raft__client__v1__report_writes_request__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t raft__client__v1__report_writes_request__pack
+                     (const Raft__Client__V1__ReportWritesRequest *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &raft__client__v1__report_writes_request__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t raft__client__v1__report_writes_request__pack_to_buffer
+                     (const Raft__Client__V1__ReportWritesRequest *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &raft__client__v1__report_writes_request__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Raft__Client__V1__ReportWritesRequest *
+       raft__client__v1__report_writes_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Raft__Client__V1__ReportWritesRequest *)
+     protobuf_c_message_unpack (&raft__client__v1__report_writes_request__descriptor,
+                                allocator, len, data);
+}
+void   raft__client__v1__report_writes_request__free_unpacked
+                     (Raft__Client__V1__ReportWritesRequest *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &raft__client__v1__report_writes_request__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   raft__client__v1__report_writes_response__init
+                     (Raft__Client__V1__ReportWritesResponse         *message)
+{
+  static const Raft__Client__V1__ReportWritesResponse init_value = RAFT__CLIENT__V1__REPORT_WRITES_RESPONSE__INIT;
+  *message = init_value;
+}
+size_t raft__client__v1__report_writes_response__get_packed_size
+                     (const Raft__Client__V1__ReportWritesResponse *message)
+{
+  assert(message->base.descriptor == &raft__client__v1__report_writes_response__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t raft__client__v1__report_writes_response__pack
+                     (const Raft__Client__V1__ReportWritesResponse *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &raft__client__v1__report_writes_response__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t raft__client__v1__report_writes_response__pack_to_buffer
+                     (const Raft__Client__V1__ReportWritesResponse *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &raft__client__v1__report_writes_response__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Raft__Client__V1__ReportWritesResponse *
+       raft__client__v1__report_writes_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Raft__Client__V1__ReportWritesResponse *)
+     protobuf_c_message_unpack (&raft__client__v1__report_writes_response__descriptor,
+                                allocator, len, data);
+}
+void   raft__client__v1__report_writes_response__free_unpacked
+                     (Raft__Client__V1__ReportWritesResponse *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &raft__client__v1__report_writes_response__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
 void   raft__client__v1__grant_lease_request__init
                      (Raft__Client__V1__GrantLeaseRequest         *message)
 {
@@ -3263,6 +3353,95 @@ const ProtobufCMessageDescriptor raft__client__v1__await_copies_response__descri
   raft__client__v1__await_copies_response__field_indices_by_name,
   0,  raft__client__v1__await_copies_response__number_ranges,
   (ProtobufCMessageInit) raft__client__v1__await_copies_response__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor raft__client__v1__report_writes_request__field_descriptors[2] =
+{
+  {
+    "nearest",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Client__V1__ReportWritesRequest, nearest),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "count",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Client__V1__ReportWritesRequest, count),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned raft__client__v1__report_writes_request__field_indices_by_name[] = {
+  1,   /* field[1] = count */
+  0,   /* field[0] = nearest */
+};
+static const ProtobufCIntRange raft__client__v1__report_writes_request__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 2 }
+};
+const ProtobufCMessageDescriptor raft__client__v1__report_writes_request__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "raft.client.v1.ReportWritesRequest",
+  "ReportWritesRequest",
+  "Raft__Client__V1__ReportWritesRequest",
+  "raft.client.v1",
+  sizeof(Raft__Client__V1__ReportWritesRequest),
+  2,
+  raft__client__v1__report_writes_request__field_descriptors,
+  raft__client__v1__report_writes_request__field_indices_by_name,
+  1,  raft__client__v1__report_writes_request__number_ranges,
+  (ProtobufCMessageInit) raft__client__v1__report_writes_request__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor raft__client__v1__report_writes_response__field_descriptors[1] =
+{
+  {
+    "wanted",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Client__V1__ReportWritesResponse, wanted),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned raft__client__v1__report_writes_response__field_indices_by_name[] = {
+  0,   /* field[0] = wanted */
+};
+static const ProtobufCIntRange raft__client__v1__report_writes_response__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 1 }
+};
+const ProtobufCMessageDescriptor raft__client__v1__report_writes_response__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "raft.client.v1.ReportWritesResponse",
+  "ReportWritesResponse",
+  "Raft__Client__V1__ReportWritesResponse",
+  "raft.client.v1",
+  sizeof(Raft__Client__V1__ReportWritesResponse),
+  1,
+  raft__client__v1__report_writes_response__field_descriptors,
+  raft__client__v1__report_writes_response__field_indices_by_name,
+  1,  raft__client__v1__report_writes_response__number_ranges,
+  (ProtobufCMessageInit) raft__client__v1__report_writes_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
 static const ProtobufCFieldDescriptor raft__client__v1__grant_lease_request__field_descriptors[3] =

@@ -1,4 +1,5 @@
 internal import NIOCore
+package import Raft
 package import RaftTransport
 
 /// Connects a client to nodes. Tests provide their own implementation.
@@ -18,6 +19,8 @@ package protocol Channel: AnyObject, Sendable {
     var isInDoubt: Bool { get }
     /// The shortest recent round trip to the node; nil if it was not measured.
     var roundTrip: Duration? { get }
+    /// The id of the node; nil if it is not known.
+    var node: NodeID? { get }
     func call(_ method: Method, _ request: [UInt8], timeout: Duration) async throws(RPCStatus) -> [UInt8]
     /// - Parameter endsInDoubt: whether the call fails as soon as ``isInDoubt`` becomes true. For calls that can be
     ///   repeated at another node.
@@ -35,6 +38,7 @@ extension Channel {
     package var direct: (any DirectChannel)? { nil }
     package var failure: RPCStatus? { nil }
     package var roundTrip: Duration? { nil }
+    package var node: NodeID? { nil }
     package func call(
         _ method: Method, _ request: [UInt8], timeout: Duration, endsInDoubt: Bool
     ) async throws(RPCStatus) -> [UInt8] {
@@ -54,6 +58,7 @@ package protocol DirectChannel: Sendable {
 
 extension RPCConnection: Channel, DirectChannel {
     package var direct: (any DirectChannel)? { self }
+    package var node: NodeID? { server.node }
 }
 
 /// Connects over TLS. The transport checks that the server is a node of the cluster in the client's certificate.

@@ -41,6 +41,7 @@ struct EndpointDirectory: Sendable {
     /// The number of writes that were forwarded without knowing to whom.
     private var blindCount = 0
     private var nextSurvey: Duration?
+    var reports = WriteReports()
 
     /// How often the state of the connections is noted while calls are made.
     private static let surveyInterval = Duration.milliseconds(250)
@@ -103,6 +104,7 @@ struct EndpointDirectory: Sendable {
     mutating func leads(_ endpoint: String) {
         guard leader != endpoint else { return }
         leader = endpoint
+        reports.noteNewLeader()
         entries.removeSubrange(endpointCount...)
         if !entries.contains(where: { $0.endpoint == endpoint }) { entries.append(Entry(endpoint: endpoint)) }
         if let nearest, !entries.contains(where: { $0.endpoint == nearest }) { self.nearest = nil }
@@ -178,6 +180,15 @@ struct EndpointDirectory: Sendable {
             return false
         }
         return leader != nil || blindCount < Self.maximumBlindCount
+    }
+
+    /// The writes to report now. The leader is told only if another node is clearly nearer.
+    mutating func takeReport(now: Duration) -> (leader: String, nearest: String, count: UInt32)? {
+        guard let count = reports.take(now: now), let leader, let nearest,
+            let far = entries.first(where: { $0.endpoint == leader })?.roundTrip,
+            let near = entries.first(where: { $0.endpoint == nearest })?.roundTrip, far - near > Self.ownDataCenter
+        else { return nil }
+        return (leader, nearest, count)
     }
 
     /// The nodes to connect to in the background: the leader, and any that may be nearer than all that answer.

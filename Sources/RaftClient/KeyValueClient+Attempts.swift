@@ -149,12 +149,32 @@ extension KeyValueClient {
             for endpoint in directory.withLock({ $0.dials(now: now) }) {
                 pool.prepare(endpoint, purpose: method.purpose)
             }
+            reportWrites(now: now)
         }
         guard let endpoint = first ?? usual,
             let channel = pool.openChannel(to: endpoint, purpose: method.purpose),
             !channel.isInDoubt || endpoints.count == 1
         else { return nil }
         return NodeFinder.Place(endpoint: endpoint, channel: channel)
+    }
+
+    /// Tells a distant leader which member is nearest to this client. A lost report does not matter.
+    private func reportWrites(now: Duration) {
+        guard let report = directory.withLock({ $0.takeReport(now: now) }),
+            let nearest = pool.openChannel(to: report.nearest, purpose: .client)?.node,
+            let leader = pool.openChannel(to: report.leader, purpose: .client)?.direct
+        else { return }
+        let request = ReportWritesRequest(nearest: nearest, count: report.count).encoded()
+        leader.call(ClientMethods.reportWrites, request, timeout: options.readAttemptTimeout, endsInDoubt: false) {
+            [directory] result in
+            let isUnwanted =
+                switch result {
+                case .success(let answer): (try? ReportWritesResponse(decoding: answer))?.isWanted != true
+                // Nodes of older releases do not have the method.
+                case .failure(let status): status.code == .unimplemented
+                }
+            if isUnwanted { directory.withLock { $0.reports.noteUnwanted(now: now) } }
+        }
     }
 
     /// Looks at all connections.
@@ -166,8 +186,12 @@ extension KeyValueClient {
 
     /// Remembers the leader. Neither a read nor a forwarded write proves that the node leads.
     func note(_ place: NodeFinder.Place, served method: Method, isRead: Bool) {
-        guard !isRead, !place.forwards, !(options.forwardsWrites && ClientMethods.canForward(method)) else { return }
-        directory.withLock { $0.leads(place.endpoint) }
+        let isWrite = ClientMethods.canForward(method)
+        guard !isRead, !place.forwards, !(options.forwardsWrites && isWrite) else { return }
+        directory.withLock { directory in
+            directory.leads(place.endpoint)
+            if isWrite { directory.reports.noteWrite() }
+        }
     }
 
     /// Notes what a failed attempt says about its node.

@@ -176,6 +176,11 @@ struct ServeOptions: ParsableArguments {
     var preferenceInterval: String?
     @Option(
         help: ArgumentHelp(
+            "While this node leads, transfer leadership to another zone once two thirds of the writes have come from there for this long, such as 1m. Give it to every member. A preferred zone or member has precedence. Default: never.  [RAFT_FOLLOW_WRITES]",
+            valueName: "time"))
+    var followWrites: String?
+    @Option(
+        help: ArgumentHelp(
             "The maximum rate at which to send a snapshot to one member, in bytes per second. Default: no limit.  [RAFT_SNAPSHOT_RATE]",
             valueName: "n"))
     var snapshotRate: String?
@@ -366,6 +371,12 @@ struct ServeOptions: ParsableArguments {
         if let time = try values.time(steadyAfter, "--steady-after") { configuration.steadyInterval = time }
         if let time = try values.time(preferenceInterval, "--preference-interval") {
             configuration.preferenceInterval = time
+        }
+        if let period = try values.time(followWrites, "--follow-writes") {
+            guard ServerConfiguration.followingPeriods.contains(period) else {
+                throw Failure(.usage, "--follow-writes \(period.formatted): must be 10s to 1d")
+            }
+            configuration.followsWritesAfter = period
         }
         if let heartbeat = try values.time(heartbeat, "--heartbeat", maximumDays: 1) {
             configuration.heartbeatInterval = heartbeat

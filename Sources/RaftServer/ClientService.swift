@@ -15,6 +15,8 @@ struct ClientService: Sendable {
     let leases: LeaseExpirer
     /// Forwards a call to the leader; nil if this node cannot forward calls.
     let forwardToLeader: ForwardToLeader?
+    /// Nil unless leadership follows the writes.
+    let placement: LeaderPlacement?
     let newest = NewestRevision()
 
     /// The timeout of a read whose caller gives none.
@@ -31,6 +33,7 @@ struct ClientService: Sendable {
         table.register(ClientMethods.txn) { transact($0) }
         table.register(ClientMethods.compact) { compact($0) }
         table.register(ClientMethods.awaitCopies) { awaitCopies($0) }
+        table.register(ClientMethods.reportWrites) { reportWrites($0) }
         watches.offer(&table)
         offerLeases(&table)
         offerSessions(&table)

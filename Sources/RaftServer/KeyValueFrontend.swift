@@ -48,10 +48,11 @@ package final class KeyValueFrontend: Sendable {
     ///   - passOn: forwards calls that only the leader can serve and that are not commands; nil if that is not
     ///     possible.
     ///   - spans: records the traced calls; the same as the node's ``Configuration/tracer``. Nil for no tracing.
+    ///   - placement: receives the clients' reports of their writes; nil if they are not used.
     ///   - now: returns the time since a fixed point. Leases are measured with it.
     package init(
         node: RaftNode<KeyValueMachine>, _ limits: Limits, forwardToLeader: ForwardToLeader? = nil,
-        spans: SpanRecorder? = nil, now: @escaping @Sendable () -> Duration
+        spans: SpanRecorder? = nil, placement: LeaderPlacement? = nil, now: @escaping @Sendable () -> Duration
     ) {
         self.spans = spans
         watches = WatchHub(
@@ -63,7 +64,7 @@ package final class KeyValueFrontend: Sendable {
         service = ClientService(
             node: node, maximumValueBytes: limits.maximumValueBytes,
             maximumTransactionCount: limits.maximumTransactionCount, watches: watches, leases: leases,
-            forwardToLeader: forwardToLeader)
+            forwardToLeader: forwardToLeader, placement: placement)
     }
 
     /// The newest revision that clients of this node have seen.

@@ -128,6 +128,9 @@ public final class NodeService: Sendable {
         settings.snapshotPolicy = SnapshotPolicy(logBytes: ServerConfiguration.snapshotLogBytes)
         settings.maximumCommandBytes = ServerConfiguration.maximumCommandBytes
         try settings.validate()
+        if let period = configuration.followsWritesAfter, !ServerConfiguration.followingPeriods.contains(period) {
+            throw RaftError(.invalidConfiguration, "followsWritesAfter is \(period); it must be 10 seconds to a day")
+        }
         return settings
     }
 
@@ -211,12 +214,16 @@ public final class NodeService: Sendable {
             machine.observer = { relay.notify($0) }
             let transport = TLSTransport(
                 server: server, tls: tls, loop: loop, bulk: eventLoops.bulk.next(), limits: configuration.limits)
+            let placement = configuration.followsWritesAfter.map {
+                LeaderPlacement(period: $0, steadyInterval: configuration.steadyInterval, logger: logger)
+            }
             let node = try RaftNode(
                 configuration: settings, machine: machine, store: OpenedLog(log, recovered),
                 transport: transport, loops: loops,
                 bootstrap: isNew && configuration.firstStart == .bootstrap ? configuration.members : nil,
                 snapshots: snapshots, peers: try directory.peers(),
-                refusesForwarded: { [callers = ForwardedCallers(cluster: configuration.cluster)] _, caller in
+                refusesForwarded: { [callers = ForwardedCallers(cluster: configuration.cluster)] member, caller in
+                    placement?.noteWrites(1, near: member)
                     guard let caller else { return "the forwarded write does not name its client" }
                     return callers.refusal(identity: caller.identity, method: caller.method)
                 },
@@ -226,7 +233,8 @@ public final class NodeService: Sendable {
                 transport.forwardToLeader(call, to: leader.id, at: address, or: refusal)
             }
             let front = KeyValueFrontend(
-                node: node, KeyValueFrontend.Limits(configuration), forwardToLeader: forwardToLeader, spans: spans
+                node: node, KeyValueFrontend.Limits(configuration), forwardToLeader: forwardToLeader, spans: spans,
+                placement: placement
             ) {
                 loop.now
             }
@@ -259,7 +267,7 @@ public final class NodeService: Sendable {
                 backups: backups?.maker, backupTurns: turns, now: { loop.now }
             ).offer(on: server)
             try await node.start()
-            let periodicTasks = PeriodicTasks(front, backups, on: loop.eventLoop)
+            let periodicTasks = PeriodicTasks(front, backups, placement, node, on: loop)
             certificates.watcher.start { [weak node] in node?.announceCertificates($0, isUsed: $1) }
             metrics?.open(node, server, tls, directory, backups?.maker)
             listeners.health?.open(Readiness(node, isWitness: isWitness).check)
@@ -383,40 +391,6 @@ private struct Certificates: Sendable {
     func stop() {
         watcher.stop()
         loop.stop()
-    }
-}
-
-/// The periodic work for watches, leases, the history and backups.
-private struct PeriodicTasks: Sendable {
-    private let front: KeyValueFrontend
-    private let backups: RegularBackups?
-    private let tasks: [RepeatedTask]
-
-    init(_ front: KeyValueFrontend, _ backups: RegularBackups?, on loop: any EventLoop) {
-        self.front = front
-        self.backups = backups
-        func every(
-            _ interval: Duration, atOnce: Bool = false, _ body: @escaping @Sendable () -> Void
-        ) -> RepeatedTask {
-            let amount = TimeAmount.milliseconds(Int64(interval / .milliseconds(1)))
-            return loop.scheduleRepeatedTask(initialDelay: atOnce ? .zero : amount, delay: amount) { _ in body() }
-        }
-        var tasks = [
-            every(KeyValueFrontend.interval) { front.check() },
-            every(KeyValueFrontend.leaseInterval) { front.checkLeases() },
-            every(KeyValueFrontend.historyInterval) { front.checkHistory() },
-        ]
-        if let maker = backups?.maker {
-            // At once, because whoever has just started the node wants to know whether the folder is wrong.
-            tasks.append(every(maker.interval, atOnce: true) { maker.check() })
-        }
-        self.tasks = tasks
-    }
-
-    func stop() {
-        for task in tasks { task.cancel() }
-        backups?.stop()
-        front.stop()
     }
 }
 

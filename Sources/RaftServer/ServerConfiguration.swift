@@ -76,6 +76,11 @@ public struct ServerConfiguration: Sendable {
     public var promotesLearners = false
     public var steadyInterval: Duration = .seconds(5)
     public var preferenceInterval: Duration = .seconds(5)
+    /// While this node leads, it transfers leadership to another zone once two thirds of the writes have come from there for
+    /// this long. Within ``followingPeriods``; nil for never. Has no effect while a zone or a member is preferred.
+    public var followsWritesAfter: Duration?
+    /// The valid range. Clients report their writes about once a second, so shorter periods would be decided by chance.
+    public static let followingPeriods = Duration.seconds(10)...Duration.seconds(86_400)
     /// The maximum rate at which a snapshot is sent to one member, in bytes per second and within ``snapshotRates``;
     /// nil for no limit.
     public var maximumSnapshotBytesPerSecond: Int?

@@ -46,6 +46,31 @@ struct LeaderTests {
         for key in ["a", "b", "c", "d"] { #expect(try await cluster.run("get", key).code == 0) }
     }
 
+    @Test("With --follow-writes, leadership moves to the zone whose member forwards the writes")
+    func followsWrites() async throws {
+        let cluster = try await ServedCluster(3, electionTimeout: .seconds(2))
+        for id in 1...3 {
+            try await cluster.start(
+                id, data: "data-\(id)", "--bootstrap", "--members", cluster.members, "--zone", "zone-\(id)",
+                "--follow-writes", "10s", "--steady-after", "1s")
+        }
+        try await cluster.putUntilDone("a", "1")
+        let first = try #require(
+            try leadership(try await cluster.run("leader", "show", "-o", "json", "--timeout", "30s")).leader)
+        let busy = first % 3 + 1
+        let load = try RaftProgram.start(
+            [
+                "bench", "put", "--forward", "--rate", "50", "--clients", "8", "--seconds", "600", "--context",
+                cluster.file("only-\(busy).json"),
+            ], in: cluster.directory.path)
+        defer { load.signal(SIGKILL) }
+        try await eventually("node \(busy) leads") {
+            let shown = try await cluster.run("leader", "show", "-o", "json")
+            return (try? leadership(shown))?.leader == busy
+        }
+        #expect((1...3).contains { cluster.log(of: $0).contains("came from zone zone-\(busy)") })
+    }
+
     @Test("60: leadership moves to the chosen node, refusals give the reason, and no write is lost")
     func transfers() async throws {
         let cluster = try await DevCluster()

@@ -159,6 +159,7 @@ final class FakeChannel: Channel, DirectChannel {
     var isOpen: Bool { isBroken.withLock { !$0 } }
     var isInDoubt: Bool { cluster.doubts(endpoint) }
     var roundTrip: Duration? { cluster.distance(endpoint) }
+    var node: NodeID? { UInt64(endpoint).map { NodeID($0) } }
     func call(_ method: Method, _ request: [UInt8], timeout: Duration) async throws(RPCStatus) -> [UInt8] {
         await cluster.passStall(method.name)
         guard isOpen else { throw RPCStatus(.unavailable, "closed", wasSent: false) }

@@ -64,6 +64,15 @@ struct ServeOptionsTests {
         #expect(other.zone == "paris" && other.isWitness && !other.compressesForDistantMembers)
     }
 
+    @Test("Leadership follows the writes only on request, and not within seconds")
+    func followWrites() throws {
+        #expect(try configuration(Self.complete).followsWritesAfter == nil)
+        let following = try configuration(Self.complete, environment: ["RAFT_FOLLOW_WRITES": "2m"])
+        #expect(following.followsWritesAfter == .seconds(120))
+        let error = #expect(throws: Failure.self) { try configuration(Self.complete + ["--follow-writes", "9s"]) }
+        #expect(error?.message.contains("must be 10s to 1d") == true)
+    }
+
     @Test("If revocation is checked, a missing list means refusal unless configured otherwise")
     func lists() throws {
         #expect(try configuration(Self.complete).crl == nil)

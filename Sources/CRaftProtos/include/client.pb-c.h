@@ -38,6 +38,8 @@ typedef struct Raft__Client__V1__CompactRequest Raft__Client__V1__CompactRequest
 typedef struct Raft__Client__V1__CompactResponse Raft__Client__V1__CompactResponse;
 typedef struct Raft__Client__V1__AwaitCopiesRequest Raft__Client__V1__AwaitCopiesRequest;
 typedef struct Raft__Client__V1__AwaitCopiesResponse Raft__Client__V1__AwaitCopiesResponse;
+typedef struct Raft__Client__V1__ReportWritesRequest Raft__Client__V1__ReportWritesRequest;
+typedef struct Raft__Client__V1__ReportWritesResponse Raft__Client__V1__ReportWritesResponse;
 typedef struct Raft__Client__V1__GrantLeaseRequest Raft__Client__V1__GrantLeaseRequest;
 typedef struct Raft__Client__V1__LeaseRequest Raft__Client__V1__LeaseRequest;
 typedef struct Raft__Client__V1__LeaseResponse Raft__Client__V1__LeaseResponse;
@@ -511,6 +513,39 @@ struct  Raft__Client__V1__AwaitCopiesResponse
 #define RAFT__CLIENT__V1__AWAIT_COPIES_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__client__v1__await_copies_response__descriptor) \
      }
+
+
+/*
+ * Tells a distant leader where a client's writes come from, so that leadership can follow them. At most once a second.
+ */
+struct  Raft__Client__V1__ReportWritesRequest
+{
+  ProtobufCMessage base;
+  /*
+   * The id of the member that is nearest to the client.
+   */
+  uint64_t nearest;
+  /*
+   * The number of writes since the last report, without those that another member has forwarded.
+   */
+  uint32_t count;
+};
+#define RAFT__CLIENT__V1__REPORT_WRITES_REQUEST__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&raft__client__v1__report_writes_request__descriptor) \
+    , 0, 0 }
+
+
+struct  Raft__Client__V1__ReportWritesResponse
+{
+  ProtobufCMessage base;
+  /*
+   * Whether this node uses the reports. If not, the client sends it no more for five minutes.
+   */
+  protobuf_c_boolean wanted;
+};
+#define RAFT__CLIENT__V1__REPORT_WRITES_RESPONSE__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&raft__client__v1__report_writes_response__descriptor) \
+    , 0 }
 
 
 /*
@@ -1219,6 +1254,44 @@ Raft__Client__V1__AwaitCopiesResponse *
 void   raft__client__v1__await_copies_response__free_unpacked
                      (Raft__Client__V1__AwaitCopiesResponse *message,
                       ProtobufCAllocator *allocator);
+/* Raft__Client__V1__ReportWritesRequest methods */
+void   raft__client__v1__report_writes_request__init
+                     (Raft__Client__V1__ReportWritesRequest         *message);
+size_t raft__client__v1__report_writes_request__get_packed_size
+                     (const Raft__Client__V1__ReportWritesRequest   *message);
+size_t raft__client__v1__report_writes_request__pack
+                     (const Raft__Client__V1__ReportWritesRequest   *message,
+                      uint8_t             *out);
+size_t raft__client__v1__report_writes_request__pack_to_buffer
+                     (const Raft__Client__V1__ReportWritesRequest   *message,
+                      ProtobufCBuffer     *buffer);
+Raft__Client__V1__ReportWritesRequest *
+       raft__client__v1__report_writes_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   raft__client__v1__report_writes_request__free_unpacked
+                     (Raft__Client__V1__ReportWritesRequest *message,
+                      ProtobufCAllocator *allocator);
+/* Raft__Client__V1__ReportWritesResponse methods */
+void   raft__client__v1__report_writes_response__init
+                     (Raft__Client__V1__ReportWritesResponse         *message);
+size_t raft__client__v1__report_writes_response__get_packed_size
+                     (const Raft__Client__V1__ReportWritesResponse   *message);
+size_t raft__client__v1__report_writes_response__pack
+                     (const Raft__Client__V1__ReportWritesResponse   *message,
+                      uint8_t             *out);
+size_t raft__client__v1__report_writes_response__pack_to_buffer
+                     (const Raft__Client__V1__ReportWritesResponse   *message,
+                      ProtobufCBuffer     *buffer);
+Raft__Client__V1__ReportWritesResponse *
+       raft__client__v1__report_writes_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   raft__client__v1__report_writes_response__free_unpacked
+                     (Raft__Client__V1__ReportWritesResponse *message,
+                      ProtobufCAllocator *allocator);
 /* Raft__Client__V1__GrantLeaseRequest methods */
 void   raft__client__v1__grant_lease_request__init
                      (Raft__Client__V1__GrantLeaseRequest         *message);
@@ -1575,6 +1648,12 @@ typedef void (*Raft__Client__V1__AwaitCopiesRequest_Closure)
 typedef void (*Raft__Client__V1__AwaitCopiesResponse_Closure)
                  (const Raft__Client__V1__AwaitCopiesResponse *message,
                   void *closure_data);
+typedef void (*Raft__Client__V1__ReportWritesRequest_Closure)
+                 (const Raft__Client__V1__ReportWritesRequest *message,
+                  void *closure_data);
+typedef void (*Raft__Client__V1__ReportWritesResponse_Closure)
+                 (const Raft__Client__V1__ReportWritesResponse *message,
+                  void *closure_data);
 typedef void (*Raft__Client__V1__GrantLeaseRequest_Closure)
                  (const Raft__Client__V1__GrantLeaseRequest *message,
                   void *closure_data);
@@ -1651,6 +1730,8 @@ extern const ProtobufCMessageDescriptor raft__client__v1__compact_request__descr
 extern const ProtobufCMessageDescriptor raft__client__v1__compact_response__descriptor;
 extern const ProtobufCMessageDescriptor raft__client__v1__await_copies_request__descriptor;
 extern const ProtobufCMessageDescriptor raft__client__v1__await_copies_response__descriptor;
+extern const ProtobufCMessageDescriptor raft__client__v1__report_writes_request__descriptor;
+extern const ProtobufCMessageDescriptor raft__client__v1__report_writes_response__descriptor;
 extern const ProtobufCMessageDescriptor raft__client__v1__grant_lease_request__descriptor;
 extern const ProtobufCMessageDescriptor raft__client__v1__lease_request__descriptor;
 extern const ProtobufCMessageDescriptor raft__client__v1__lease_response__descriptor;

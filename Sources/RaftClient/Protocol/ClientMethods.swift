@@ -24,6 +24,7 @@ package enum ClientMethods {
     package static let keepSession = client(17, "KeepSession")
     package static let closeSession = client(18, "CloseSession")
     package static let readTrace = client(20, "ReadTrace", roles: readers)
+    package static let reportWrites = client(21, "ReportWrites")
     package static let listSessions = Method(
         id: 16, name: "raft.admin.v1.Node/ListSessions", purpose: .admin, roles: [.admin])
     package static let status = Method(

@@ -126,6 +126,8 @@ enum ClientTargets {
             RequestBackupTurnRequest(
                 interval: .seconds(3600), newestAge: .seconds(60), isWriting: false, isReady: true)),
         Kind(RequestBackupTurnResponse.self, RequestBackupTurnResponse(through: 7)),
+        Kind(ReportWritesRequest.self, ReportWritesRequest(nearest: 3, count: 200)),
+        Kind(ReportWritesResponse.self, ReportWritesResponse(isWanted: true)),
     ]
 
     /// Watch messages, outputs of session commands, and the records of a snapshot. The records arrive in chunks and
@@ -254,5 +256,7 @@ extension LeaseResponse: ClientMessage {}
 extension ListLeasesResponse: ClientMessage {}
 extension QueryRequest: ClientMessage {}
 extension KeyQueryResult: ClientMessage {}
+extension ReportWritesRequest: ClientMessage {}
+extension ReportWritesResponse: ClientMessage {}
 extension LeaseStatusRequest: ClientMessage {}
 extension LeaseStatusResponse: ClientMessage {}
