@@ -43,6 +43,8 @@ extension Simulation {
         guard let configuration = leader(of: core)?.node?.status.configuration else { return "there is no leader" }
         // Not recorded as long as a member has never answered: it might run a release that cannot read them.
         guard let timing = configuration.policy.timing else { return nil }
+        // A sole voter has no round trips to derive timers from, and nobody waits for them.
+        guard configuration.voters.count > 1 else { return nil }
         let bounds = profile.layout.timingBounds
         let window = configuration.leaseWindow ?? .zero
         // Twice the longest round trip, four times. Messages also wait for the loops of both nodes.

@@ -15,9 +15,9 @@ extension SafetyChecker {
     /// be committed. If these nodes are no majority in that configuration either, nobody is elected.
     ///
     /// A witness never campaigns, and votes for nobody who lacks an entry that it knows of. If it knows more than all
-    /// others of these nodes, they must be a majority without it.
+    /// voters with data among these nodes, they must be a majority without it. That excuse ends when no node is missing.
     func canElect(_ given: [NodeID]) -> Bool {
-        let ids = witnesses.isEmpty ? given : votersForData(among: given)
+        let ids = witnesses.isEmpty || nodes.allSatisfy(given.contains) ? given : votersForData(among: given)
         func isDecided(_ configuration: ClusterConfiguration) -> Bool { configuration.isDecided { ids.contains($0) } }
         guard let committed = committedConfiguration, isDecided(committed) else { return false }
         let furthest = ids.map { logEnd(of: $0) }.max() ?? .zero
@@ -38,10 +38,10 @@ extension SafetyChecker {
         }
     }
 
-    /// These nodes without the witnesses that may know of entries that no other of them surely has.
+    /// These nodes without the witnesses that may know of entries that no possible leader among them surely has.
     private func votersForData(among ids: [NodeID]) -> [NodeID] {
         let furthest =
-            ids.filter { !witnesses.contains($0) }.map { id in
+            ids.filter { !witnesses.contains($0) && committedConfiguration?.isVoter($0) == true }.map { id in
                 // An interrupted truncation may have reached the disk.
                 torn(on: id).reduce(logEnd(of: id)) { end, operation in
                     if case .truncate(let last) = operation { min(end, last) } else { end }

@@ -49,10 +49,11 @@ extension SafetyChecker {
                 "I3",
                 "witness \(node) stored entry \(entry.id) after one of term \(last), other nodes after one of \(other)")
         }
-        // The node that sent this entry has the configuration before it, too. So it knew that the receiver is a witness,
-        // unless that was removed since, and joins anew.
-        let configuration = mirror.configurations.last.flatMap { configurations[$0] }
-        let isKnown = configuration?.isWitness(node) == true && committedConfiguration?.isWitness(node) != false
+        // The node that sent this entry has the configuration before it, too.
+        var isKnown: Bool {
+            guard let id = mirror.configurations.last, configurations[id]?.isWitness(node) == true else { return false }
+            return hasStayedWitness(node, after: id)
+        }
         let isBlank = entry.kind == .configuration || (entry.kind == .blank && entry.payload.isEmpty)
         if !isBlank, isKnown {
             fail("I35", "node \(node) is a witness, but stored the content of entry \(entry.id)")
@@ -63,6 +64,14 @@ extension SafetyChecker {
             fail("I35", "witness \(node) stored entry \(entry.id), which is on the disk of no node with data")
         }
         return prefix ?? 0
+    }
+
+    /// Whether every committed configuration after this one names the node as a witness. One that was removed and joins anew
+    /// is an ordinary learner until the leader has heard otherwise, and what is sent meanwhile may arrive later.
+    private func hasStayedWitness(_ node: NodeID, after id: LogID) -> Bool {
+        history(of: configurations, through: committedMembers).allSatisfy {
+            $0.index <= id.index || configurations[$0]?.isWitness(node) == true
+        }
     }
 
     /// I35: a witness never campaigns. I36: judges what was acknowledged before this status.
@@ -82,7 +91,9 @@ extension SafetyChecker {
 
     /// I35: the snapshots of a witness contain no state.
     func checkWitness(_ manifest: SnapshotManifest, on node: NodeID) {
-        guard witnesses.contains(node), manifest.byteCount > 0, manifest.configuration.isWitness(node) else { return }
+        guard witnesses.contains(node), manifest.byteCount > 0, manifest.configuration.isWitness(node),
+            hasStayedWitness(node, after: manifest.configurationID)
+        else { return }
         fail("I35", "node \(node) is a witness, but stored the state of a \(manifest)")
     }
 
