@@ -42,6 +42,7 @@ extension LeaderRules {
             effects.add(.fail([order.call], error))
         case .unchanged:
             if case .redirect(let voters)? = order.request.membership {
+                if let refusal = lackOfData(among: voters) { return effects.add(.fail([order.call], refusal)) }
                 if !order.isForced,
                     let next = MembershipChange.end(of: configuration, requestedVoters: voters.sorted()),
                     let refusal = lostQuorum(of: next, state)
@@ -58,6 +59,9 @@ extension LeaderRules {
         case .next(let next):
             if !order.isForced, next.voterSets != configuration.voterSets, let refusal = lostQuorum(of: next, state) {
                 state.settings.reached(.changeRefusedForQuorum)
+                return effects.add(.fail([order.call], refusal))
+            }
+            if next.isJoint, let refusal = lackOfData(among: next.voterSets[1]) {
                 return effects.add(.fail([order.call], refusal))
             }
             if !order.isForced, next.policy.durableZones > configuration.policy.durableZones,
@@ -190,6 +194,11 @@ extension LeaderRules {
             else { return }
             // This is the last point at which the change can still be undone.
             guard lostQuorum(of: next, state) == nil else { return }
+            // A new voter may have said only now that it is a witness.
+            if let refusal = next.voterSets.compactMap(lackOfData).first {
+                membershipWork.undoReason = refusal
+                return undoVoterChange(&state, &effects)
+            }
             if membershipWork.requestedVoters.take() != nil { state.settings.reached(.changeRedirected) }
             return enter(next, &state, &effects)
         }

@@ -156,20 +156,25 @@ extension LeaderRules {
     /// replaces a copy of the data, and any of them can be elected. Otherwise it learns what this leader has on disk, and its
     /// vote lets nobody lead who lacks an entry that it has acknowledged. It never learns more: if this leader restarted
     /// without the entry, the two could elect nobody.
+    ///
+    /// A leader that has given up its vote will not campaign again, so its copy is of no use in an election. The witness then
+    /// learns only what a voter with data has.
     private func lastForWitness(_ state: borrowing NodeState) -> LogIndex {
         let durable = state.durableIndex
         guard let configuration = state.membership.current else { return durable }
         var held = durable
         let (me, now, limit) = (state.me, state.now, state.timing.electionTimeout.lowerBound)
         var current: [NodeID] = [me]
+        var furthest = configuration.isVoter(me) ? durable : 0
         for peer in progress where !peer.isWitness && configuration.isVoter(peer.peer) {
+            furthest = max(furthest, peer.matchIndex)
             guard peer.state == .replicate, peer.hasAnswered(within: limit, now: now), isNearEnd(peer, state) else {
                 continue
             }
             current.append(peer.peer)
             held = min(held, peer.matchIndex)
         }
-        return VoterQuorum(configuration).isReached(where: current.contains) ? held : durable
+        return VoterQuorum(configuration).isReached(where: current.contains) ? held : min(durable, furthest)
     }
 
     /// Chooses the peers in the same distant zone that need the same entries, and counts those as sent.

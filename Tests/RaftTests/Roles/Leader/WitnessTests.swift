@@ -42,6 +42,29 @@ struct WitnessTests {
         #expect(desk.commitIndex == desk.state.log.last.index)
     }
 
+    @Test("A leader that has given up its vote tells the witness only what a voter with data has")
+    func demotedLeader() throws {
+        let desk = try leader { $0.timingBounds = nil }
+        desk.step([LeaderRulesMembershipTests.change(.demote(1), Caller())])
+        for _ in 0..<3 where desk.state.membership.current?.isVoter(1) == true {
+            desk.step([.durable(desk.lastWrite!), Places.acknowledges(2, desk)])
+            desk.step([Places.acknowledges(3, desk)])
+        }
+        try #require(desk.state.membership.current?.voterSets == [[2, 3]])
+        let held = Places.progress(2, desk).matchIndex
+        desk.step([.command("a")])
+        desk.step([.durable(desk.lastWrite!)])
+        // Node 2 answers heartbeats, but stores nothing.
+        for _ in 0..<11 {
+            desk.now += .ms(100)
+            desk.step([2, 3].map { Places.beats($0, desk) } + [.tick])
+        }
+        #expect(desk.state.durableIndex > held)
+        #expect(Places.progress(3, desk).nextIndex == held.next, "it would refuse its vote to node 2 for ever")
+        let told = appends(3, desk.step([Places.acknowledges(2, desk)]).acts)
+        #expect(told.flatMap(\.entries).last?.last.index == desk.state.log.last.index)
+    }
+
     @Test("A member with data whose disk hangs counts as down, although it answers heartbeats")
     func hungDisk() throws {
         let desk = try leader { $0.timingBounds = nil }
@@ -134,6 +157,22 @@ struct WitnessTests {
         #expect(told.flatMap(\.entries).map { $0.kind(at: 0) } == [.command])
         Places.pass(.ms(100), desk, answering: [2: .ms(1), 3: .ms(1)])
         #expect(desk.state.membership.current?.isWitness(3) == true)
+    }
+
+    @Test("A witness does not become the only voter, even before it is recorded", arguments: [true, false])
+    func onlyVoter(isKnownBefore: Bool) throws {
+        let desk = try leader(isRecorded: false)
+        let caller = Caller()
+        if isKnownBefore { desk.step([Places.beats(3, desk, isWitness: true)]) }
+        desk.step([LeaderRulesMembershipTests.change(.replaceVoters([3], keepingOthers: true), caller)])
+        #expect(desk.state.membership.current?.isJoint == !isKnownBefore)
+        desk.step([Places.beats(3, desk, isWitness: true)])
+        for _ in 0..<3 where caller.error == nil {
+            desk.step([.durable(desk.lastWrite!), Places.acknowledges(2, desk)])
+            desk.step([Places.acknowledges(3, desk)])
+        }
+        #expect(caller.error?.message.contains("only witnesses") == true)
+        #expect(desk.state.membership.current?.voterSets == [[1, 2, 3]])
     }
 
     @Test("Leadership never goes to a witness, neither on request nor when the leader stops")
