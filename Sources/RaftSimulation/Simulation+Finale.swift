@@ -147,7 +147,7 @@ extension Simulation {
         network.setCut([])
         workload.isActive = false
         workload.beginAudit(writes: 10, through: core)
-        try wait(until: auditDeadline(core), "L2", "ten writes and reads did not succeed") {
+        try wait(until: backlogDeadline(core), "L2", "ten writes and reads did not succeed") {
             [self] in workload.auditIsDone
         }
         try converge(core, "L4", "the logs did not converge")

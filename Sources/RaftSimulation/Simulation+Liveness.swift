@@ -29,7 +29,7 @@ extension Simulation {
 
         guest?.beginAudit(writes: 10, through: core.map(\.id))
         if guest == nil { workload.beginAudit(writes: 10, through: core) }
-        try wait(until: auditDeadline(core), "L2", "ten writes and reads did not succeed") {
+        try wait(until: backlogDeadline(core), "L2", "ten writes and reads did not succeed") {
             [self] in guest?.auditIsDone ?? workload.auditIsDone
         }
         if let guest { try come(of: guest, on: core) }
@@ -43,9 +43,9 @@ extension Simulation {
         try checkHistory()
     }
 
-    /// When the last writes and reads must have succeeded. They queue behind the entries that a node lacks, and with the
+    /// When the nodes must have caught up, and served the calls that queue behind the entries that one of them lacks. With the
     /// smallest limits each of those takes a round trip between zones. As much again is allowed for repeated calls.
-    func auditDeadline(_ core: [SimulatedNode]) -> Instant {
+    func backlogDeadline(_ core: [SimulatedNode]) -> Instant {
         let ends = core.compactMap { $0.node?.status.last.index }
         // After a recovery, indexes have a gap that is no backlog.
         let backlog = min((ends.max() ?? 0).distance(above: ends.min() ?? 0), 10_000)
@@ -159,7 +159,7 @@ extension Simulation {
 
     /// L4: all nodes have the same log, have applied all of it, and are in the same term and configuration.
     func converge(_ core: [SimulatedNode], _ invariant: String, _ what: String) throws(Violation) {
-        try wait(until: scheduler.now + timeout * 50 + .seconds(10), invariant, what) {
+        try wait(until: backlogDeadline(core), invariant, what) {
             let statuses = core.compactMap { $0.node?.status }
             guard statuses.count == core.count, statuses.filter({ $0.role == .leader }).count == 1,
                 let first = statuses.first

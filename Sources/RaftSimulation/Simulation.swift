@@ -287,6 +287,16 @@ public final class Simulation {
         return checker.canServe(others.map(\.id))
     }
 
+    /// Whether a majority of the initial members would be without data, and one of them bootstrapped again. They would elect
+    /// a leader of their own, and no rule can prevent that.
+    private func wouldBeginSecondHistory(emptying id: NodeID, isBootstrapped: Bool) -> Bool {
+        let empty = nodes.prefix(profile.nodeCount).filter { node in
+            node.id == id || checker.withoutMemory.contains(node.id) && checker.mirrors[node.id]!.entries.count <= 1
+        }
+        return empty.count * 2 > profile.nodeCount
+            && empty.contains { $0.id == id ? isBootstrapped : $0.members != nil }
+    }
+
     /// Makes a fault happen. Does nothing if the fault does not apply at the moment, such as a crash of a stopped node.
     func happen(_ fault: Fault) {
         say(fault.description)
@@ -296,6 +306,8 @@ public final class Simulation {
         case .loseDisk(let id):
             // The others must have met this incarnation of the node. Otherwise they could not recognize the next one.
             guard node(id)?.isRotten == false, isExpendable(id), checker.isKnown(id) else { return }
+            if wouldBeginSecondHistory(emptying: id, isBootstrapped: node(id)?.members != nil) { return }
+        case .addAnew(let id, _): if wouldBeginSecondHistory(emptying: id, isBootstrapped: false) { return }
         case .rot(let id, _, _, _), .crashAtInstall(let id, _, _):
             // Bits rot on so few nodes that every committed entry keeps an intact copy, unless the run is about that
             // (like the ClusterFaultAtlas of TigerBeetle's simulator).
