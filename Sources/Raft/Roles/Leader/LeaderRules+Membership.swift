@@ -401,6 +401,10 @@ extension LeaderRules {
         }
         progress.sort { $0.peer < $1.peer }
         noteZones(configuration, state)
+        // The version may rise as soon as the last member of an older release is removed, while its stream is still open.
+        for at in progress.indices where !peers.contains(progress[at].peer) && !progress[at].isIncompatible {
+            checkVersions(at, state, &effects)
+        }
         effects.add(.setStreams(to: progress.map(\.peer)))
     }
 

@@ -66,6 +66,18 @@ struct LeaderRulesVersionsTests {
         #expect(policy(unknown) == .init())
     }
 
+    @Test("The last old member does not get the version that its removal allows")
+    func removed() {
+        let desk = leader([2: Self.new, 3: Self.old])
+        _ = ask(.membership(.remove(3)), desk)
+        // Node 3 does not answer, so its stream stays open for an election timeout.
+        let acts = Places.pass(.ms(600), desk, answering: [2: .ms(1)])
+        #expect(policy(desk)?.version == .newest && desk.rules.progress.map(\.peer) == [2, 3])
+        let later = acts + desk.step([Places.acknowledges(3, desk)]).acts
+        let sent = LeaderRulesPeersTests.appends(3, later).map(\.last.index)
+        #expect(!sent.isEmpty && sent.allSatisfy { $0 < desk.state.membership.currentID.index })
+    }
+
     @Test("A member that comes back as an older release keeps the version where it is")
     func downgrade() {
         let desk = leader([2: Self.new, 3: Self.new]) { $0.applicationVersion = 0 }
