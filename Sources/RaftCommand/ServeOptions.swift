@@ -176,7 +176,7 @@ struct ServeOptions: ParsableArguments {
     var preferenceInterval: String?
     @Option(
         help: ArgumentHelp(
-            "While this node leads, transfer leadership to another zone once two thirds of the writes have come from there for this long, such as 1m. Give it to every member. A preferred zone or member has precedence. Default: never.  [RAFT_FOLLOW_WRITES]",
+            "While this node leads, transfer leadership to another zone once two thirds of the writes have come from there for this long: 10s to 1d. Give it to every member. A preferred zone or member has precedence. Off by default.  [RAFT_FOLLOW_WRITES]",
             valueName: "time"))
     var followWrites: String?
     @Option(

@@ -287,6 +287,9 @@ public final class NodeService: Sendable {
     /// The answer of a witness to every client: it has no data, but knows who leads.
     private static func refusal(of witness: RaftNode<KeyValueMachine>?) -> RPCStatus {
         let status = witness?.status
+        if let status, let reason = status.noLeaderReason {
+            return RPCStatus(RaftError(.notLeader, "node \(status.id), a witness, knows no leader: \(reason)"))
+        }
         return RPCStatus(
             RaftError(
                 .notLeader, "node \(status?.id ?? 0) is a witness and holds no data; ask another member",

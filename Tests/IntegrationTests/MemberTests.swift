@@ -93,7 +93,7 @@ struct MemberTests {
         #expect(try await four.ending().code == 0)
     }
 
-    @Test("The list of members warns of a mistyped address until it is corrected")
+    @Test("The list of members and the status warn of a mistyped address until it is corrected")
     func mistypedAddress() async throws {
         let cluster = try await DevCluster()
         try await cluster.putUntilDone("a", "1")
@@ -104,6 +104,9 @@ struct MemberTests {
                 let list = try await cluster.run("member", "list")
                 return list.code == 0 && list.errors.contains("node 2 has the address \(wrong), but \(reason)")
                     && list.errors.contains("`raft member move 2 \(addresses[1])`")
+            }
+            try await eventually("the status says so, too") {
+                try await cluster.run("status").errors.contains("node 2 has the address \(wrong)")
             }
         }
         #expect(try await cluster.run("member", "move", "2", addresses[1], "--timeout", "30s").code == 0)

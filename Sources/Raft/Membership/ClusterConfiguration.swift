@@ -182,6 +182,9 @@ public struct ClusterConfiguration: Hashable, Sendable {
             for id in ids where !sorted.contains(where: { $0.id == id }) {
                 throw refuse("voter \(id) is not a member")
             }
+            guard ids.contains(where: { id in sorted.contains { $0.id == id && !$0.isWitness } }) else {
+                throw Self.refusal(ofOnlyWitnesses: ids)
+            }
             guard ids.contains(where: { id in sorted.contains { $0.id == id && $0.mayLead } }) else {
                 throw RaftError(
                     .invalidConfiguration, "none of the voters \(ids) may ever lead; allow at least one of them to")
@@ -271,6 +274,11 @@ public struct ClusterConfiguration: Hashable, Sendable {
         contents.hasWitnesses && position(of: id).map { members[$0].isWitness } == true
     }
     var hasWitnesses: Bool { contents.hasWitnesses }
+    static func refusal(ofOnlyWitnesses voters: [NodeID]) -> RaftError {
+        RaftError(
+            .invalidConfiguration,
+            "the voters \(voters) are only witnesses, which never lead; keep a member with data among the voters")
+    }
     /// Returns the zone of a member; nil if it is not known, or if the node is not a member.
     public func zone(of id: NodeID) -> String? { position(of: id).flatMap { members[$0].zone } }
     /// Whether `id` can decide alone: it is the only voter of every set. To be the only voter of one set is not enough

@@ -54,10 +54,11 @@ enum MembershipChange {
         case .zone(let id, let zone): return changing(id, configuration) { $0.zone = zone }
         case .preferredZone(let zone):
             if let zone, !configuration.members.contains(where: { $0.zone == zone }) {
-                return .refused(
-                    RaftError(
-                        .invalidConfiguration,
-                        "no member is in zone \(zone); the zones are \(configuration.zones.joined(separator: ", "))"))
+                let known =
+                    configuration.zones.isEmpty
+                    ? "no zones are recorded yet, which needs cluster version 2"
+                    : "the zones are \(configuration.zones.joined(separator: ", "))"
+                return .refused(RaftError(.invalidConfiguration, "no member is in zone \(zone); \(known)"))
             }
             policy.preferredZone = zone
         case .durableZones(let count): policy.durableZones = count

@@ -33,7 +33,7 @@ struct MemberChangeOptions: ParsableArguments {
     }
 
     func make(_ request: ConfigurationRequest, waiting: Bool = false, forced: Bool = false) async throws {
-        let members = try await client.withClient(.admin) { client, context in
+        let result = try await client.withClient(.admin) { client, context in
             do throws(RaftClientError) {
                 try await client.change(
                     request, waiting: waiting, forced: forced, ifUnchangedSince: ifEntry?.id,
@@ -44,7 +44,7 @@ struct MemberChangeOptions: ParsableArguments {
             // The change is committed. It has succeeded even if no node answers this request.
             return try? await Self.members(after: request, waiting, client, context)
         }
-        guard let members else { return }
+        guard let (members, warnings) = result else { return }
         switch client.output {
         case .table:
             let moved: NodeID? = if case .membership(.changeAddress(let id, _)) = request { id } else { nil }
@@ -52,6 +52,7 @@ struct MemberChangeOptions: ParsableArguments {
             try Console.out(members.table.text(color: Console.usesColor) + notes, orExitWith: .unwritten)
         case .json: try Console.out(members.json.text + "\n", orExitWith: .unwritten)
         }
+        for warning in warnings { Console.error(warning) }
     }
 }
 
@@ -59,15 +60,18 @@ extension MemberChangeOptions {
     /// The leader reports its peers once per heartbeat, so its first report may be from before a new member caught up.
     private static func members(
         after request: ConfigurationRequest, _ waiting: Bool, _ client: KeyValueClient, _ context: ClusterContext
-    ) async throws -> MemberView {
-        var members = try await MemberList.gather(client, context)
-        guard waiting, case .membership(.add(let id, _, _)) = request else { return members }
+    ) async throws -> (members: MemberView, warnings: [String]) {
+        var status = try await Status.gather(client, context)
+        guard case .membership(.add(let id, _, _)) = request else { return (MemberView(status), []) }
         let end = ContinuousClock.now + .seconds(2)
-        while members.rows.contains(where: { $0.id == id.rawValue && $0.lag == nil }), ContinuousClock.now < end {
+        while waiting, MemberView(status).rows.contains(where: { $0.id == id.rawValue && $0.lag == nil }),
+            ContinuousClock.now < end
+        {
             try await Task.sleep(for: .milliseconds(50))
-            members = try await MemberList.gather(client, context)
+            status = try await Status.gather(client, context)
         }
-        return members
+        // The leader may reach a member that is added again at its earlier address, which hides a mistyped one.
+        return (MemberView(status), await AddressCheck.warnings(status, client))
     }
 
     /// Adds why the leader cannot reach a new member that did not catch up in time.

@@ -14,12 +14,14 @@ struct Status: AsyncParsableCommand {
     @OptionGroup var options: ClientOptions
 
     func run() async throws {
-        let status = try await options.withClient(.admin) { client, context in
-            let status = try await Self.gather(client, context)
-            guard let count = status.failureTolerance, count < 0 else { return status }
-            // A leader that has just been elected has not heard from its followers yet: look again.
-            try await Task.sleep(for: .milliseconds(500))
-            return try await Self.gather(client, context)
+        let (status, warnings) = try await options.withClient(.admin) { client, context in
+            var status = try await Self.gather(client, context)
+            if let count = status.failureTolerance, count < 0 {
+                // A leader that has just been elected has not heard from its followers yet: look again.
+                try await Task.sleep(for: .milliseconds(500))
+                status = try await Self.gather(client, context)
+            }
+            return (status, await AddressCheck.warnings(status, client))
         }
         switch options.output {
         case .table:
@@ -28,6 +30,7 @@ struct Status: AsyncParsableCommand {
             for note in status.notes { try Console.out("\(note)\n") }
         case .json: try Console.out(status.json.text + "\n")
         }
+        for warning in warnings { Console.error(warning) }
     }
 
     /// Asks all endpoints concurrently, then the members that their answers name and that were not asked.

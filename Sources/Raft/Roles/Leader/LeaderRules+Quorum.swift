@@ -34,9 +34,7 @@ extension LeaderRules {
     /// but only for the witnesses that it names, and it names none while the cluster version is too old.
     func lackOfData(among voters: [NodeID]) -> RaftError? {
         guard voters.allSatisfy({ id in position(of: id).map { progress[$0].isWitness } ?? false }) else { return nil }
-        return RaftError(
-            .invalidConfiguration,
-            "the voters \(voters) are only witnesses, which never lead; keep a member with data among the voters")
+        return ClusterConfiguration.refusal(ofOnlyWitnesses: voters)
     }
 
     /// The reason why nothing could be committed under this policy: too few zones have a member with data that answers.

@@ -67,7 +67,7 @@ extension LeaderRules {
         guard configuration.isVoter(target) else {
             return RaftError(.notAVoter, "node \(target) is a learner; promote it first")
         }
-        guard !configuration.isWitness(target) else {
+        guard !configuration.isWitness(target), position(of: target).map({ progress[$0].isWitness }) != true else {
             return RaftError(.mayNotLead, "node \(target) is a witness: it has no data, so it never leads")
         }
         guard configuration.preference(of: target) != .never else {

@@ -52,15 +52,15 @@ struct WitnessTests {
         }
         try #require(desk.state.membership.current?.voterSets == [[2, 3]])
         let held = Places.progress(2, desk).matchIndex
-        desk.step([.command("a")])
-        desk.step([.durable(desk.lastWrite!)])
+        var acts = desk.step([.command("a")]).acts
+        acts += desk.step([.durable(desk.lastWrite!)]).acts
         // Node 2 answers heartbeats, but stores nothing.
         for _ in 0..<11 {
             desk.now += .ms(100)
-            desk.step([2, 3].map { Places.beats($0, desk) } + [.tick])
+            acts += desk.step([2, 3].map { Places.beats($0, desk) } + [.tick]).acts
         }
         #expect(desk.state.durableIndex > held)
-        #expect(Places.progress(3, desk).nextIndex == held.next, "it would refuse its vote to node 2 for ever")
+        #expect(appends(3, acts).allSatisfy { $0.last.index <= held }, "it would refuse its vote to node 2 for ever")
         let told = appends(3, desk.step([Places.acknowledges(2, desk)]).acts)
         #expect(told.flatMap(\.entries).last?.last.index == desk.state.log.last.index)
     }
@@ -173,6 +173,14 @@ struct WitnessTests {
         }
         #expect(caller.error?.message.contains("only witnesses") == true)
         #expect(desk.state.membership.current?.voterSets == [[1, 2, 3]])
+    }
+
+    @Test("A witness that is not recorded yet is refused as the target of a transfer")
+    func unrecordedTarget() throws {
+        let desk = try leader(isRecorded: false)
+        let caller = Caller()
+        desk.step([Places.beats(3, desk, isWitness: true), .transfer(to: 3, caller.completion)])
+        #expect(caller.error?.code == .mayNotLead)
     }
 
     @Test("Leadership never goes to a witness, neither on request nor when the leader stops")
