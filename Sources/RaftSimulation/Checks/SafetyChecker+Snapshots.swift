@@ -40,6 +40,12 @@ extension SafetyChecker {
         if snapshots[node]!.manifests.count(where: { $0.last == newest }) == 1 { damagedAtStart[node] = newest }
     }
 
+    /// Records that a snapshot is out of use. An intact copy may take its place, and a crash may keep that from being reported.
+    func snapshotSetAside(_ id: SnapshotID, on node: NodeID) {
+        let last = snapshots[node]?.manifests.first { $0.id == id }?.last
+        if damagedAtStart[node] == last { damagedAtStart[node] = nil }
+    }
+
     /// I20, I7: the last entry of a snapshot is committed.
     func snapshotDurable(_ manifest: SnapshotManifest, on node: NodeID) {
         if damagedAtStart[node] == manifest.last { damagedAtStart[node] = nil }
@@ -55,6 +61,7 @@ extension SafetyChecker {
         guard !isRotten(node) else {
             snapshots[node] = DurableSnapshots()
             for manifest in found.manifests { snapshots[node]!.add(manifest) }
+            if !found.manifests.contains(where: { $0.last == damagedAtStart[node] }) { damagedAtStart[node] = nil }
             return
         }
         for line in found.damaged { fail("I21", "node \(node) restarted with a damaged snapshot: \(line)") }

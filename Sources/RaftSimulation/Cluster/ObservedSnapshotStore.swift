@@ -37,7 +37,10 @@ final class ObservedSnapshotStore: SnapshotStore, @unchecked Sendable {
     }
 
     func reader(of id: SnapshotID) throws -> any SnapshotReader { try inner.reader(of: id) }
-    func setAside(_ id: SnapshotID) throws { try inner.setAside(id) }
+    func setAside(_ id: SnapshotID) throws {
+        try inner.setAside(id)
+        checker.snapshotSetAside(id, on: node)
+    }
     func prune(endingBefore index: LogIndex) throws { try inner.prune(endingBefore: index) }
     func close() { inner.close() }
 }
