@@ -31,8 +31,8 @@ struct RaftNodeLeadershipTests {
         let term = first.status.currentTerm
         try await first.leadership.transfer(to: target)
         #expect(try await cluster.propose(1) == 2)
-        // On a busy machine, another election may follow at once.
-        #expect(first.status.currentTerm > term)
+        // The caller is answered before the status is published, and another election may follow at once.
+        try await first.until(within: .seconds(60)) { $0.currentTerm > term }
         await cluster.stop()
     }
 }
