@@ -20,7 +20,14 @@ extension Simulation {
             try run(for: .seconds(5))
             return try checkHistory(isCutShort: true)
         }
-        if profile.faults.contains(.churn) { core = try members(among: core) }
+        if profile.faults.contains(.churn) {
+            // Until every caller has an answer. Callers wait at most three seconds.
+            try run(for: .seconds(4))
+            // A late message may have brought a change of the voters that needs a missing node.
+            if !checker.canServe(core.map(\.id)) { core = startAll() }
+            guard !core.isEmpty else { return try checkHistory(isCutShort: true) }
+            core = try members(among: core)
+        }
         let healed = scheduler.now
         try wait(until: healed + timeout * 10 * patience(core) + .seconds(1), "L1", "no leader") { [self] in
             leader(of: core) != nil
@@ -91,7 +98,6 @@ extension Simulation {
         var core = nodes.filter { !$0.isRotten }
         for node in nodes.filter(\.isRotten) { node.crash(losingPower: false) }
         guard checker.canServe(core.map(\.id)) else { return [] }
-        let whole = core
         if profile.healsCoreOnly {
             // The choice depends only on the seed.
             var random = RandomSource(seed: seed ^ 0xC0DE)
@@ -120,6 +126,12 @@ extension Simulation {
         try run(for: max(timeout * 4, .milliseconds(2500)))
         if checker.canServe(core.map(\.id)) { return core }
         say("the witness knows of entries that only a missing node has")
+        return startAll()
+    }
+
+    /// Starts and connects all nodes with intact data. Returns them, or none if they cannot elect a leader.
+    private func startAll() -> [SimulatedNode] {
+        let whole = nodes.filter { !$0.isRotten }
         network.setCut([])
         for node in whole { node.start() }
         return checker.canServe(whole.map(\.id)) ? whole : []
@@ -128,8 +140,6 @@ extension Simulation {
     /// Returns the nodes that are members in the last committed configuration, after all requested changes are
     /// complete. L4: no joint configuration remains.
     private func members(among core: [SimulatedNode]) throws(Violation) -> [SimulatedNode] {
-        // Until every caller has an answer. Callers wait at most three seconds.
-        try run(for: .seconds(4))
         var members: [SimulatedNode] = []
         try wait(
             until: scheduler.now + timeout * 50 + .seconds(10), "L4", "the members did not agree on a configuration"
