@@ -28,6 +28,9 @@ actor LogWriter: Activated {
     /// The shortage that was last reported to the node.
     private var shortage: RaftError?
     private var isAskingAgain = false
+    private var lastWriteAt: Instant?
+    /// Until then the store's shortage is not reported, because it may have ended while nothing was written.
+    private var doubtedUntil: Instant?
     /// The time between two attempts on a full disk.
     static let spaceInterval = Duration.seconds(1)
 
@@ -106,7 +109,7 @@ actor LogWriter: Activated {
             isBlocked = false
             if !isClosed { for held in done.replies { held.path.send(held.reply) } }
             if let id = done.id { mailbox.post(.durable(id)) }
-            note(done.shortage)
+            if isCurrent(done.shortage) { note(done.shortage) }
             begin()
         case .failure(let error) where error.code == .outOfSpace:
             hooks?.reached(.logOutOfSpace)
@@ -131,6 +134,21 @@ actor LogWriter: Activated {
         replies = []
         newest = nil
         mailbox.post(.writeFailed(error))
+    }
+
+    /// Whether the store's word after a successful write can be trusted. A store looks for room when it is written to, so
+    /// after a pause it gets one interval to look again.
+    private func isCurrent(_ found: RaftError?) -> Bool {
+        let now = loop.now
+        defer { lastWriteAt = now }
+        guard found != nil, shortage == nil else {
+            doubtedUntil = nil
+            return true
+        }
+        if doubtedUntil == nil, let lastWriteAt, now - lastWriteAt > Self.spaceInterval {
+            doubtedUntil = now + Self.spaceInterval
+        }
+        return doubtedUntil.map { now >= $0 } ?? true
     }
 
     /// Tells the node when a shortage begins or ends. During a shortage, schedules another attempt.

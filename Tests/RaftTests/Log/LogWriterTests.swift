@@ -114,6 +114,24 @@ struct LogWriterTests {
         #expect(stage.store.usesAfterClose == 0)
     }
 
+    @Test("A shortage that is found after a pause is reported only if it lasts", arguments: [true, false])
+    func oldShortage(lasts: Bool) {
+        let stage = Stage()
+        func write(_ term: Term, after pause: Duration) -> [String] {
+            stage.loop.advance(pause)
+            stage.write(term)
+            stage.disk.run()
+            stage.loop.run()
+            return stage.told()
+        }
+        #expect(write(1, after: .zero) == ["durable 1"])
+        stage.store.runShort(true)
+        #expect(write(2, after: .seconds(8)) == ["durable 2"])
+        #expect(write(3, after: .milliseconds(10)) == ["durable 3"])
+        stage.store.runShort(lasts)
+        #expect(write(4, after: .seconds(8)) == ["durable 4"] + (lasts ? ["no room"] : []))
+    }
+
     @Test("A writer that is closed while the disk is full stops retrying")
     func closedWithoutRoom() {
         let stage = Stage()
