@@ -24,9 +24,13 @@ extension LeaderRules {
             return member
         }
         // As long as nothing needs the next version, an older release can still be started.
-        guard !policy.isSameExceptForVersion(as: configuration.policy) || members != configuration.members,
-            let next = MembershipChange.placing(members, policy, in: bound(configuration, state))
-        else { return }
+        func placing(_ members: [ClusterConfiguration.Member]) -> ClusterConfiguration? {
+            guard !policy.isSameExceptForVersion(as: configuration.policy) || members != configuration.members
+            else { return nil }
+            return MembershipChange.placing(members, policy, in: bound(configuration, state))
+        }
+        // A named zone may leave too few zones for the copies of each write. The timers need not wait for it.
+        guard let next = placing(members) ?? placing(configuration.members) else { return }
         if policy.timing != configuration.policy.timing {
             state.settings.reached(.timersAdapted)
             leadership.timersChanged(from: configuration.policy.timing, to: policy.timing, now: state.now)

@@ -326,6 +326,8 @@ struct LeaderRules: RoleRules {
         promoteReady(&state, &effects)
         writeNewAddresses(&state, &effects)
         adaptToPlaces(&state, &effects)
+        // Much shorter timers must not run out before the next heartbeat, which was planned with the old ones.
+        nextHeartbeat = min(nextHeartbeat, state.now + state.timing.electionTimeout.lowerBound / 2)
         transferToPreferred(state, &effects)
         state.compareState(&effects)
         return .stay

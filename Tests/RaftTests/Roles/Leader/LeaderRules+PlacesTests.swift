@@ -142,6 +142,17 @@ struct LeaderRulesPlacesTests {
         #expect(timing(desk)?.electionTimeout.lowerBound == .ms(400))
     }
 
+    @Test("The next heartbeat comes in time for timers that have become much shorter")
+    func muchShorter() throws {
+        let timing = ClusterTiming(heartbeatInterval: .seconds(1), electionTimeout: .seconds(10)...(.seconds(20)))
+        let desk = try Places.leader([2: "b", 3: "c"], voters: [1, 2, 3], policy: .init(timing: timing))
+        for _ in 0..<100 where desk.state.timing == timing {
+            Places.pass(.ms(1), desk, answering: [2: .ms(1), 3: .ms(1)])
+        }
+        try #require(desk.state.timing.electionTimeout.lowerBound == .ms(400))
+        #expect(desk.rules.nextHeartbeat - desk.now <= .ms(200))
+    }
+
     @Test("The slow last answers of a voter that is down do not keep the timers long")
     func voterDown() {
         let desk = plain()
