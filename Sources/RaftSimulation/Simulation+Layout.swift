@@ -30,7 +30,8 @@ extension Simulation {
         guard profile.layout.zoneCount > 0 else { return }
         // The measurements from the time of the faults must be replaced first. There are 32 of each voter.
         let interval = nodes.map(\.timing.heartbeatInterval).max() ?? .zero
-        let end = scheduler.now + interval * 100 + timeout * 20
+        // After shorter timers had to be taken back, a leader waits up to ten minutes before it tries again.
+        let end = scheduler.now + interval * 100 + timeout * 20 + .seconds(600)
         while let problem = unfitTimers(core) {
             guard scheduler.now <= end else { throw failed("L16", "after healing: \(problem)") }
             try run(for: .milliseconds(100))

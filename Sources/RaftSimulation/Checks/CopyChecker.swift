@@ -17,6 +17,8 @@ struct CopyChecker {
     /// When each leader last had a reason to think that a voter does not keep up.
     private var troubledAt: [NodeID: Int64] = [:]
     private var heardAt: [NodePair: Int64] = [:]
+    /// A voter that gets nothing from the leader is still heard, with its own requests. But it answers nothing.
+    private var repliedAt: [NodePair: Int64] = [:]
     /// A leader that has not heard a voter for this time, in nanoseconds, may soon count it as silent.
     private var silence: [NodeID: Int64] = [:]
     /// How long after a refusal its effects may last, in nanoseconds: the message may be late.
@@ -29,8 +31,9 @@ struct CopyChecker {
     }
 
     /// A refused append makes the leader search for the point where the logs agree.
-    mutating func replied(_ reply: PeerReply, to leader: NodeID, now: Int64) {
+    mutating func replied(_ reply: PeerReply, from sender: NodeID, to leader: NodeID, now: Int64) {
         if case .append(let append) = reply, case .conflict = append.outcome { troubledAt[leader] = now }
+        noteGap(since: repliedAt.updateValue(now, forKey: NodePair(from: sender, to: leader)), at: leader, now: now)
     }
 
     /// A voter that gets a snapshot does not keep up.
@@ -43,13 +46,17 @@ struct CopyChecker {
     }
 
     mutating func heard(_ sender: NodeID, at node: NodeID, now: Int64) {
-        let last = heardAt.updateValue(now, forKey: NodePair(from: sender, to: node)) ?? now
-        if let silence = silence[node], now - last > silence { troubledAt[node] = now }
+        noteGap(since: heardAt.updateValue(now, forKey: NodePair(from: sender, to: node)), at: node, now: now)
+    }
+
+    private mutating func noteGap(since last: Int64?, at node: NodeID, now: Int64) {
+        if let last, let silence = silence[node], now - last > silence { troubledAt[node] = now }
     }
 
     private func isHeard(_ voter: NodeID, by leader: NodeID, now: Int64) -> Bool {
-        guard let silence = silence[leader], let last = heardAt[NodePair(from: voter, to: leader)] else { return true }
-        return now - last <= silence
+        guard let silence = silence[leader] else { return true }
+        let pair = NodePair(from: voter, to: leader)
+        return [heardAt[pair], repliedAt[pair]].allSatisfy { now - ($0 ?? now) <= silence }
     }
 
     /// Judges the open doubts about a leader.

@@ -34,7 +34,7 @@ extension SafetyChecker {
 
     func replying(_ reply: PeerReply, from node: NodeID, to asker: NodeID) {
         acknowledged(reply, by: node, to: asker)
-        copies?.replied(reply, to: asker, now: now())
+        copies?.replied(reply, from: node, to: asker, now: now())
         if case .heartbeat(let heartbeat) = reply { messages?.sent(heartbeat, by: node) }
         guard let mirror = mirrors[node] else { return }
         let durable = mirror.hardState.currentTerm

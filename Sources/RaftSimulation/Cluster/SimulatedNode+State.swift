@@ -37,6 +37,7 @@ extension SimulatedNode {
     /// second.
     var hasHadRoom: Bool {
         let enough: Int64 = 3_000_000_000
-        return !fileSystem.isLimited && !isWriting && scheduler.nanoseconds - max(roomSince, pausedUntil) > enough
+        let since = max(roomSince, pausedUntil, hungUntil)
+        return !fileSystem.isLimited && !isWriting && scheduler.nanoseconds - since > enough
     }
 }

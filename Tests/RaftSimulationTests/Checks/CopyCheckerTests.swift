@@ -60,7 +60,7 @@ struct CopyCheckerTests {
             term: 4, stream: StreamID(rawValue: 1), sequence: 1, outcome: .conflict(previous: 8, hint: .zero))
         #expect(
             try Self.violation(steadyFor: .seconds(15)) {
-                $0.replied(.append(refusal), to: 1, now: 17 * Self.second)
+                $0.replied(.append(refusal), from: 2, to: 1, now: 17 * Self.second)
             } == nil)
         #expect(
             try Self.violation(steadyFor: .seconds(15)) {
