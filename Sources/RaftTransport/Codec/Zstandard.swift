@@ -50,14 +50,18 @@ struct Zstandard: Sendable {
 /// Decides which messages of one link are worth compressing: values that are compressed already, or random, are not.
 struct CompressionGauge: Sendable {
     private static let leastBytes = 512
+    /// Large messages end a pause early. A failed attempt costs little beside sending this much.
+    private static let longestPauseBytes = 4 << 20
     /// How many messages to send as they are after one that could not be compressed.
     private var skips = 0
+    private var skippedBytes = 0
     private var nextSkips = 8
 
     mutating func isWorthTrying(_ byteCount: Int) -> Bool {
         guard byteCount >= Self.leastBytes else { return false }
-        guard skips == 0 else {
+        guard skips == 0 || skippedBytes >= Self.longestPauseBytes else {
             skips -= 1
+            skippedBytes += byteCount
             return false
         }
         return true
@@ -66,5 +70,6 @@ struct CompressionGauge: Sendable {
     mutating func note(hasSaved: Bool) {
         nextSkips = hasSaved ? 8 : min(nextSkips * 2, 256)
         skips = hasSaved ? 0 : nextSkips
+        skippedBytes = 0
     }
 }

@@ -132,4 +132,14 @@ struct CompressionGaugeTests {
         gauge.note(hasSaved: false)
         #expect(skips() == 16)
     }
+
+    @Test("However many could not be compressed, large ones are tried again after 4 MiB")
+    func largeMessages() {
+        var gauge = CompressionGauge()
+        for _ in 0..<10 {
+            gauge.note(hasSaved: false)
+            let tried = (0..<5).map { _ in gauge.isWorthTrying(1 << 20) }
+            #expect(tried == [false, false, false, false, true])
+        }
+    }
 }
