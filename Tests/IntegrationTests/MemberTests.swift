@@ -93,6 +93,17 @@ struct MemberTests {
         #expect(try await four.ending().code == 0)
     }
 
+    @Test("Demoting the leader prints the members with their new leader")
+    func demotesLeader() async throws {
+        let cluster = try await DevCluster()
+        try await cluster.putUntilDone("a", "1")
+        let leader = try await cluster.leader()
+        let demoted = try await cluster.run("member", "demote", "\(leader)", "--timeout", "30s")
+        #expect(demoted.code == 0, "\(demoted.errors)")
+        let row = demoted.text.split(separator: "\n").first { $0.hasPrefix("\(leader) ") }
+        #expect(row?.contains("learner") == true, "\(demoted.text)")
+    }
+
     @Test("The list of members and the status warn of a mistyped address until it is corrected")
     func mistypedAddress() async throws {
         let cluster = try await DevCluster()

@@ -58,18 +58,22 @@ struct MemberChangeOptions: ParsableArguments {
 
 extension MemberChangeOptions {
     /// The leader reports its peers once per heartbeat, so its first report may be from before a new member caught up.
+    /// And a leader that has lost its vote hands over only after it has answered.
     private static func members(
         after request: ConfigurationRequest, _ waiting: Bool, _ client: KeyValueClient, _ context: ClusterContext
     ) async throws -> (members: MemberView, warnings: [String]) {
         var status = try await Status.gather(client, context)
-        guard case .membership(.add(let id, _, _)) = request else { return (MemberView(status), []) }
+        let added: NodeID? = if case .membership(.add(let id, _, _)) = request { id } else { nil }
+        func isSettled(_ members: MemberView) -> Bool {
+            members.rows.contains { $0.isLeader && $0.isVoter }
+                && !(waiting && members.rows.contains { $0.id == added?.rawValue && $0.lag == nil })
+        }
         let end = ContinuousClock.now + .seconds(2)
-        while waiting, MemberView(status).rows.contains(where: { $0.id == id.rawValue && $0.lag == nil }),
-            ContinuousClock.now < end
-        {
+        while !isSettled(MemberView(status)), ContinuousClock.now < end {
             try await Task.sleep(for: .milliseconds(50))
             status = try await Status.gather(client, context)
         }
+        guard added != nil else { return (MemberView(status), []) }
         // The leader may reach a member that is added again at its earlier address, which hides a mistyped one.
         return (MemberView(status), await AddressCheck.warnings(status, client))
     }
