@@ -55,8 +55,7 @@ struct LeaderPlacementRules {
             !configuration.members.contains(where: { $0.preference == .preferred })
         else { return nil }
         return observation.steady.first { id in
-            configuration.zone(of: id) == zone && configuration.isVoter(id) && !configuration.isWitness(id)
-                && configuration.preference(of: id) != .never
+            configuration.isVoter(id) && configuration.members.contains { $0.id == id && $0.zone == zone && $0.mayLead }
         }.map { Move(target: $0, zone: zone) }
     }
 

@@ -346,7 +346,7 @@ public struct ClusterConfiguration: Hashable, Sendable {
 }
 
 extension ClusterConfiguration.Member {
-    var mayLead: Bool { preference != .never && !isWitness }
+    package var mayLead: Bool { preference != .never && !isWitness }
 }
 
 extension ClusterConfiguration: CustomStringConvertible {
