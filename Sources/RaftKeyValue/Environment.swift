@@ -302,7 +302,7 @@ final class Environment {
     }
 
     /// Creates a view of the current state for a snapshot. There is only one view at a time: this ends an earlier one.
-    func makeView(_ takeover: StateTakeover? = nil) throws -> StateView {
+    func makeView(_ takeover: StateTakeover? = nil, refersToHistory: Bool = false) throws -> StateView {
         endView()
         try growForView()
         let compacted = try compacted()
@@ -311,7 +311,7 @@ final class Environment {
             mdb_txn_begin(environment, nil, UInt32(MDB_RDONLY), &transaction), "begin a read transaction")
         let made = StateView(
             transaction!, databases, compacted: compacted, remembered: remembered, sum.beginScan(),
-            takeover: takeover)
+            takeover: takeover, refersToHistory: refersToHistory)
         view = made.live
         return made
     }

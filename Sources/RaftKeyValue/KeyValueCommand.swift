@@ -20,8 +20,9 @@ public enum KeyValueCommand: Hashable, Sendable {
     /// Ends a lease, and deletes its keys: at its owner's request, or because it has expired.
     case revoke(lease: UInt64)
 
-    /// The newest version of these commands: 1 adds nested transactions.
-    package static let newestVersion: UInt32 = 1
+    /// The newest version of these commands and their state. 1 adds nested transactions, 2 adds snapshots that do not
+    /// repeat the values of their history.
+    package static let newestVersion: UInt32 = 2
 
     public var requiredVersion: UInt32 {
         if case .transaction(let transaction) = self, transaction.nested != nil { 1 } else { 0 }

@@ -13,6 +13,9 @@ internal import RaftKeyValueModel
 ///     u8 3 · u64 the last revision whose history is deleted
 ///     u8 4 · u64 lease · u64 its time in milliseconds
 ///     u8 5 · the same, for a lease whose id a client has chosen
+///     u8 6 · u32 length of the key · u32 length of the value · u64 revision · key
+///
+/// Kind 6 stands for kind 1 if the history has the key's last change, so that the value is not written twice.
 ///
 /// The first byte is the kind of the record. A reader refuses a kind that it does not know, which a later version has
 /// written.
@@ -25,6 +28,8 @@ internal import RaftKeyValueModel
 ///     others:    the key · value: u64 its revision, its value · created, version and lease as usual
 enum KeyValueRecord {
     case key(KeyValue)
+    /// A key that is as its last change in the history has left it.
+    case reference([UInt8], revision: UInt64, valueCount: Int)
     case change(KeyChange)
     /// The first revision whose state is known. Its absence means that an older version has written the snapshot.
     case remembered(UInt64)
@@ -39,6 +44,9 @@ enum KeyValueRecord {
     /// with different states.
     private static let earlierHeaders = ["RAFTKV01", "RAFTKV02"].map { Array($0.utf8) }
     private static let keyHeadSize = 41
+    private static let referenceHeadSize = 17
+    /// The first application version that reads ``reference(_:revision:valueCount:)``.
+    static let versionOfReferences: UInt32 = 2
 
     /// Appends the last revision whose history is deleted.
     static func append(compacted revision: UInt64, to bytes: inout [UInt8]) {
@@ -116,6 +124,15 @@ enum KeyValueRecord {
         bytes.append(contentsOf: value)
     }
 
+    /// Appends a key whose last change is in the history.
+    static func append(reference key: [UInt8], revision: UInt64, valueCount: Int, to bytes: inout [UInt8]) {
+        bytes.append(6)
+        bytes.put(UInt32(key.count))
+        bytes.put(UInt32(valueCount))
+        bytes.put(revision)
+        bytes += key
+    }
+
     /// Removes the header from the front of `bytes`.
     ///
     /// - Throws: ``RaftError/Code/corrupt`` if it is not the header of this version.
@@ -146,6 +163,14 @@ enum KeyValueRecord {
         bytes.removeFirst(bytes.count - rest.count)
     }
 
+    private static func takeLengths(_ rest: inout ByteReader) throws -> (key: Int, value: Int) {
+        let (keyCount, valueCount) = (Int(try rest.take(UInt32.self)), Int(try rest.take(UInt32.self)))
+        guard (1...KeyValueLimits.maximumLongKeyBytes).contains(keyCount), valueCount <= 1 << 26 else {
+            throw RaftError(.corrupt, "key-value snapshot: a key of \(keyCount) bytes with a value of \(valueCount)")
+        }
+        return (keyCount, valueCount)
+    }
+
     /// Decodes the first record, and returns it with its size; nil if it is not complete yet.
     private static func take(_ bytes: ArraySlice<UInt8>) throws -> (KeyValueRecord, byteCount: Int)? {
         guard let tag = bytes.first else { return nil }
@@ -153,11 +178,7 @@ enum KeyValueRecord {
         switch tag {
         case 1:
             guard bytes.count >= keyHeadSize else { return nil }
-            let (keyCount, valueCount) = (Int(try rest.take(UInt32.self)), Int(try rest.take(UInt32.self)))
-            guard (1...KeyValueLimits.maximumLongKeyBytes).contains(keyCount), valueCount <= 1 << 26 else {
-                throw RaftError(
-                    .corrupt, "key-value snapshot: a key of \(keyCount) bytes with a value of \(valueCount)")
-            }
+            let (keyCount, valueCount) = try takeLengths(&rest)
             let byteCount = keyHeadSize + keyCount + valueCount
             guard bytes.count >= byteCount else { return nil }
             let (revision, created) = (try rest.take(UInt64.self), try rest.take(UInt64.self))
@@ -189,6 +210,13 @@ enum KeyValueRecord {
             guard bytes.count >= 17 else { return nil }
             let id = try rest.take(UInt64.self)
             return (.lease(id, milliseconds: try rest.take(UInt64.self), isChosen: tag == 5), 17)
+        case 6:
+            guard bytes.count >= referenceHeadSize else { return nil }
+            let (keyCount, valueCount) = try takeLengths(&rest)
+            guard bytes.count >= referenceHeadSize + keyCount else { return nil }
+            let revision = try rest.take(UInt64.self)
+            let key = Array(try rest.take(count: keyCount))
+            return (.reference(key, revision: revision, valueCount: valueCount), referenceHeadSize + keyCount)
         default:
             throw RaftError(
                 .corrupt,

@@ -39,6 +39,9 @@ package struct KeyValueSummary: Hashable, Sendable {
                 case .key(let entry):
                     keyCount += 1
                     byteCount += entry.key.count + entry.value.count
+                case .reference(let key, _, let valueCount):
+                    keyCount += 1
+                    byteCount += key.count + valueCount
                 case .lease: leaseCount += 1
                 default: break
                 }

@@ -13,7 +13,7 @@ struct RestoredState {
         switch record {
         case .compacted(let revision): compacted = revision
         case .remembered(let revision): remembered = revision
-        case .key, .change, .past, .lease: break
+        case .key, .reference, .change, .past, .lease: break
         }
     }
 
@@ -27,6 +27,13 @@ struct RestoredState {
         case .key(let entry):
             try writer.put(entry)
             if let lease = entry.lease { try writer.attach(entry.key, to: lease) }
+        case .reference(let key, let revision, let valueCount):
+            let found = try writer.reader.get(key) { (head: $0.head, valueCount: $0.value.count) }
+            guard let found, found.head.revision == revision, found.valueCount == valueCount else {
+                throw RaftError(
+                    .corrupt, "key-value snapshot: a key refers to a change at revision \(revision) that is missing")
+            }
+            if found.head.lease != 0 { try writer.attach(key, to: found.head.lease) }
         case .past(let entry): try writer.put(entry)
         case .change(let change):
             changes.append(change)

@@ -30,18 +30,22 @@ final class StateView: @unchecked Sendable {
     private let remembered: UInt64
     private let sum: StateChecksum.Scan
     private let takeover: StateTakeover?
+    private let refersToHistory: Bool
 
     /// - Parameters:
     ///   - transaction: a read transaction. The view takes ownership of it.
     ///   - remembered: the first revision whose state is known.
     ///   - sum: a checksum scan of the same state.
     ///   - takeover: set if a new cluster will begin with this snapshot.
+    ///   - refersToHistory: whether a value that the history holds is left out of its key's record.
     init(
         _ transaction: OpaquePointer, _ databases: Databases, compacted: UInt64, remembered: UInt64,
-        _ sum: StateChecksum.Scan, takeover: StateTakeover? = nil
+        _ sum: StateChecksum.Scan, takeover: StateTakeover?, refersToHistory: Bool
     ) {
         self.sum = sum
         self.takeover = takeover
+        // A new cluster gets no history.
+        self.refersToHistory = refersToHistory && takeover == nil
         live = Locked(Live(transaction: transaction))
         self.databases = databases
         self.compacted = compacted
@@ -120,17 +124,18 @@ final class StateView: @unchecked Sendable {
                     live.place = last.map { .history(after: $0) } ?? .keys(from: [])
                 case .keys(let first):
                     let cursor = try KeyCursor(transaction, databases, from: first)
-                    while bytes.count < maximumBytes, let key = cursor.key {
+                    var scanned = 0
+                    while bytes.count < maximumBytes, scanned < HistoryReader.scanBytes, let key = cursor.key {
                         let stored = try StoredValue(cursor.data)
-                        let head =
-                            try takeover?.renumber(stored.head, lease: newID(ofLease: stored.lease, transaction))
-                            ?? stored.head
-                        KeyValueRecord.append(key: Array(key), head: head, stored.value, to: &bytes)
+                        scanned += stored.value.count
+                        try append(Array(key), stored, transaction, to: &bytes)
                         sum.add(key, cursor.data)
                         try cursor.next()
                     }
                     if let next = cursor.key {
                         live.place = .keys(from: Array(next))
+                        // The checksum reads values that are left out, too. Do not keep the state from growing.
+                        if scanned >= HistoryReader.scanBytes { return bytes }
                     } else {
                         try sum.end()
                         live.place = .end
@@ -140,6 +145,17 @@ final class StateView: @unchecked Sendable {
             }
             return bytes
         }
+    }
+
+    private func append(
+        _ key: [UInt8], _ stored: StoredValue, _ transaction: OpaquePointer, to bytes: inout [UInt8]
+    ) throws {
+        if refersToHistory, stored.revision > compacted {
+            return KeyValueRecord.append(
+                reference: key, revision: stored.revision, valueCount: stored.value.count, to: &bytes)
+        }
+        let head = try takeover?.renumber(stored.head, lease: newID(ofLease: stored.lease, transaction)) ?? stored.head
+        KeyValueRecord.append(key: key, head: head, stored.value, to: &bytes)
     }
 
     /// Returns the id of a lease in the cluster that begins with this snapshot. Ids that clients have chosen stay the

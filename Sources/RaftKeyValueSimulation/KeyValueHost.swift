@@ -86,6 +86,7 @@ final class KeyValueHost: @unchecked Sendable {
             seed: parts.seed, now: { loop.now }, onEnd: { [groundTruth] span in Self.count(span, groundTruth.tally) })
         var configuration = parts.configuration
         configuration.tracer = spans
+        configuration.applicationVersion = KeyValueCommand.newestVersion
         // `nonisolated(unsafe)` is safe here, because only one thread uses the state machine.
         nonisolated(unsafe) let given = machine.value
         let node = try RaftNode(

@@ -13,6 +13,16 @@ private struct OldOrders: StateMachine, Codable {
     }
 }
 
+/// Its state is the version for which the last snapshot was made.
+private struct SnapshotVersion: StateMachine, Codable {
+    private(set) var version: UInt32?
+    mutating func apply(_ order: OldOrders.Order, at id: LogID) -> Int { 0 }
+    mutating func snapshot(for applicationVersion: UInt32) throws -> StateSnapshot {
+        version = applicationVersion
+        return try snapshot()
+    }
+}
+
 /// What the article about upgrades recommends, with two versions of a program in one cluster.
 @Suite("A new field of a command, added while the cluster runs", .live, .timeLimit(.minutes(10)))
 struct OrdersTests {
@@ -89,6 +99,26 @@ struct OrdersTests {
         }
         #expect(error?.code == .wrongDirectory)
         #expect(error?.message.contains("can apply version 1 of the program's commands") == true)
+        for node in nodes { await node.stop() }
+    }
+
+    @Test("A snapshot is made for the version that every member has")
+    func snapshotVersion() async throws {
+        var nodes: [RaftNode<SnapshotVersion>] = []
+        for (place, version) in zip(places, [2, 2, 1] as [UInt32]) {
+            nodes.append(try await start(SnapshotVersion(), version: version, at: place))
+        }
+        func versionOfSnapshot(after version: UInt32) async throws -> UInt32? {
+            try await nodes[0].untilEveryMemberApplies(version: version)
+            // This read waits until the configuration with the version is applied.
+            _ = try await nodes[0].read { $0.version }
+            _ = try await nodes[0].triggerSnapshot()
+            return try await nodes[0].read { $0.version }
+        }
+        #expect(try await versionOfSnapshot(after: 1) == 1)
+        await nodes[2].stop()
+        nodes[2] = try await start(SnapshotVersion(), version: 2, at: places[2])
+        #expect(try await versionOfSnapshot(after: 2) == 2)
         for node in nodes { await node.stop() }
     }
 

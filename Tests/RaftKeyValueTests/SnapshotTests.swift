@@ -149,6 +149,43 @@ struct SnapshotTests {
         #expect(error?.message.contains("the version of raft that wrote it") == true)
     }
 
+    @Test(
+        "A value that is still in the history is written once, as soon as every member can read that",
+        arguments: [(0, 150), (1, 150), (2, 100)] as [(UInt32, Int)])
+    func valuesOnce(version: UInt32, valueCount: Int) throws {
+        let source = try KeyValueMachine(in: directory, "source")
+        try fill(source, 1...100, size: 100_000)
+        try source.run(from: 101, [.compact(through: 50)])
+        let last = LogID(term: 1, index: 101)
+        let reader = try store(source.snapshot(for: version), through: last)
+        #expect(Int(reader.manifest.byteCount) / 100_000 == valueCount)
+        let summary = try KeyValueSummary(of: reader)
+        #expect(summary.keyCount == 100)
+        #expect(summary.byteCount == (try source.dump().map { $0.key.count + $0.value.count }.reduce(0, +)))
+
+        let target = try KeyValueMachine(in: directory, "target")
+        var contents = SnapshotContents(reader)
+        try target.restore(&contents, through: last)
+        #expect(try target.dump() == source.dump())
+        #expect(target.stateDigest != nil && target.stateDigest == source.stateDigest)
+    }
+
+    @Test(
+        "A key that refers to a change that the snapshot lacks is refused",
+        arguments: [("b", 1, 1), ("a", 2, 1), ("a", 1, 2)] as [(String, UInt64, Int)])
+    func missingChange(key: String, revision: UInt64, valueCount: Int) throws {
+        let source = try KeyValueMachine(in: directory, "source")
+        try source.run(from: 1, [.put("a", "1")])
+        var bytes: [UInt8] = []
+        try source.snapshot(for: KeyValueCommand.newestVersion).write { bytes += $0 }
+        KeyValueRecord.append(reference: Array(key.utf8), revision: revision, valueCount: valueCount, to: &bytes)
+        let last = LogID(term: 1, index: 2)
+        var contents = SnapshotContents(try store(StateSnapshot { [bytes] in try $0(bytes[...]) }, through: last))
+        let target = try KeyValueMachine(in: directory, "target")
+        let error = #expect(throws: RaftError.self) { try target.restore(&contents, through: last) }
+        #expect(error?.message.contains("a change at revision \(revision) that is missing") == true)
+    }
+
     @Test("A record kind of a later version is refused and not skipped")
     func later() throws {
         let target = try KeyValueMachine(in: directory, "target")

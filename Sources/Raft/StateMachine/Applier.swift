@@ -208,7 +208,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
             return
         }
         do {
-            let view = try machine.snapshot()
+            let view = try machine.snapshot(for: configuration.configuration.policy.applicationVersion)
             builder.build(
                 id, of: view, sessions: sessions, through: lastAppliedID, configuration: configuration.configuration,
                 configurationID: configuration.id, clusterGenerationID: clusterGenerationID, node)

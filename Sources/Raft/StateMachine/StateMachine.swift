@@ -113,6 +113,13 @@ public protocol StateMachine: SendableMetatype {
     /// - Throws: If no view can be taken at the moment. The node continues without a snapshot and tries again later.
     mutating func snapshot() throws -> StateSnapshot
 
+    /// Like ``snapshot()``, for a state machine whose snapshots have changed between versions of your program. The
+    /// default calls ``snapshot()``.
+    ///
+    /// - Parameter applicationVersion: Every member that gets this snapshot has at least this
+    ///   ``Configuration/applicationVersion``. Write only what that version can restore.
+    mutating func snapshot(for applicationVersion: UInt32) throws -> StateSnapshot
+
     /// Replaces the state with that of a snapshot. Afterwards ``lastApplied`` is `last`.
     ///
     /// After a crash in the middle, ``lastApplied`` must be either nil or `last`.
@@ -158,6 +165,7 @@ extension StateMachine {
     public mutating func snapshot() throws -> StateSnapshot {
         throw RaftError(.snapshotFailed, "\(Self.self) makes no snapshots")
     }
+    public mutating func snapshot(for applicationVersion: UInt32) throws -> StateSnapshot { try snapshot() }
     public mutating func restore(_ contents: inout SnapshotContents, through last: LogID) throws {
         throw RaftError(.snapshotFailed, "\(Self.self) cannot restore snapshots")
     }

@@ -146,6 +146,7 @@ enum ClientTargets {
             KeyValueRecord.append(remembered: 3, to: &records)
             records += [1, 1, 0, 0, 0, 2, 0, 0, 0] + Array(repeating: 0, count: 32) + [1, 2, 3]
             KeyValueRecord.append(change: packed([exampleChanges[0]])[...], to: &records)
+            KeyValueRecord.append(reference: [1], revision: 7, valueCount: 2, to: &records)
             return [[0] + packed(exampleChanges), [2, 9] + KeyValueRecord.header + records]
                 + outputs.map { [1] + bytes(of: $0) }
         },
