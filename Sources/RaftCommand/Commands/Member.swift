@@ -65,7 +65,9 @@ extension MemberChangeOptions {
         var status = try await Status.gather(client, context)
         let added: NodeID? = if case .membership(.add(let id, _, _)) = request { id } else { nil }
         func isSettled(_ members: MemberView) -> Bool {
-            members.rows.contains { $0.isLeader && $0.isVoter }
+            let followers = members.rows.filter { $0.isVoter && !$0.isLeader }
+            return members.rows.contains { $0.isLeader && $0.isVoter }
+                && (followers.isEmpty || followers.contains { $0.lag != nil })
                 && !(waiting && members.rows.contains { $0.id == added?.rawValue && $0.lag == nil })
         }
         let end = ContinuousClock.now + .seconds(2)
