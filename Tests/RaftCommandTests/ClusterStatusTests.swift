@@ -150,12 +150,14 @@ struct ClusterStatusTests {
         ahead.policy.version = .places
         ahead.supportedVersion = .places
         behind.supportedVersion = .first
+        ahead.policy.applicationVersion = 3
         let view = ClusterVersionView(
             ClusterStatus(
                 cluster: "dev", answers: [("h:3", .success(behind)), ("h:2", dead), ("h:1", .success(ahead))]))
         #expect(
             view.text == """
                 cluster version 2
+                version 3 of the server's commands
                 node 1 can read version 2
                 node 2 did not answer
                 node 3 can read version 1
@@ -163,7 +165,8 @@ struct ClusterStatusTests {
                 """)
         #expect(
             view.json.text
-                == #"{"version":2,"members":[{"id":1,"version":2},{"id":2,"version":null},{"id":3,"version":1}]}"#)
+                == #"{"version":2,"commandVersion":3,"members":"#
+                + #"[{"id":1,"version":2},{"id":2,"version":null},{"id":3,"version":1}]}"#)
     }
 
     @Test("Members that were not asked are found through the answers, once each")

@@ -15,7 +15,8 @@ struct ClusterVersionCommand: AsyncParsableCommand {
         discussion: """
             Each version adds kinds of entries that older releases cannot read. The leader raises it when something needs the \
             next one and every member can read that, unless the nodes run with `raft serve --hold-cluster-version`. Once it is \
-            raised, no older release can be started on the data any more.
+            raised, no older release can be started on the data any more. The version of the server's commands rises with it, \
+            to what every member can apply, and has the same effect.
 
             \(Failure.exitCodeHelp)
             """)
@@ -43,6 +44,7 @@ struct ClusterVersionCommand: AsyncParsableCommand {
 /// The version of a cluster, and what its members can read.
 struct ClusterVersionView: Hashable {
     var version: UInt64
+    var commandVersion: UInt64
     var members: [Member]
 
     struct Member: Hashable {
@@ -55,6 +57,7 @@ struct ClusterVersionView: Hashable {
         let statuses = status.nodes.compactMap(\.status)
         let newest = statuses.max { ($0.commit, $0.last) < ($1.commit, $1.last) }
         version = UInt64(newest?.policy.version.rawValue ?? 1)
+        commandVersion = UInt64(newest?.policy.applicationVersion ?? 0)
         members = (newest?.members ?? []).map { member in
             let answer = statuses.first { $0.id == member.id }
             return Member(id: member.id.rawValue, version: answer.map { UInt64($0.supportedVersion.rawValue) })
@@ -62,7 +65,7 @@ struct ClusterVersionView: Hashable {
     }
 
     var text: String {
-        "cluster version \(version)\n"
+        "cluster version \(version)\nversion \(commandVersion) of the server's commands\n"
             + members.map { member in
                 "node \(member.id) \(member.version.map { "can read version \($0)" } ?? "did not answer")\n"
             }.joined()
@@ -70,7 +73,7 @@ struct ClusterVersionView: Hashable {
 
     var json: JSON {
         .object([
-            .init("version", .number(version)),
+            .init("version", .number(version)), .init("commandVersion", .number(commandVersion)),
             .init(
                 "members",
                 .array(members.map { .object([.init("id", .number($0.id)), .init("version", .number($0.version))]) })),
