@@ -79,9 +79,10 @@ struct LeaderTests {
         let old = try #require(before.leader)
         let target = old == 1 ? 2 : 1
         let third = 6 - old - target
-        let passed = try leadership(
-            try await cluster.run("leader", "transfer", "\(target)", "-o", "json", "--timeout", "30s"))
+        let transfer = try await cluster.run("leader", "transfer", "\(target)", "-o", "json", "--timeout", "30s")
+        let passed = try leadership(transfer)
         #expect(passed.leader == target && passed.term > before.term)
+        #expect(transfer.text.matches(of: /"lag": ?null/).count < 2, "the new leader has reported: \(transfer.text)")
         let again = try await cluster.run("leader", "transfer", "\(target)")
         #expect(again.code == 0 && again.text.contains("node \(target) at"), "it leads already")
         try await cluster.putUntilDone("b", "2")

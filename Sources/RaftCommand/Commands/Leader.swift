@@ -88,16 +88,20 @@ struct LeaderTransfer: AsyncParsableCommand {
         }
     }
 
-    /// Waits for a leader of a later term. After the timeout, returns the last known status.
+    /// Waits for a leader of a later term, and briefly for its first report. After the timeout, returns the last known
+    /// status.
     private static func successor(
         of before: LeaderView, _ client: KeyValueClient, _ context: ClusterContext, _ timeout: Duration
     ) async throws -> LeaderView {
         let clock = ContinuousClock()
-        let end = clock.now + timeout
+        var end = clock.now + timeout
         var view = before
         while true {
             if let status = try? await Status.gather(client, context) { view = LeaderView(status) }
-            if view.leader != nil, view.term > before.term { return view }
+            if view.leader != nil, view.term > before.term {
+                if view.members.contains(where: { $0.isVoter && !$0.isLeader && $0.lag != nil }) { return view }
+                end = min(end, clock.now + .seconds(2))
+            }
             guard clock.now < end else { return view }
             try await Task.sleep(for: .milliseconds(50))
         }
