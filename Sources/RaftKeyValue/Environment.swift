@@ -302,7 +302,7 @@ final class Environment {
     }
 
     /// Creates a view of the current state for a snapshot. There is only one view at a time: this ends an earlier one.
-    func makeView(_ takeover: StateTakeover? = nil, refersToHistory: Bool = false) throws -> StateView {
+    func makeView(_ takeover: StateTakeover?, refersToHistory: Bool) throws -> StateView {
         endView()
         try growForView()
         let compacted = try compacted()
