@@ -128,11 +128,11 @@ public struct Configuration: Sendable {
     /// works with any policy.
     public var snapshotPolicy = SnapshotPolicy()
     /// How much of the log is kept before the newest snapshot's last entry, for peers that are slightly behind: at most
-    /// this many entries and about this many bytes. If either is 0, nothing is kept.
+    /// this many entries and about this many bytes. If either is 0, nothing is kept. See also ``maximumHeldBytes``.
     public var maximumKeptEntries = 10_000
     public var maximumKeptBytes = 32 << 20
-    /// How many bytes of the log are kept for a peer while it receives a snapshot. If the transfer takes longer than
-    /// that, the peer gets a newer snapshot afterwards.
+    /// How many bytes of the log a leader keeps for a peer that is catching up, from the log or from a snapshot. A peer
+    /// that falls further behind gets a newer snapshot.
     public var maximumHeldBytes = 1 << 30
     /// Flow control of snapshot transfers: the bytes of state in one message, the most unanswered messages to one peer,
     /// and the most bytes per second for all peers together. Nil means no rate limit.

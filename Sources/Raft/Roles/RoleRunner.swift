@@ -77,7 +77,8 @@ final class RoleRunner<Rules: RoleRules> {
         switch transition {
         case .stay:
             rules.endStep(&state, &effects)
-            Snapshotting.maintain(&state, keepingLogAfter: rules.heldIndex, &effects)
+            let lagging = rules.laggingIndex(state)
+            Snapshotting.maintain(&state, keepingLogAfter: rules.heldIndex, lagging: lagging, &effects)
         case .become(let role), .handOver(let role):
             next = role
             rules.end(&state, &effects)

@@ -50,6 +50,8 @@ protocol RoleRules: Sendable {
     mutating func end(_ state: inout NodeState, _ effects: inout Effects)
     /// The log after this entry must not be purged, because a peer needs it. Nil if no peer does.
     var heldIndex: LogIndex? { get }
+    /// The last entry of the slowest peer that is worth keeping the log for. Nil if there is none.
+    func laggingIndex(_ state: borrowing NodeState) -> LogIndex?
     /// When the role needs a `.tick`; nil for never.
     func deadline(_ state: borrowing NodeState) -> Instant?
     /// Adds to the status what only this role knows. With `withPeers`, also the parts that must visit every peer.
@@ -58,6 +60,7 @@ protocol RoleRules: Sendable {
 
 extension RoleRules {
     var heldIndex: LogIndex? { nil }
+    func laggingIndex(_ state: borrowing NodeState) -> LogIndex? { nil }
     mutating func endStep(_ state: inout NodeState, _ effects: inout Effects) {}
     mutating func end(_ state: inout NodeState, _ effects: inout Effects) {}
     func report(into status: inout NodeStatus, withPeers: Bool, _ state: borrowing NodeState) { status.endLeadership() }

@@ -57,11 +57,15 @@ enum Snapshotting {
 
     /// Builds a snapshot and purges the log if it is time. Called at the end of each step.
     ///
-    /// - Parameter held: The log after this entry is kept, because a peer needs it.
-    static func maintain(_ state: inout NodeState, keepingLogAfter held: LogIndex?, _ effects: inout Effects) {
+    /// - Parameters:
+    ///   - held: The log after this entry is kept for a peer that receives a snapshot.
+    ///   - lagging: The log after this entry is kept for a peer that catches up from it.
+    static func maintain(
+        _ state: inout NodeState, keepingLogAfter held: LogIndex?, lagging: LogIndex? = nil, _ effects: inout Effects
+    ) {
         guard state.snapshots.isEnabled else { return }
         build(&state, &effects)
-        purge(&state, keepingLogAfter: held, &effects)
+        purge(&state, held: held, lagging: lagging, &effects)
     }
 
     private static func build(_ state: inout NodeState, _ effects: inout Effects) {
@@ -97,9 +101,16 @@ enum Snapshotting {
     }
 
     /// Purges only what a durable snapshot covers, what the state machine has applied, and what no peer needs.
-    private static func purge(_ state: inout NodeState, keepingLogAfter held: LogIndex?, _ effects: inout Effects) {
+    private static func purge(_ state: inout NodeState, held: LogIndex?, lagging: LogIndex?, _ effects: inout Effects) {
         var target = min(state.snapshots.purgeable, state.lastApplied)
         guard target > state.log.purged.index else { return }
+        if let lagging, lagging < target {
+            // Once per snapshot, and not after each of the peer's answers: a purge is a write to the log.
+            if state.snapshots.isPurgedInPart { return }
+            state.snapshots.isPurgedInPart = true
+            state.settings.reached(.logKeptForLaggingPeer)
+            target = lagging
+        }
         if let held, held < target,
             state.log.bytes(after: held, through: state.log.last.index) <= state.settings.maximumHeldBytes
         {

@@ -129,6 +129,7 @@ package enum Mark: UInt8, CaseIterable, Sendable {
     case replyHeld
     case writesGathered
     case installedOverWrites
+    case logKeptForLaggingPeer
     case entriesPassedOn
     case snapshotSentForLeader
     case commitWaitedForZone

@@ -8,6 +8,8 @@ struct SnapshotState: Sendable {
     private(set) var newest: SnapshotManifest?
     /// The last entry that may be purged from the log, as far as `newest` is concerned.
     private(set) var purgeable: LogIndex = 0
+    /// Whether the purge for `newest` stopped before `purgeable`, at the position of a lagging peer.
+    var isPurgedInPart = false
     /// When `newest` was created, or when this process started.
     private(set) var since: Instant
     private(set) var building: SnapshotID?
@@ -80,6 +82,7 @@ struct SnapshotState: Sendable {
         }
         newest = manifest
         purgeable = index
+        isPurgedInPart = false
         since = now
         damaged = nil
     }

@@ -136,7 +136,8 @@ final class Desk<Rules: RoleRules> {
         let transition = body(&rules, &state, &gathered)
         if transition == .stay {
             rules.endStep(&state, &gathered)
-            Snapshotting.maintain(&state, keepingLogAfter: rules.heldIndex, &gathered)
+            let lagging = rules.laggingIndex(state)
+            Snapshotting.maintain(&state, keepingLogAfter: rules.heldIndex, lagging: lagging, &gathered)
         } else {
             rules.end(&state, &gathered)
         }

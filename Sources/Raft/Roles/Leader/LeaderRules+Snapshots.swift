@@ -18,6 +18,24 @@ extension LeaderRules {
     /// The log after this entry is kept for peers that receive a snapshot, until they can continue from the newest one.
     var heldIndex: LogIndex? { progress.compactMap(\.heldIndex).min() }
 
+    /// A peer that catches up from the log would otherwise need a snapshot after each purge. On a nearly full link, that
+    /// transfer leaves it as far behind as before.
+    func laggingIndex(_ state: borrowing NodeState) -> LogIndex? {
+        let purged = state.log.purged.index
+        guard state.snapshots.purgeable > purged, state.logShortage == nil else { return nil }
+        // A peer that has not moved since the last snapshot is not waited for again: old snapshots go only with a purge.
+        let least = state.snapshots.isPurgedInPart ? purged : purged.next
+        var slowest: LogIndex?
+        for peer in progress where peer.matchIndex >= least && peer.isFull != true {
+            guard peer.hasAnswered(within: state.timing.electionTimeout.upperBound, now: state.now),
+                state.log.bytes(after: peer.matchIndex, through: state.log.last.index)
+                    <= state.settings.maximumHeldBytes
+            else { continue }
+            slowest = min(slowest ?? peer.matchIndex, peer.matchIndex)
+        }
+        return slowest
+    }
+
     /// Sends a snapshot because the peer's next entry was purged. If a newer one is being built, waits for that
     /// instead.
     mutating func sendSnapshot(
