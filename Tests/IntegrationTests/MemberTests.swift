@@ -12,6 +12,7 @@ struct MemberTests {
             let voter: Bool
             let leader: Bool
             let incarnation: String?
+            let zone: String?
         }
         let entry: String
         let changing: Bool
@@ -91,6 +92,27 @@ struct MemberTests {
         #expect(try await cluster.run("get", "a").text == "1")
         four.signal(SIGTERM)
         #expect(try await four.ending().code == 0)
+    }
+
+    @Test("A node is added with a zone, which stays set if the wait for it times out")
+    func addsWithZone() async throws {
+        let cluster = try await DevCluster()
+        try await eventually("zones can be recorded") { try await cluster.run("member", "zone", "1", "a").code == 0 }
+        let (four, address) = try await join(4, cluster, data: cluster.directory.file("four"))
+        #expect(try await cluster.run("member", "add", "4", address, "--zone", "").code == 2)
+        #expect(try await cluster.run("member", "add", "4", address, "--zone", "b", "--if-entry", "1@9").code == 1)
+        #expect(try await members(cluster).learners.isEmpty)
+
+        let added = try await cluster.run("member", "add", "4", address, "--zone", "b", "--wait", "--timeout", "30s")
+        #expect(added.code == 0, "\(added.errors)")
+        #expect(try await members(cluster).members.map(\.zone) == ["a", nil, nil, "b"])
+
+        four.signal(SIGTERM)
+        #expect(try await four.ending().code == 0)
+        #expect(try await cluster.run("member", "remove", "4", "--timeout", "30s").code == 0)
+        let late = try await cluster.run("member", "add", "5", address, "--zone", "c", "--wait", "--timeout", "5s")
+        #expect(late.code == 5, "\(late.errors)")
+        #expect(try await members(cluster).members.map(\.zone) == ["a", nil, nil, "c"])
     }
 
     @Test("Demoting the leader prints the members with their new leader")

@@ -33,12 +33,21 @@ struct MemberChangeOptions: ParsableArguments {
     }
 
     func make(_ request: ConfigurationRequest, waiting: Bool = false, forced: Bool = false) async throws {
+        try await make(request, waiting: waiting) { client in
+            try await client.change(
+                request, waiting: waiting, forced: forced, ifUnchangedSince: ifEntry?.id,
+                timeout: self.client.timeout.duration)
+        }
+    }
+
+    /// Makes the change with the calls in `send`, and prints the resulting members.
+    func make(
+        _ request: ConfigurationRequest, waiting: Bool, send: (KeyValueClient) async throws -> Void
+    ) async throws {
         let result = try await client.withClient(.admin) { client, context in
-            do throws(RaftClientError) {
-                try await client.change(
-                    request, waiting: waiting, forced: forced, ifUnchangedSince: ifEntry?.id,
-                    timeout: self.client.timeout.duration)
-            } catch {
+            do {
+                try await send(client)
+            } catch let error as RaftClientError {
                 throw await Self.explained(error, request, waiting, client, context)
             }
             // The change is committed. It has succeeded even if no node answers this request.

@@ -9,7 +9,7 @@ struct MemberAdd: AsyncParsableCommand {
         discussion: """
             Start the node with `raft serve --join` and an empty data directory. Its id must be new, or that of a removed \
             member. The node receives the log, but has no vote until `raft member promote` or, with --promote, until it has \
-            caught up and is steady. Adding an existing member has no effect.
+            caught up and is steady. Adding an existing member has no effect, except that --zone sets its zone.
 
             \(Failure.exitCodeHelp)
             """)
@@ -25,10 +25,32 @@ struct MemberAdd: AsyncParsableCommand {
             --promote-learners`.
             """)
     var promote: Bool?
+    @Option(help: "The node's zone, such as paris. Default: the one it is started with, `raft serve --zone`.")
+    var zone: String?
     @OptionGroup var options: MemberChangeOptions
+
+    func validate() throws {
+        if let reason = ClusterConfiguration.fault(ofZone: zone) { throw ValidationError(reason) }
+    }
 
     func run() async throws {
         try MembersArgument.checkAddress(address, "address")
-        try await options.make(.add(node.id, address: address, promotedWhenReady: promote), waiting: wait)
+        let request = ConfigurationRequest.membership(.add(node.id, address: address, promotedWhenReady: promote))
+        guard let zone else { return try await options.make(request, waiting: wait) }
+        try await options.make(request, waiting: wait) { client in
+            let deadline = ContinuousClock.now + options.client.timeout.duration
+            func timeLeft() -> Duration { max(deadline - .now, .milliseconds(1)) }
+            try await client.change(request, ifUnchangedSince: options.ifEntry?.id, timeout: timeLeft())
+            // The zone is set before the wait, which may take minutes and may time out.
+            do throws(RaftClientError) {
+                try await client.setZone(of: node.id, to: zone, timeout: timeLeft())
+            } catch {
+                throw Failure(
+                    .unknown,
+                    "node \(node.id) is a member, but its zone is not known to be set (raft member zone \(node.id) \(zone)): \(error.message)"
+                )
+            }
+            if wait { try await client.change(request, waiting: true, timeout: timeLeft()) }
+        }
     }
 }
