@@ -64,6 +64,8 @@ struct EndpointDirectory: Sendable {
 
     var endpoints: [String] { entries.map(\.endpoint) }
 
+    func roundTrip(to endpoint: String) -> Duration? { entries.first { $0.endpoint == endpoint }?.roundTrip }
+
     // MARK: Events
 
     private mutating func change(_ endpoint: String, _ change: (inout Entry) -> Void) {

@@ -86,7 +86,8 @@ extension KeyValueClient {
         }
 
         let finder = NodeFinder(
-            self, method.purpose, servers(of: method, needsLeader: needsLeader), first: first, until: deadline)
+            self, method.purpose, servers(of: method, needsLeader: needsLeader), first: first, until: deadline,
+            maximumReserve: isRead ? .zero : timeout / 4)
         // With a session, an earlier attempt may have had an effect. Then any error means that the outcome is unknown.
         var mayHaveHappened = false
         do throws(RaftClientError) {

@@ -18,6 +18,9 @@ final class NodeFinder {
     private let servers: Route.Servers
     /// When the call ends; nil for a watch.
     private let deadline: Duration?
+    /// The longest time before the deadline in which nodes are too far away to be asked again.
+    private let maximumReserve: Duration
+    private var hasFailed = false
     private var route: Route
     private var errors = CallErrors()
     private var pause: Duration
@@ -26,16 +29,19 @@ final class NodeFinder {
 
     /// While other nodes answer, a call waits only so long for a new connection.
     private static let briefTimeout = Duration.milliseconds(100)
+    /// The time that a node is given to refuse a call, besides the way.
+    private static let answerTime = Duration.milliseconds(20)
     /// The longest pause of the call that looks for a new leader.
     private static let searchPause = Duration.milliseconds(50)
 
     init(
         _ client: KeyValueClient, _ purpose: Purpose, _ servers: Route.Servers, first: String? = nil,
-        until deadline: Duration? = nil
+        until deadline: Duration? = nil, maximumReserve: Duration = .zero
     ) {
         self.client = client
         self.purpose = purpose
         self.deadline = deadline
+        self.maximumReserve = maximumReserve
         self.servers = servers
         route = Route(servers, first: first)
         pause = client.options.minimumPause
@@ -56,7 +62,8 @@ final class NodeFinder {
             let view = client.survey(purpose)
             switch route.next(view) {
             case .ask(let endpoint, let forwards):
-                guard let channel = client.pool.openChannel(to: endpoint, purpose: purpose) else { continue }
+                guard let channel = client.pool.openChannel(to: endpoint, purpose: purpose), canAnswerInTime(endpoint)
+                else { continue }
                 if forwards, view.leader == nil { client.directory.withLock { $0.forwardedBlindly() } }
                 return Place(endpoint: endpoint, channel: channel, forwards: forwards)
             case .connect(let endpoints, let isBrief): try await connect(to: endpoints, isBrief: isBrief)
@@ -72,6 +79,13 @@ final class NodeFinder {
                 try await rest(isSearch: servers != .anyNode && deadline != nil && errors.areFromNode)
             }
         }
+    }
+
+    /// A write whose refusal arrives after the deadline would end with an unknown outcome, although nothing has happened.
+    private func canAnswerInTime(_ endpoint: String) -> Bool {
+        guard hasFailed else { return true }
+        let roundTrip = client.directory.withLock { $0.roundTrip(to: endpoint) } ?? .zero
+        return left > min(roundTrip * 2 + Self.answerTime, maximumReserve)
     }
 
     private func connect(to endpoints: [String], isBrief: Bool) async throws(RaftClientError) {
@@ -101,6 +115,7 @@ final class NodeFinder {
     func failed(
         _ status: RPCStatus, at endpoint: String, isRead: Bool, isExactlyOnce: Bool = false
     ) async throws(RaftClientError) {
+        hasFailed = true
         route.asked(endpoint)
         errors.note(status, at: endpoint)
         client.note(status, from: endpoint, purpose)

@@ -72,6 +72,26 @@ struct KeyValueClientTests {
         #expect(cluster.asked.last == "b")
     }
 
+    @Test(
+        "A write that distant nodes refuse until its deadline has certainly not happened",
+        arguments: Array(stride(from: 1000, to: 2000, by: 37)))
+    func refusedFromAfar(milliseconds: Int) async throws {
+        let roundTrip = Duration.milliseconds(80)
+        for endpoint in ["a", "b", "c"] {
+            cluster.measure(endpoint, roundTrip)
+            cluster.node(endpoint) { [cluster] _, _, _ throws(RPCStatus) in
+                cluster.pass(roundTrip)
+                guard cluster.callTimeouts.last! < roundTrip else { throw .notLeader() }
+                throw RPCStatus(.deadlineExceeded, "not answered in time", wasSent: true)
+            }
+        }
+        let timeout = Duration.milliseconds(milliseconds)
+        let error = await error { _ = try await cluster.client(timeout: timeout).put([1], [2]) }
+        #expect(error?.code == .unavailable)
+        #expect(error?.message.contains("not the leader") == true)
+        #expect(cluster.now >= timeout)
+    }
+
     @Test("A write whose answer was lost is not repeated, and its outcome is unknown")
     func lostWrite() async throws {
         cluster.node("a") { _, _, _ throws(RPCStatus) in throw RPCStatus(.unavailable, "connection reset") }
