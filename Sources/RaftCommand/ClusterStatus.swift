@@ -58,6 +58,11 @@ struct ClusterStatus: Hashable {
                 return Node(id: id, address: answer.endpoint, status: nil, problem: error.message)
             }
         }
+        for member in members where !nodes.contains(where: { $0.id == member.id.rawValue }) {
+            guard let other = nodes.first(where: { $0.answeredAt == member.address })?.id else { continue }
+            let problem = "\(member.address): node \(other) answers there"
+            nodes.append(Node(id: member.id.rawValue, address: member.address, status: nil, problem: problem))
+        }
         for at in nodes.indices {
             guard let member = members.first(where: { $0.id.rawValue == nodes[at].id }) else { continue }
             (nodes[at].zone, nodes[at].isWitness) = (member.zone, member.isWitness)

@@ -142,7 +142,7 @@ struct MemberView: Hashable {
         return notes + problems()
     }
 
-    /// The members that the leader cannot reach or send entries to, and why.
+    /// The members that the leader cannot reach or send entries to, and why; and those that share an address.
     ///
     /// - Parameter moved: a member whose address has just changed, so that the reason is still about the old one.
     func problems(besides moved: NodeID? = nil) -> [String] {
@@ -152,6 +152,11 @@ struct MemberView: Hashable {
                 row.incompatibility.map { "node \(row.id) gets no entries: it \($0)" },
             ].compactMap(\.self)
         }
+            + rows.compactMap { row in
+                rows.first { $0.id < row.id && $0.address == row.address }.map {
+                    "nodes \($0.id) and \(row.id) both have the address \(row.address); move or remove one of them"
+                }
+            }
     }
 
     var json: JSON {

@@ -57,6 +57,17 @@ struct MemberViewTests {
         #expect(view.problems(besides: 2) == [])
     }
 
+    @Test("A member with the address of another one is reported, and has a row in the status")
+    func sharedAddress() {
+        var leader = Self.status(1, "leader")
+        leader.members[3] = .init(id: 4, address: "n1:1", isVoter: false)
+        #expect(
+            Self.view(leader).problems() == ["nodes 1 and 4 both have the address n1:1; move or remove one of them"])
+        let status = ClusterStatus(cluster: "test", answers: [("n1:1", .success(leader))])
+        #expect(status.nodes.map(\.id) == [1, 4])
+        #expect(status.nodes.last?.problem == "n1:1: node 1 answers there")
+    }
+
     @Test("A move is followed by a warning until the member answers at its new address")
     func moved() {
         func warning(_ answer: Result<MemberStatus, RaftClientError>) -> String? {
