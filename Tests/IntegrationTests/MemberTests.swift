@@ -111,7 +111,7 @@ struct MemberTests {
         #expect(try await four.ending().code == 0)
         #expect(try await cluster.run("member", "remove", "4", "--timeout", "30s").code == 0)
         let late = try await cluster.run("member", "add", "5", address, "--zone", "c", "--wait", "--timeout", "5s")
-        #expect(late.code == 5, "\(late.errors)")
+        #expect(late.code == 5 && late.errors.contains("node 5 is listed as a member"), "\(late.errors)")
         #expect(try await members(cluster).members.map(\.zone) == ["a", nil, nil, "c"])
     }
 

@@ -89,16 +89,24 @@ extension MemberChangeOptions {
         return (MemberView(status), await AddressCheck.warnings(status, client))
     }
 
-    /// Adds why the leader cannot reach a new member that did not catch up in time.
+    /// Says of a new member that did not catch up in time that it was added, and why the leader cannot reach it.
     private static func explained(
         _ error: RaftClientError, _ request: ConfigurationRequest, _ waiting: Bool, _ client: KeyValueClient,
         _ context: ClusterContext
     ) async -> RaftClientError {
         guard waiting, case .membership(.add(let id, _, _)) = request,
             let members = try? await MemberList.gather(client, context),
-            let failure = members.rows.first(where: { $0.id == id.rawValue })?.failure
+            let row = members.rows.first(where: { $0.id == id.rawValue })
         else { return error }
-        return RaftClientError(error.code, "\(error.message). The leader cannot reach node \(id): \(failure)")
+        let text =
+            error.code == .outcomeUnknown
+            ? "node \(id) is listed as a member, but has not caught up in time; repeat the command to wait longer"
+            : error.message
+        let reasons = [
+            row.failure.map { "The leader cannot reach node \(id): \($0)" },
+            row.incompatibility.flatMap { text.contains($0) ? nil : "It \($0)" },
+        ]
+        return RaftClientError(error.code, ([text] + reasons.compactMap(\.self)).joined(separator: ". "))
     }
 }
 

@@ -9,7 +9,8 @@ struct MemberAdd: AsyncParsableCommand {
         discussion: """
             Start the node with `raft serve --join` and an empty data directory. Its id must be new, or that of a removed \
             member. The node receives the log, but has no vote until `raft member promote` or, with --promote, until it has \
-            caught up and is steady. Adding an existing member has no effect, except that --zone sets its zone.
+            caught up and is steady. Adding an existing member has no effect, except that --zone sets its zone. If the node is \
+            added, but --zone fails or --wait times out, the exit code is 5.
 
             \(Failure.exitCodeHelp)
             """)
@@ -45,9 +46,10 @@ struct MemberAdd: AsyncParsableCommand {
             do throws(RaftClientError) {
                 try await client.setZone(of: node.id, to: zone, timeout: timeLeft())
             } catch {
+                let outcome = error.code == .outcomeUnknown ? "may not be" : "is not"
                 throw Failure(
                     .unknown,
-                    "node \(node.id) is a member, but its zone is not known to be set (raft member zone \(node.id) \(zone)): \(error.message)"
+                    "node \(node.id) was added, but its zone \(outcome) set; to set it, run `raft member zone \(node.id) \(zone)`: \(error.message)"
                 )
             }
             if wait { try await client.change(request, waiting: true, timeout: timeLeft()) }
