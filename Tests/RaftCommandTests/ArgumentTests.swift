@@ -121,6 +121,7 @@ struct ArgumentTests {
         #expect(try RaftCommand.parseAsRoot(["member", "zone", "2"]) is MemberZone)
         #expect(try RaftCommand.parseAsRoot(["member", "copies", "2"]) is MemberCopies)
         #expect(try RaftCommand.parseAsRoot(["leader", "zone"]) is LeaderZone)
+        #expect(throws: (any Error).self) { try RaftCommand.parseAsRoot(["leader", "zone", ""]) }
         for wrong in [["zone", "0", "a"], ["zone", "2", ""], ["copies", "0"], ["copies", "256"], ["copies"]] {
             #expect(throws: (any Error).self) { try RaftCommand.parseAsRoot(["member"] + wrong) }
         }

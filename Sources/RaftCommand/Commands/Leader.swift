@@ -152,6 +152,10 @@ struct LeaderZone: AsyncParsableCommand {
     @Argument(help: "The name of a zone (`raft member zone`). Without it, any zone will do.") var zone: String?
     @OptionGroup var options: MemberChangeOptions
 
+    func validate() throws {
+        if let reason = ClusterConfiguration.fault(ofZone: zone) { throw ValidationError(reason) }
+    }
+
     func run() async throws {
         let view = try await options.client.withClient(.admin) { client, context in
             try await client.change(
