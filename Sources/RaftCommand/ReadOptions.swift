@@ -3,7 +3,7 @@ internal import RaftClient
 
 /// The consistency of a read. At most one option may be given; without any, reads are linearizable.
 struct ReadOptions: ParsableArguments {
-    @Flag(help: "Read what the first node that answers has applied. Needs no leader; the result may be stale.")
+    @Flag(help: "Read what the nearest node that answers has applied. Needs no leader; the result may be stale.")
     var local = false
     @Flag(help: "Let the leader answer by its lease, which relies on the nodes' clocks. See `raft member leases`.")
     var lease = false

@@ -225,7 +225,7 @@ public struct ClusterConfiguration: Hashable, Sendable {
         guard (1...max(zoneCount, 1)).contains(policy.durableZones) else {
             throw refuse(
                 "each write needs copies in \(policy.durableZones) zones, and the members with data would be in \(zoneCount) zone\(zoneCount == 1 ? "" : "s"); ask for \(zoneCount > 1 ? "1 to \(zoneCount) copies" : "1 copy") (`raft member copies`), or name the zones of more members (`raft member zone`)",
-                what: "this change")
+                what: "change")
         }
         contents = Contents(
             voterSets: sets, members: sorted, leaving: going,

@@ -159,7 +159,7 @@ struct ClusterConfigurationBytesTests {
         #expect(refusal(three, 3) == nil && refusal(three, 0) != nil)
         #expect(
             refusal(three, 4)
-                == "this change refused: each write needs copies in 4 zones, and the members with data would be in 3 zones; ask for 1 to 3 copies (`raft member copies`), or name the zones of more members (`raft member zone`)"
+                == "change refused: each write needs copies in 4 zones, and the members with data would be in 3 zones; ask for 1 to 3 copies (`raft member copies`), or name the zones of more members (`raft member zone`)"
         )
         #expect(refusal([three[0]], 2)?.contains("would be in 1 zone; ask for 1 copy (") == true)
         var other = three

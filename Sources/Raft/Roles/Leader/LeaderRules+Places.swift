@@ -52,7 +52,8 @@ extension LeaderRules {
             if wait.zones > zones {
                 let error = RaftError(
                     .invalidConfiguration,
-                    "the members are in \(zones) zones, so there cannot be copies in \(wait.zones)")
+                    "the members with data are in \(zones) zone\(zones == 1 ? "" : "s"), so there cannot be copies in \(wait.zones)"
+                )
                 effects.add(.fail([wait.call], error))
                 return true
             }
