@@ -150,7 +150,7 @@ extension LeaderRules {
         }
         guard mayConfirmReads else { return }
         // Again after each confirmation, so that reads that arrived during one round begin the next at once.
-        let spacing = readRoundSpacing
+        let spacing = readRoundSpacing(configuration, state)
         while true {
             let isUnderWay = reads.isUnderWay
             if reads.beginReadRound(commitIndex: state.commitIndex, spacing: spacing, now: state.now) {
@@ -166,12 +166,19 @@ extension LeaderRules {
     }
 
     /// With distant voters, rounds for reads overlap: a read need not wait until the one before it is confirmed. Nil if
-    /// all voters are so near that sharing the next round costs less.
-    private var readRoundSpacing: Duration? {
+    /// a quorum is so near that sharing the next round costs less.
+    private func readRoundSpacing(_ configuration: ClusterConfiguration, _ state: borrowing NodeState) -> Duration? {
         guard let longest = progress.lazy.compactMap(\.roundTrip.shortest).max(), longest >= .milliseconds(2) else {
             return nil
         }
-        return longest / 16
+        // Negated, because a round ends with the nearest quorum, and `agreed` finds the greatest value.
+        let negated = VoterQuorum(configuration).agreed { id -> Duration in
+            if id == state.me { return .zero }
+            guard isInContact(id, state), let at = position(of: id) else { return .zero - longest }
+            return .zero - (progress[at].roundTrip.shortest ?? longest)
+        }
+        let roundTrip = .zero - negated
+        return roundTrip < .milliseconds(2) ? nil : max(roundTrip / 32, .microseconds(500))
     }
 
     func serve(

@@ -184,7 +184,7 @@ struct LeaderRulesPeersTests {
         let first = rounds(desk.step([.read(PendingCall())]).acts)
         #expect(first == [2])
         #expect(rounds(desk.step([.read(PendingCall())]).acts).isEmpty, "too soon for another round")
-        let due = desk.now + .ms(5)
+        let due = desk.now + .microseconds(2500)
         #expect(desk.rules.deadline(desk.state) == due)
         desk.now = due
         #expect(rounds(desk.step([.tick]).acts) == [3])
@@ -192,6 +192,22 @@ struct LeaderRulesPeersTests {
         #expect(isServed(beats(2)) && !isServed(beats(2)), "the first read alone")
         #expect(isServed(beats(3)))
         #expect(desk.rules.reads.isEmpty && desk.rules.reads.nextRoundAt == nil)
+    }
+
+    @Test(
+        "The nearest quorum sets the time between rounds for reads, not the furthest member",
+        arguments: [(Duration.ms(32), Duration?.some(.ms(1))), (.ms(4), .microseconds(500)), (.ms(1), nil)])
+    func readSpacing(near: Duration, spacing: Duration?) {
+        let desk = LeaderRulesTests.leader()
+        desk.now += .ms(100)
+        desk.step([.tick])
+        desk.now += near
+        desk.step([Places.beats(2, desk)])
+        desk.now += .ms(80) - near
+        desk.step([Places.beats(3, desk)])
+        desk.step([.read(PendingCall())])
+        desk.step([.read(PendingCall())])
+        #expect(desk.rules.reads.nextRoundAt == spacing.map { desk.now + $0 })
     }
 
     @Test("A read that waits for the next round does not keep the leader awake during a transfer")
