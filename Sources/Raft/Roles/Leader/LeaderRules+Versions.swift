@@ -59,7 +59,7 @@ extension LeaderRules {
         }
         return RaftError(
             .invalidConfiguration,
-            "this needs cluster version \(version), which some members cannot read, or have not said that they can; update all of them first: \(reasons.joined(separator: ", "))"
+            "this needs cluster version \(version), which some members cannot read, or have not said that they can; all of them must be updated, and must answer: \(reasons.joined(separator: ", "))"
         )
     }
 

@@ -57,7 +57,7 @@ struct LeaderRulesVersionsTests {
             #expect(policy(desk) == .init())
             let refused = ask(.zone(2, "b"), desk)
             #expect(refused.error?.code == .invalidConfiguration && refused.error?.outcome == .nothingHappened)
-            #expect(refused.error?.message.contains("update all of them first: node 3 ") == true)
+            #expect(refused.error?.message.contains("must be updated, and must answer: node 3 ") == true)
             #expect(ask(.version(.newest), desk).error?.code == .invalidConfiguration && policy(desk) == .init())
         }
         let unknown = leader([2: Self.new])
