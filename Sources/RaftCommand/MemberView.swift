@@ -39,6 +39,9 @@ struct MemberView: Hashable {
         var mayLead: Bool { isVoter && !isWitness && preference != .never }
     }
 
+    /// How long a command waits for the first report of a new leader.
+    static let reportTimeout = Duration.seconds(2)
+
     var cluster: String
     var leader: UInt64?
     /// The log entry with this configuration, such as `41@3`.
@@ -205,5 +208,13 @@ extension LeadershipPreference {
 extension Duration {
     var wholeMilliseconds: UInt64 {
         UInt64(clamping: components.seconds) * 1000 + UInt64(clamping: components.attoseconds / 1_000_000_000_000_000)
+    }
+}
+
+extension [MemberView.Row] {
+    /// Whether the leader has reported the progress of the other voters. It does so once per heartbeat.
+    var hasLeaderReport: Bool {
+        let followers = filter { $0.isVoter && !$0.isLeader }
+        return followers.isEmpty || followers.contains { $0.lag != nil }
     }
 }

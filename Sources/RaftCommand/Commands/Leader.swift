@@ -99,8 +99,8 @@ struct LeaderTransfer: AsyncParsableCommand {
         while true {
             if let status = try? await Status.gather(client, context) { view = LeaderView(status) }
             if view.leader != nil, view.term > before.term {
-                if view.members.contains(where: { $0.isVoter && !$0.isLeader && $0.lag != nil }) { return view }
-                end = min(end, clock.now + .seconds(2))
+                if view.members.hasLeaderReport { return view }
+                end = min(end, clock.now + MemberView.reportTimeout)
             }
             guard clock.now < end else { return view }
             try await Task.sleep(for: .milliseconds(50))
@@ -149,12 +149,11 @@ struct LeaderZone: AsyncParsableCommand {
             \(Failure.exitCodeHelp)
             """)
 
-    @Argument(help: "The name of a zone (`raft member zone`). Without it, any zone will do.") var zone: String?
+    @Argument(
+        help: "The name of a zone (`raft member zone`). Without it, any zone will do.",
+        transform: { try ZoneArgument.parse($0) })
+    var zone: String?
     @OptionGroup var options: MemberChangeOptions
-
-    func validate() throws {
-        if let reason = ClusterConfiguration.fault(ofZone: zone) { throw ValidationError(reason) }
-    }
 
     func run() async throws {
         let view = try await options.client.withClient(.admin) { client, context in

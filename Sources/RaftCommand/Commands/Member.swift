@@ -45,10 +45,12 @@ struct MemberChangeOptions: ParsableArguments {
         _ request: ConfigurationRequest, waiting: Bool, send: (KeyValueClient) async throws -> Void
     ) async throws {
         let result = try await client.withClient(.admin) { client, context in
+            let deadline = ContinuousClock.now + self.client.timeout.duration
             do {
                 try await send(client)
-            } catch let error as RaftClientError {
-                throw await Self.explained(error, request, waiting, client, context)
+            } catch let error as RaftClientError where waiting && ContinuousClock.now >= deadline {
+                // An earlier error is the leader's answer. It has the reason, and is newer than the leader's report.
+                throw await Self.explained(timeout: error, request, client, context)
             }
             // The change is committed. It has succeeded even if no node answers this request.
             return try? await Self.members(after: request, waiting, client, context)
@@ -74,12 +76,10 @@ extension MemberChangeOptions {
         var status = try await Status.gather(client, context)
         let added: NodeID? = if case .membership(.add(let id, _, _)) = request { id } else { nil }
         func isSettled(_ members: MemberView) -> Bool {
-            let followers = members.rows.filter { $0.isVoter && !$0.isLeader }
-            return members.rows.contains { $0.isLeader && $0.isVoter }
-                && (followers.isEmpty || followers.contains { $0.lag != nil })
+            members.rows.contains { $0.isLeader && $0.isVoter } && members.rows.hasLeaderReport
                 && !(waiting && members.rows.contains { $0.id == added?.rawValue && $0.lag == nil })
         }
-        let end = ContinuousClock.now + .seconds(2)
+        let end = ContinuousClock.now + MemberView.reportTimeout
         while !isSettled(MemberView(status)), ContinuousClock.now < end {
             try await Task.sleep(for: .milliseconds(50))
             status = try await Status.gather(client, context)
@@ -91,10 +91,10 @@ extension MemberChangeOptions {
 
     /// Says of a new member that did not catch up in time that it was added, and why the leader cannot reach it.
     private static func explained(
-        _ error: RaftClientError, _ request: ConfigurationRequest, _ waiting: Bool, _ client: KeyValueClient,
+        timeout error: RaftClientError, _ request: ConfigurationRequest, _ client: KeyValueClient,
         _ context: ClusterContext
     ) async -> RaftClientError {
-        guard waiting, case .membership(.add(let id, _, _)) = request,
+        guard case .membership(.add(let id, _, _)) = request,
             let members = try? await MemberList.gather(client, context),
             let row = members.rows.first(where: { $0.id == id.rawValue })
         else { return error }
@@ -150,5 +150,13 @@ struct NodeArgument: Hashable {
                 "\"\(text)\" is not a node id; write a whole number above 0, as `raft member list` prints it")
         }
         id = NodeID(number)
+    }
+}
+
+/// The name of a zone on the command line.
+enum ZoneArgument {
+    static func parse(_ text: String) throws(ArgumentProblem) -> String {
+        if let reason = ClusterConfiguration.fault(ofZone: text) { throw ArgumentProblem(reason) }
+        return text
     }
 }

@@ -26,13 +26,11 @@ struct MemberAdd: AsyncParsableCommand {
             --promote-learners`.
             """)
     var promote: Bool?
-    @Option(help: "The node's zone, such as paris. Default: the one it is started with, `raft serve --zone`.")
+    @Option(
+        help: "The node's zone, such as paris. Default: the one it is started with, `raft serve --zone`.",
+        transform: { try ZoneArgument.parse($0) })
     var zone: String?
     @OptionGroup var options: MemberChangeOptions
-
-    func validate() throws {
-        if let reason = ClusterConfiguration.fault(ofZone: zone) { throw ValidationError(reason) }
-    }
 
     func run() async throws {
         try MembersArgument.checkAddress(address, "address")

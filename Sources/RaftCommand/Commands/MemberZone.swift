@@ -16,13 +16,10 @@ struct MemberZone: AsyncParsableCommand {
 
     @Argument(help: "The member's id.", transform: { try NodeArgument(parsing: $0) }) var node: NodeArgument
     @Argument(
-        help: "The name of the zone, such as paris. Without it, the one that the member was started with, if any.")
+        help: "The name of the zone, such as paris. Without it, the one that the member was started with, if any.",
+        transform: { try ZoneArgument.parse($0) })
     var zone: String?
     @OptionGroup var options: MemberChangeOptions
-
-    func validate() throws {
-        if let reason = ClusterConfiguration.fault(ofZone: zone) { throw ValidationError(reason) }
-    }
 
     func run() async throws { try await options.make(.zone(node.id, zone)) }
 }
