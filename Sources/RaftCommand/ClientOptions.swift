@@ -39,9 +39,10 @@ struct ClientOptions: ParsableArguments {
     /// - Parameters:
     ///   - forwarding: the `--forward` option of a command without ``WriteOptions``.
     ///   - saysWaiting: false prints no notice, for commands that wait by design or report their own progress.
+    ///   - awaited: what the notice names; nil for the endpoints.
     func withClient<Result>(
         _ role: Role, writing write: WriteOptions? = nil, usesSessions: Bool = false,
-        forwarding: ForwardOption? = nil, saysWaiting: Bool = true,
+        forwarding: ForwardOption? = nil, saysWaiting: Bool = true, awaited: String? = nil,
         _ body: (KeyValueClient, ClusterContext) async throws -> Result
     ) async throws -> Result {
         let context = try loadContext()
@@ -52,8 +53,8 @@ struct ClientOptions: ParsableArguments {
         let notice = Task { [timeout] in
             try await Task.sleep(for: .seconds(1))
             guard saysWaiting else { return }
-            Console.error(
-                "waiting for \(context.endpoints.joined(separator: ", ")), at most \(timeout.duration.formatted)")
+            let awaited = awaited ?? context.endpoints.joined(separator: ", ")
+            Console.error("waiting for \(awaited), at most \(timeout.duration.formatted)")
         }
         defer { notice.cancel() }
         do {
@@ -62,9 +63,12 @@ struct ClientOptions: ParsableArguments {
                 do throws(RaftClientError) {
                     try await client.untilDurable(inZones: copies)
                 } catch {
+                    let reason =
+                        error.code == .unavailable
+                        ? " after \(timeout.duration.formatted); `raft member list` shows each member's zone and lag"
+                        : ": \(error.message)"
                     throw Failure(
-                        .unknown,
-                        "the write is committed, but not known to be on disk in \(copies) zones: \(error.message)")
+                        .unknown, "the write is committed, but not known to be on disk in \(copies) zones\(reason)")
                 }
             }
             notice.cancel()

@@ -115,20 +115,28 @@ struct MemberTests {
         #expect(try await members(cluster).members.map(\.zone) == ["a", nil, nil, "c"])
     }
 
-    @Test("A wait for a new member that the leader ends early reports the leader's reason, not a timeout")
-    func keepsReasonOfLeader() async throws {
+    @Test(
+        "The wait for a new member outlasts a change of leader, and ends when the member catches up or is removed",
+        arguments: [false, true])
+    func waitsUnderNextLeader(isRemoved: Bool) async throws {
         let cluster = try await DevCluster()
         try await cluster.putUntilDone("a", "1")
         let (four, address) = try await join(4, cluster, data: cluster.directory.file("four"))
-        four.signal(SIGTERM)
-        #expect(try await four.ending().code == 0)
+        four.signal(SIGSTOP)
+        defer { four.signal(SIGKILL) }
         let (context, directory) = (cluster.context, cluster.directory.path)
         async let waiting = RaftProgram.run(
             ["member", "add", "4", address, "--wait", "--timeout", "60s", "--context", context], in: directory)
         try await eventually("node 4 is a learner") { try await !members(cluster).learners.isEmpty }
         try await eventually("leadership has moved") { try await cluster.run("leader", "transfer").code == 0 }
+        if isRemoved {
+            #expect(try await cluster.run("member", "remove", "4", "--timeout", "30s").code == 0)
+        } else {
+            four.signal(SIGCONT)
+        }
         let added = try await waiting
-        #expect(added.code == 5 && added.errors.contains("lost its leadership"), "\(added.errors)")
+        #expect(added.code == (isRemoved ? 5 : 0) && !added.errors.contains("in time"), "\(added.errors)")
+        #expect(try await members(cluster).learners.isEmpty == isRemoved)
     }
 
     @Test("Demoting the leader prints the members with their new leader")

@@ -44,13 +44,15 @@ struct MemberChangeOptions: ParsableArguments {
     func make(
         _ request: ConfigurationRequest, waiting: Bool, send: (KeyValueClient) async throws -> Void
     ) async throws {
-        let result = try await client.withClient(.admin) { client, context in
+        let catchUp = waiting ? CatchUp(request) : nil
+        let awaited = catchUp.map { "node \($0.node) to be added and to catch up" }
+        let result = try await client.withClient(.admin, awaited: awaited) { client, context in
             let deadline = ContinuousClock.now + self.client.timeout.duration
             do {
                 try await send(client)
-            } catch let error as RaftClientError where waiting && ContinuousClock.now >= deadline {
-                // An earlier error is the leader's answer. It has the reason, and is newer than the leader's report.
-                throw await Self.explained(timeout: error, request, client, context)
+            } catch let error as RaftClientError {
+                guard let catchUp else { throw error }
+                try await catchUp.resume(after: error, until: deadline, client, context)
             }
             // The change is committed. It has succeeded even if no node answers this request.
             return try? await Self.members(after: request, waiting, client, context)
@@ -87,26 +89,6 @@ extension MemberChangeOptions {
         guard added != nil else { return (MemberView(status), []) }
         // The leader may reach a member that is added again at its earlier address, which hides a mistyped one.
         return (MemberView(status), await AddressCheck.warnings(status, client))
-    }
-
-    /// Says of a new member that did not catch up in time that it was added, and why the leader cannot reach it.
-    private static func explained(
-        timeout error: RaftClientError, _ request: ConfigurationRequest, _ client: KeyValueClient,
-        _ context: ClusterContext
-    ) async -> RaftClientError {
-        guard case .membership(.add(let id, _, _)) = request,
-            let members = try? await MemberList.gather(client, context),
-            let row = members.rows.first(where: { $0.id == id.rawValue })
-        else { return error }
-        let text =
-            error.code == .outcomeUnknown
-            ? "node \(id) is listed as a member, but has not caught up in time; repeat the command to wait longer"
-            : error.message
-        let reasons = [
-            row.failure.map { "The leader cannot reach node \(id): \($0)" },
-            row.incompatibility.flatMap { text.contains($0) ? nil : "It \($0)" },
-        ]
-        return RaftClientError(error.code, ([text] + reasons.compactMap(\.self)).joined(separator: ". "))
     }
 }
 

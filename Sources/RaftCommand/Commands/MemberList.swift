@@ -28,9 +28,4 @@ struct MemberList: AsyncParsableCommand {
         }
         for warning in warnings { Console.error(warning) }
     }
-
-    /// - Throws: when no node answers.
-    static func gather(_ client: KeyValueClient, _ context: ClusterContext) async throws -> MemberView {
-        MemberView(try await Status.gather(client, context))
-    }
 }

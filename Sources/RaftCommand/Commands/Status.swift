@@ -36,9 +36,11 @@ struct Status: AsyncParsableCommand {
     /// Asks all endpoints concurrently, then the members that their answers name and that were not asked.
     ///
     /// - Throws: when no node answers.
-    static func gather(_ client: KeyValueClient, _ context: ClusterContext) async throws -> ClusterStatus {
-        var answers = await ask(client, context.endpoints)
-        answers += await ask(client, ClusterStatus.missing(answers))
+    static func gather(
+        _ client: KeyValueClient, _ context: ClusterContext, timeout: Duration? = nil
+    ) async throws -> ClusterStatus {
+        var answers = await ask(client, context.endpoints, timeout: timeout)
+        answers += await ask(client, ClusterStatus.missing(answers), timeout: timeout)
         if !answers.contains(where: { (try? $0.result.get()) != nil }) {
             var errors: [RaftClientError] = []
             for answer in answers { if case .failure(let error) = answer.result { errors.append(error) } }
