@@ -22,7 +22,8 @@ final class FakeCluster: Connector, ClientClock {
         var doubted: Set<String> = []
         var distances: [String: Duration] = [:]
         var stalledCount = 0
-        var waitingOut = 0
+        var waits: Set<Int> = []
+        var lastWait = 0
     }
     private let state = Locked(State())
 
@@ -43,16 +44,23 @@ final class FakeCluster: Connector, ClientClock {
 
     /// Waits until this clock has moved on. Only other callers move it.
     func waitOut(_ duration: Duration) async throws {
-        let end = state.withLock { state in
-            state.waitingOut += 1
-            return state.now + duration
+        let (wait, end) = state.withLock { state in
+            state.lastWait += 1
+            return (state.lastWait, state.now + duration)
         }
-        defer { state.withLock { $0.waitingOut -= 1 } }
-        while now < end { try await Task.sleep(for: .milliseconds(1)) }
+        @Sendable func leave() { state.withLock { _ = $0.waits.remove(wait) } }
+        defer { leave() }
+        // A cancelled wait must not count until its task runs again: a test would take it for the next caller's.
+        try await withTaskCancellationHandler {
+            state.withLock { if !Task.isCancelled { $0.waits.insert(wait) } }
+            while now < end { try await Task.sleep(for: .milliseconds(1)) }
+        } onCancel: {
+            leave()
+        }
     }
 
     /// The number of callers waiting for something that others wait for as well.
-    var waitingOut: Int { state.withLock { $0.waitingOut } }
+    var waitingOut: Int { state.withLock { $0.waits.count } }
 
     /// Makes connections to this node, or calls of this method, hang until `endStall`.
     func stall(_ what: String) { state.withLock { _ = $0.stalled.insert(what) } }
