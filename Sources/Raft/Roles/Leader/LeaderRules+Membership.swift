@@ -52,9 +52,9 @@ extension LeaderRules {
                 }
                 redirect(to: voters, waiting, &effects)
             } else if case .add(let learner, _, _)? = order.request.membership, order.isBlocking {
-                membershipWork.catchUps.append(.init(learner: learner, waiting: waiting))
+                confirmUnchanged(waiting, learner: learner, state, &effects)
             } else {
-                effects.add(.succeed(order.call))
+                confirmUnchanged(waiting, learner: nil, state, &effects)
             }
         case .next(let next):
             if !order.isForced, next.voterSets != configuration.voterSets, let refusal = lostQuorum(of: next, state) {
@@ -181,6 +181,7 @@ extension LeaderRules {
             undoVoterChange(&state, &effects)
         }
         notifyRemoved(state, &effects)
+        settleConfirmations(state, &effects)
         settleCatchUps(state, &effects)
     }
 
@@ -339,6 +340,11 @@ extension LeaderRules {
             effects.add(.fail([catchUp.waiting.call], error))
         }
         membershipWork.catchUps.removeAll { isOver($0.waiting) }
+        for confirmation in membershipWork.confirmations where isOver(confirmation.waiting) {
+            let error = RaftError(.deadlineExceeded, "no majority has confirmed that node \(state.me) still leads")
+            effects.add(.fail([confirmation.waiting.call], error))
+        }
+        membershipWork.confirmations.removeAll { isOver($0.waiting) }
         let gone = membershipWork.departures.filter { departure in
             guard let at = position(of: departure.peer), progress[at].stream != nil else { return true }
             return departure.endsAt.map { state.now >= $0 } ?? false
@@ -352,6 +358,8 @@ extension LeaderRules {
     /// Ends all pending calls when this node stops leading. The next leader may finish a change that this one started.
     mutating func endMembership(_ state: borrowing NodeState, _ effects: inout Effects) {
         if let order = membershipWork.deferredChange { effects.add(.fail([order.call], state.notLeader())) }
+        let unconfirmed = membershipWork.confirmations.map(\.waiting.call)
+        if !unconfirmed.isEmpty { effects.add(.fail(unconfirmed, state.notLeader())) }
         var late = membershipWork.catchUps.map(\.waiting.call)
         late += [membershipWork.change, membershipWork.relaxing].compactMap { $0?.call }
         membershipWork = MembershipWork()

@@ -72,7 +72,7 @@ extension LeaderRules {
     }
 
     /// The latest round that a quorum has answered, counting only peers for which `counts` is true.
-    private func confirmedRound(
+    func confirmedRound(
         _ configuration: ClusterConfiguration, _ state: borrowing NodeState,
         where counts: (Progress) -> Bool = { _ in true }
     ) -> UInt64 {

@@ -12,6 +12,15 @@ struct MembershipWork: Sendable {
         let waiting: Waiting
     }
 
+    /// A request that changes nothing. Its answer waits for a round of heartbeats, as a read does, because a later leader
+    /// may have changed the configuration.
+    struct Confirmation: Sendable {
+        let round: UInt64
+        /// The learner that must then catch up, if any.
+        let learner: NodeID?
+        let waiting: Waiting
+    }
+
     /// A removed member. Its stream stays open for a while, so that the member learns of its removal.
     struct Departure: Sendable {
         let peer: NodeID
@@ -38,6 +47,7 @@ struct MembershipWork: Sendable {
     var found: [NodeID: String] = [:]
     /// A request that arrived while a configuration that only binds incarnations was uncommitted.
     var deferredChange: PendingMembershipChange?
+    var confirmations: [Confirmation] = []
     var catchUps: [CatchUp] = []
     /// Sorted by id.
     var departures: [Departure] = []

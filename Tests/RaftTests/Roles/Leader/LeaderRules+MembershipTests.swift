@@ -262,8 +262,29 @@ struct LeaderRulesMembershipTests {
         let before = desk.state.log.last
         desk.step([Self.change(.add(4, address: "node-4"), plain)])
         desk.step([Self.change(.add(4, address: "node-4"), blocking, isBlocking: true)])
+        desk.step([Leaders.beats(2, round: desk.rules.reads.round)])
         #expect(plain.answerCount == 1 && plain.error == nil && blocking.answerCount == 0)
-        #expect(desk.state.log.last == before)
+        #expect(desk.state.log.last == before && desk.rules.membershipWork.catchUps.count == 1)
+    }
+
+    @Test("I34: a request that changes nothing succeeds only when a quorum confirms afterwards that this node leads")
+    func unchangedNeedsQuorum() {
+        let desk = Self.leader(learners: [4])
+        let (hasty, patient) = (Caller(), Caller())
+        let earlier = desk.rules.reads.round
+        desk.step([Self.change(.add(4, address: "node-4"), hasty, timeout: .ms(100))])
+        desk.step([Self.change(.add(4, address: "node-4"), patient)])
+        desk.step([Leaders.beats(2, round: earlier), Leaders.beats(4, round: desk.rules.reads.round)])
+        #expect(hasty.answerCount == 0 && patient.answerCount == 0, "neither an old answer nor a learner counts")
+        desk.now += .ms(200)
+        desk.step([.tick])
+        #expect(hasty.error?.code == .deadlineExceeded && hasty.error?.outcome == .nothingHappened)
+        desk.step([.overslept(.seconds(9))])
+        #expect(patient.error?.code == .notLeader && patient.error?.outcome == .nothingHappened)
+
+        let (alone, caller) = (Self.leader(voters: [1], learners: [4]), Caller())
+        alone.step([Self.change(.add(4, address: "node-4"), caller)])
+        #expect(caller.answerCount == 1 && caller.error == nil)
     }
 
     // MARK: Removal
