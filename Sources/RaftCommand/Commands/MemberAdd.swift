@@ -39,7 +39,12 @@ struct MemberAdd: AsyncParsableCommand {
         try await options.make(request, waiting: wait) { client in
             let deadline = ContinuousClock.now + options.client.timeout.duration
             func timeLeft() -> Duration { max(deadline - .now, .milliseconds(1)) }
-            try await client.change(request, ifUnchangedSince: options.ifEntry?.id, timeout: timeLeft())
+            do {
+                try await client.change(request, ifUnchangedSince: options.ifEntry?.id, timeout: timeLeft())
+            } catch let error as RaftClientError where error.code == .outcomeUnknown {
+                // As a `Failure`, because `CatchUp` would go on waiting and succeed without the zone.
+                throw Failure(.unknown, error.message)
+            }
             // The zone is set before the wait, which may take minutes and may time out.
             do throws(RaftClientError) {
                 try await client.setZone(of: node.id, to: zone, timeout: timeLeft())
