@@ -63,7 +63,7 @@ struct RemoteReads: Sendable {
     /// Whether another question may be asked now. A near leader answers one at a time, so that reads share a question.
     private mutating func mayAsk(_ now: Instant) -> Bool {
         guard let last = questions.last else { return true }
-        guard let shortestAnswer, shortestAnswer >= .milliseconds(2), questions.count < Self.maximumCount else {
+        guard let shortestAnswer, shortestAnswer >= RoundTrip.farAway, questions.count < Self.maximumCount else {
             return false
         }
         let moment = last.askedAt + shortestAnswer / 16

@@ -1,5 +1,7 @@
 /// The time that messages to a peer and back take, measured by heartbeats. Their replies wait for no disk.
 struct RoundTrip: Sendable {
+    /// A peer with at least this round trip counts as being in another data center.
+    static var farAway: Duration { .milliseconds(2) }
     private static let maximumCount = 32
     /// Reads can cause thousands of heartbeats per second. So many measurements would cost time and cover only a moment.
     private static let spacing = Duration.milliseconds(20)

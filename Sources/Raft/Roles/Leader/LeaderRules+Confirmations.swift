@@ -5,7 +5,7 @@ extension LeaderRules {
         _ waiting: MembershipWork.Waiting, learner: NodeID?, _ state: borrowing NodeState, _ effects: inout Effects
     ) {
         beginHeartbeatRound(state)
-        for at in progress.indices { sendHeartbeat(at, state, &effects) }
+        broadcastHeartbeat(state, &effects)
         membershipWork.confirmations.append(.init(round: reads.round, learner: learner, waiting: waiting))
     }
 

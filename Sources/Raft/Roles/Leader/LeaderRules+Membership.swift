@@ -228,7 +228,7 @@ extension LeaderRules {
     private mutating func leave(_ state: borrowing NodeState, _ effects: inout Effects) {
         membershipWork.stepDownDeadline = state.now + state.timing.electionTimeout.lowerBound
         effects.info("term \(state.currentTerm): this leader is no longer a voter and is about to step down")
-        for at in progress.indices { sendHeartbeat(at, state, &effects) }
+        broadcastHeartbeat(state, &effects)
     }
 
     /// Hands leadership to a successor once the successor holds the whole log and all of it is committed. By then every

@@ -210,6 +210,10 @@ extension LeaderRules {
         }
     }
 
+    mutating func broadcastHeartbeat(_ state: borrowing NodeState, _ effects: inout Effects) {
+        for at in progress.indices { sendHeartbeat(at, state, &effects) }
+    }
+
     mutating func sendHeartbeat(_ at: Int, _ state: borrowing NodeState, _ effects: inout Effects) {
         guard let stream = progress[at].stream else { return }
         progress[at].heartbeatSent(round: reads.round, now: state.now)

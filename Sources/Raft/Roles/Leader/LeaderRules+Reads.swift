@@ -156,7 +156,7 @@ extension LeaderRules {
             if reads.beginReadRound(commitIndex: state.commitIndex, spacing: spacing, now: state.now) {
                 if isUnderWay { state.settings.reached(.readRoundsOverlapped) }
                 noteRound(state)
-                for at in progress.indices { sendHeartbeat(at, state, &effects) }
+                broadcastHeartbeat(state, &effects)
             }
             let round = confirmedRound(configuration, state)
             guard let (readers, index) = reads.confirm(round: round) else { return }
@@ -168,7 +168,7 @@ extension LeaderRules {
     /// With distant voters, rounds for reads overlap: a read need not wait until the one before it is confirmed. Nil if
     /// a quorum is so near that sharing the next round costs less.
     private func readRoundSpacing(_ configuration: ClusterConfiguration, _ state: borrowing NodeState) -> Duration? {
-        guard let longest = progress.lazy.compactMap(\.roundTrip.shortest).max(), longest >= .milliseconds(2) else {
+        guard let longest = progress.lazy.compactMap(\.roundTrip.shortest).max(), longest >= RoundTrip.farAway else {
             return nil
         }
         // Negated, because a round ends with the nearest quorum, and `agreed` finds the greatest value.
@@ -178,7 +178,7 @@ extension LeaderRules {
             return .zero - (progress[at].roundTrip.shortest ?? longest)
         }
         let roundTrip = .zero - negated
-        return roundTrip < .milliseconds(2) ? nil : max(roundTrip / 32, .microseconds(500))
+        return roundTrip < RoundTrip.farAway ? nil : max(roundTrip / 32, .microseconds(500))
     }
 
     func serve(

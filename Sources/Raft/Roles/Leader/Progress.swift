@@ -134,7 +134,7 @@ struct Progress: Sendable {
     }
 
     /// Whether the way to the peer is long enough for compression to save time.
-    var isFarAway: Bool { roundTrip.shortest.map { $0 >= .milliseconds(2) } ?? false }
+    var isFarAway: Bool { roundTrip.shortest.map { $0 >= RoundTrip.farAway } ?? false }
 
     /// Whether the peer has everything through `last`, the end of the log, or will have it before any later message of
     /// this leader.
