@@ -33,10 +33,9 @@ struct CatchUp {
             }
             let left = deadline - .now
             guard left > .zero else { throw timeout(row) }
-            // Without this condition, the request would add a node again that somebody has just removed.
-            let seen = try EntryArgument(parsing: members.entry).id
             do throws(RaftClientError) {
-                return try await client.change(request, waiting: true, ifUnchangedSince: seen, timeout: left)
+                // Without the condition, the request would add a node again that somebody has just removed.
+                return try await client.change(request, waiting: true, ifUnchangedSince: members.entry, timeout: left)
             } catch {
                 failure = RaftClientError(.outcomeUnknown, error.message)
             }

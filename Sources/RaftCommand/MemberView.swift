@@ -44,8 +44,8 @@ struct MemberView: Hashable {
 
     var cluster: String
     var leader: UInt64?
-    /// The log entry with this configuration, such as `41@3`.
-    var entry: String
+    /// The log entry with this configuration.
+    var entry: LogID
     var isJoint: Bool
     var rows: [Row]
     var policy: ClusterConfiguration.Policy
@@ -61,7 +61,7 @@ struct MemberView: Hashable {
         let leading = status.leading
         // Without a leader, use the node that is most up to date.
         let source = leading ?? statuses.max { ($0.commit, $0.last) < ($1.commit, $1.last) }
-        entry = source.map { "\($0.configuration)" } ?? "0@0"
+        entry = source?.configuration ?? .zero
         isJoint = source?.isJoint ?? false
         policy = source?.policy ?? .init()
         leaseWindow = source?.leaseWindow
@@ -164,7 +164,8 @@ struct MemberView: Hashable {
 
     var json: JSON {
         .object([
-            .init("cluster", .string(cluster)), .init("leader", .number(leader)), .init("entry", .string(entry)),
+            .init("cluster", .string(cluster)), .init("leader", .number(leader)),
+            .init("entry", .string("\(entry)")),
             .init("changing", .bool(isJoint)), .init("durableZones", .number(UInt64(policy.durableZones))),
             .init("preferredZone", .string(policy.preferredZone)),
             .init("leaseMilliseconds", .number(leaseWindow.map(\.wholeMilliseconds))),
