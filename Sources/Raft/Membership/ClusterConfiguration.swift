@@ -237,9 +237,13 @@ public struct ClusterConfiguration: Hashable, Sendable {
 
     /// The reason why this cannot be the name of a zone, or nil if it can.
     package static func fault(ofZone name: String?) -> String? {
-        guard let name, !(1...64).contains(name.utf8.count) || name.unicodeScalars.contains(where: { $0.value < 32 })
-        else { return nil }
-        return "a zone has a name of 1 to 64 bytes without control characters, not \(name.debugDescription)"
+        guard let name else { return nil }
+        guard (1...64).contains(name.utf8.count), name.unicodeScalars.allSatisfy({ $0.value >= 32 }) else {
+            return "a zone has a name of 1 to 64 bytes without control characters, not \(name.debugDescription)"
+        }
+        // "east" and "east " look the same in a list, but would count as two zones for a write that needs two.
+        guard name.first?.isWhitespace == true || name.last?.isWhitespace == true else { return nil }
+        return "the name of a zone cannot begin or end with a space, as \(name.debugDescription) does"
     }
 
     /// Creates a configuration in which every member votes.
