@@ -26,6 +26,7 @@ struct BenchPlan: Sendable {
     var keyCount = 1000
     var keySize = 16
     var valueSize = 128
+    var hasRandomValues = false
     /// The share of gets among all calls.
     var readRatio = 0.5
     /// The share of compare-and-swaps among the writes.
@@ -112,9 +113,9 @@ struct BenchPlan: Sendable {
     /// The number of digits of a serial number, enough for every call of a run.
     static let serialSize = 12
 
-    /// A unique value for each write: its serial number, padded with dots.
+    /// A unique value for each write: its serial number, padded with dots or random bytes.
     func value(_ serial: UInt64) -> [UInt8] {
-        var value = [UInt8](repeating: UInt8(ascii: "."), count: valueSize)
+        var value = hasRandomValues ? randomBytes(serial) : [UInt8](repeating: UInt8(ascii: "."), count: valueSize)
         // The same digits as `shown(_:)`, without allocating a string for each call.
         var rest = serial
         for position in (0..<Self.serialSize).reversed() {
@@ -122,6 +123,25 @@ struct BenchPlan: Sendable {
             rest /= 10
         }
         return value
+    }
+
+    /// Generated once, so that a value costs only a copy. Longer than the window in which compression finds repetitions.
+    private static let randomPool: [UInt8] = {
+        var random = RandomSource(seed: 0)
+        return (0..<1 << 20).map { _ in random.next() }.withUnsafeBytes(Array.init)
+    }()
+
+    /// Consecutive serial numbers get consecutive parts of the pool.
+    private func randomBytes(_ serial: UInt64) -> [UInt8] {
+        let pool = Self.randomPool
+        var start = Int(serial &* UInt64(valueSize) % UInt64(pool.count))
+        var bytes: [UInt8] = []
+        bytes.reserveCapacity(valueSize)
+        while bytes.count < valueSize {
+            bytes += pool[start...].prefix(valueSize - bytes.count)
+            start = 0
+        }
+        return bytes
     }
 
     static func shown(_ serial: UInt64) -> String {

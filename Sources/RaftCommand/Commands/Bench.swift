@@ -50,6 +50,8 @@ struct Bench: AsyncParsableCommand {
     @Option(help: "The number of keys; each call uses a random one.") var keys = 1000
     @Option(help: ArgumentHelp("The size of each key.", valueName: "bytes")) var keySize = 16
     @Option(help: ArgumentHelp("The size of each value.", valueName: "bytes")) var valueSize = 128
+    @Flag(help: "Fill values with random bytes. By default they hold dots, which compress to almost nothing.")
+    var randomValues = false
     @Option(help: ArgumentHelp("For mixed: the share of gets. Default: 0.5.", valueName: "0…1")) var readRatio: Double?
     @Option(
         help: ArgumentHelp(
@@ -110,6 +112,7 @@ struct Bench: AsyncParsableCommand {
         plan.keyCount = keys
         plan.keySize = keySize
         plan.valueSize = valueSize
+        plan.hasRandomValues = randomValues
         plan.readRatio = readRatio ?? plan.readRatio
         plan.casRatio = casRatio ?? plan.casRatio
         plan.rate = rate

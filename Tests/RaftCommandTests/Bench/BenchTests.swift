@@ -96,6 +96,17 @@ struct BenchTests {
         #expect(plan.serial(of: Array("short".utf8)) == nil)
     }
 
+    @Test("Random values do not repeat each other, and can be recognized", arguments: [4096, 9 << 20])
+    func randomValues(size: Int) throws {
+        let plan = try Bench.parse(["put", "--random-values", "--value-size", "\(size)"]).plan(tag: "")
+        let (first, second) = (plan.value(2047), plan.value(2048))
+        #expect(first.count == size && second.count == size)
+        #expect(Set(first.suffix(4000)).count == 256)
+        #expect(zip(first.suffix(4000), second.suffix(4000)).count { $0 == $1 } < 100)
+        #expect(plan.serial(of: first) == 2047 && plan.serial(of: second) == 2048)
+        #expect(plan.serial(of: first.prefix(12) + second.dropFirst(12)) == nil)
+    }
+
     @Test("The mix of calls matches the chosen ratios, and calls are evenly spaced")
     func shares() {
         var plan = BenchPlan()
