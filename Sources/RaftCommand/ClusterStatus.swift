@@ -197,6 +197,7 @@ struct ClusterStatus: Hashable {
             let list = differing.map { "node \($0)" }.joined(separator: ", ")
             notes.append("\(list): the state differs from that of the other members; see the leader's log")
         }
+        notes += MemberView(self).zoneProblems
         if let backupNote { notes.append(backupNote) }
         for node in nodes {
             let name = node.id.map { "node \($0)" } ?? node.address

@@ -145,7 +145,8 @@ struct MemberView: Hashable {
         return notes + problems()
     }
 
-    /// The members that the leader cannot reach or send entries to, and why; and those that share an address.
+    /// The members that the leader cannot reach or send entries to, and why; those that share an address; and the
+    /// ``zoneProblems``.
     ///
     /// - Parameter moved: a member whose address has just changed, so that the reason is still about the old one.
     func problems(besides moved: NodeID? = nil) -> [String] {
@@ -159,7 +160,23 @@ struct MemberView: Hashable {
                 rows.first { $0.id < row.id && $0.address == row.address }.map {
                     "nodes \($0.id) and \(row.id) both have the address \(row.address); move or remove one of them"
                 }
+            } + zoneProblems
+    }
+
+    /// Zones that are probably not what the operator meant.
+    var zoneProblems: [String] {
+        let zones = Set(rows.compactMap(\.zone)).sorted()
+        var problems = zones.compactMap { zone in
+            zones.first { $0 < zone && $0.lowercased() == zone.lowercased() }.map {
+                "\($0) and \(zone) count as two zones; if they are one, correct that with `raft member zone`"
             }
+        }
+        if let zone = policy.preferredZone, !rows.contains(where: { $0.zone == zone && $0.mayLead }) {
+            let reason = zones.contains(zone) ? "no voter there may lead" : "no member is there"
+            problems.append(
+                "the leader should be in zone \(zone), but \(reason); choose another with `raft leader zone`")
+        }
+        return problems
     }
 
     var json: JSON {

@@ -267,8 +267,9 @@ struct ServeOptions: ParsableArguments {
         if isJoin { configuration.firstStart = .join }
         try setTimes(&configuration, values)
         if let zone = values.optional(zone, "--zone") {
-            if let reason = ClusterConfiguration.fault(ofZone: zone) { throw Failure(.usage, "--zone: \(reason)") }
-            configuration.zone = zone
+            do throws(ArgumentProblem) { configuration.zone = try ZoneArgument.parse(zone) } catch {
+                throw Failure(.usage, "--zone: \(error)")
+            }
         }
         configuration.compressesForDistantMembers = try !values.flag(noCompression, "--no-compression")
         configuration.raisesClusterVersion = try !values.flag(holdClusterVersion, "--hold-cluster-version")

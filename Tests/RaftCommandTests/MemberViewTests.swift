@@ -68,6 +68,26 @@ struct MemberViewTests {
         #expect(status.nodes.last?.problem == "n1:1: node 1 answers there")
     }
 
+    @Test("Zones that differ only in case, and a preferred zone where nobody can lead, are reported")
+    func zoneProblems() {
+        func problems(_ zones: [String], preferred: String? = nil) -> [String] {
+            var leader = Self.status(1, "leader")
+            for (at, zone) in zones.enumerated() { leader.members[at].zone = zone }
+            leader.policy.preferredZone = preferred
+            let status = ClusterStatus(cluster: "test", answers: [("n1:1", .success(leader))])
+            let problems = MemberView(status).problems()
+            #expect(problems.allSatisfy(status.notes.contains))
+            return problems.map { String($0.prefix { $0 != ";" }) }
+        }
+        #expect(problems(["a", "a", "b", "c"], preferred: "b") == [])
+        #expect(problems(["paris", "Paris", "paris"]) == ["Paris and paris count as two zones"])
+        #expect(problems(["a", "b"], preferred: "c") == ["the leader should be in zone c, but no member is there"])
+        // Node 4 is a learner.
+        #expect(
+            problems(["a", "a", "b", "c"], preferred: "c")
+                == ["the leader should be in zone c, but no voter there may lead"])
+    }
+
     @Test("A move is followed by a warning until the member answers at its new address")
     func moved() {
         func warning(_ answer: Result<MemberStatus, RaftClientError>) -> String? {

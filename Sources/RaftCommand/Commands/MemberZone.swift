@@ -21,7 +21,12 @@ struct MemberZone: AsyncParsableCommand {
     var zone: String?
     @OptionGroup var options: MemberChangeOptions
 
-    func run() async throws { try await options.make(.zone(node.id, zone)) }
+    func run() async throws {
+        try await options.make(.zone(node.id, zone))
+        guard zone == nil else { return }
+        Console.error(
+            "if node \(node.id) was started with --zone, it returns to that zone when it next answers the leader")
+    }
 }
 
 struct MemberCopies: AsyncParsableCommand {

@@ -104,7 +104,7 @@ struct BenchTests {
         #expect(Set(first.suffix(4000)).count == 256)
         #expect(zip(first.suffix(4000), second.suffix(4000)).count { $0 == $1 } < 100)
         #expect(plan.serial(of: first) == 2047 && plan.serial(of: second) == 2048)
-        #expect(plan.serial(of: first.prefix(12) + second.dropFirst(12)) == nil)
+        #expect(plan.serial(of: Array(first[..<12] + second[12...])) == nil)
     }
 
     @Test("The mix of calls matches the chosen ratios, and calls are evenly spaced")
