@@ -38,7 +38,9 @@ extension SimulatedNode {
 
     /// Copies the data directory of another node to this node's disk. Returns the path of the copy.
     func copyData(of other: SimulatedNode) throws -> String {
-        let place = "/copy-of-\(other.id)"
+        var place = "/copy-of-\(other.id)"
+        // A recovery that was refused has left its copies.
+        while try fileSystem.kind(of: place) != nil { place += "-again" }
         for directory in ["", "/log", "/snapshots"] { try fileSystem.makeDirectory(place + directory) }
         for (path, bytes) in other.fileSystem.snapshot().sorted(by: { $0.key < $1.key })
         where path.hasPrefix(other.path + "/") {
