@@ -6,6 +6,8 @@ struct CallErrors {
     private enum Weight: Int, Comparable {
         /// The node names the leader. What happened there says more.
         case hint
+        /// The time ran out before the attempt to connect had a result.
+        case stillConnecting
         case noConnection, noAnswer
         case answer
         /// The node knows why there is no leader.
@@ -13,7 +15,7 @@ struct CallErrors {
 
         init(_ status: RPCStatus) {
             guard let detail = status.detail else {
-                self = status.wasSent ? .noAnswer : .noConnection
+                self = status.wasSent ? .noAnswer : status.code == .deadlineExceeded ? .stillConnecting : .noConnection
                 return
             }
             self = detail.code != "notLeader" ? .answer : detail.leader == nil ? .leaderless : .hint

@@ -38,6 +38,22 @@ struct CallErrorsTests {
         #expect(errors.text == "b: was not answered in time")
     }
 
+    @Test("A refused connection says more than a last attempt that had too little time")
+    func cutShort() {
+        let late = RPCStatus(.deadlineExceeded, "no connection within 57 ms", wasSent: false)
+        var errors = CallErrors()
+        errors.note(refused, at: "a")
+        errors.note(late, at: "b")
+        #expect(errors.text == "a: cannot connect: connection refused")
+        errors.beginRound()
+        errors.note(late, at: "a")
+        #expect(errors.text == "a: cannot connect: connection refused")
+        errors.beginRound()
+        errors.note(.notLeader(2, at: "b"), at: "c")
+        errors.note(late, at: "b")
+        #expect(errors.text == "b: no connection within 57 ms")
+    }
+
     @Test("An answer is forgotten when the node no longer gives it")
     func outdated() {
         var errors = CallErrors()
