@@ -242,6 +242,10 @@ public struct ClusterConfiguration: Hashable, Sendable {
             return "a zone has a name of 1 to 64 bytes without control characters, not \(name.debugDescription)"
         }
         // "east" and "east " look the same in a list, but would count as two zones for a write that needs two.
+        if let hidden = name.unicodeScalars.first(where: \.properties.isDefaultIgnorableCodePoint) {
+            let shown = hidden.escaped(asASCII: true)
+            return "the name of the zone contains the invisible character \(shown); type the name again"
+        }
         guard name.first?.isWhitespace == true || name.last?.isWhitespace == true else { return nil }
         return "the name of a zone cannot begin or end with a space, as \(name.debugDescription) does"
     }

@@ -139,11 +139,6 @@ struct NodeArgument: Hashable {
 enum ZoneArgument {
     static func parse(_ text: String) throws(ArgumentProblem) -> String {
         if let reason = ClusterConfiguration.fault(ofZone: text) { throw ArgumentProblem(reason) }
-        // A pasted name can hold one. It would make a second zone that looks like the first.
-        if let hidden = text.unicodeScalars.first(where: \.properties.isDefaultIgnorableCodePoint) {
-            let shown = hidden.escaped(asASCII: true)
-            throw ArgumentProblem("the name of the zone contains the invisible character \(shown); type the name again")
-        }
         return text
     }
 }

@@ -23,6 +23,16 @@ struct ClusterConfigurationBytesTests {
             leaseWindow: .milliseconds(300), historyID: 77, policy: policy)
     }
 
+    @Test(
+        "A zone whose name only looks like that of another is refused",
+        arguments: ["paris ", "par\u{200B}is", "\u{FEFF}paris"])
+    func lookalike(zone: String) {
+        var members = Self.members
+        members[3].zone = zone
+        #expect(throws: RaftError.self) { try Self.configuration(members) }
+        #expect(throws: RaftError.self) { try Self.configuration(Self.members, .init(preferredZone: zone)) }
+    }
+
     @Test("Decoding restores everything that was encoded, and a cut or changed byte never gives the same configuration")
     func roundTrip() throws {
         let full = try Self.configuration(
