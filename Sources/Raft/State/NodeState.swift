@@ -193,7 +193,7 @@ struct NodeState: ~Copyable, Sendable {
         else { return nil }
         return RaftError(
             .invalidConfiguration,
-            "node \(me) is a witness of this cluster and gets no commands; start it as a witness, or remove it and add it again with an empty data directory"
+            "node \(me) is a witness of this cluster and gets no commands; start it as a witness (`raft serve --witness`, or with a WitnessMachine), or remove it and add it again with an empty data directory"
         )
     }
 
