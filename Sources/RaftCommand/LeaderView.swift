@@ -55,9 +55,9 @@ struct LeaderView: Hashable {
     var notes: [String] {
         var notes: [String] = []
         if let preferredZone {
-            let isPossible = members.contains { $0.zone == preferredZone && $0.mayLead }
             notes.append(
-                "the leader should be in zone \(preferredZone)\(isPossible ? "" : ", but no voter there may lead")")
+                MemberView.problem(ofPreferredZone: preferredZone, among: members)
+                    ?? "the leader should be in zone \(preferredZone)")
         }
         if let progress { notes.append(progress) }
         return notes

@@ -171,12 +171,18 @@ struct MemberView: Hashable {
                 "\($0) and \(zone) count as two zones; if they are one, correct that with `raft member zone`"
             }
         }
-        if let zone = policy.preferredZone, !rows.contains(where: { $0.zone == zone && $0.mayLead }) {
-            let reason = zones.contains(zone) ? "no voter there may lead" : "no member is there"
-            problems.append(
-                "the leader should be in zone \(zone), but \(reason); choose another with `raft leader zone`")
+        if let zone = policy.preferredZone, let problem = Self.problem(ofPreferredZone: zone, among: rows) {
+            problems.append(problem)
         }
         return problems
+    }
+
+    /// Why the leader cannot be in its preferred zone; nil if it can.
+    static func problem(ofPreferredZone zone: String, among rows: [Row]) -> String? {
+        let there = rows.filter { $0.zone == zone }
+        guard !there.contains(where: \.mayLead) else { return nil }
+        let reason = there.isEmpty ? "no member is there" : "no voter there may lead"
+        return "the leader should be in zone \(zone), but \(reason); choose another with `raft leader zone`"
     }
 
     var json: JSON {

@@ -65,7 +65,9 @@ struct LeaderViewTests {
         view.preferredZone = "paris"
         view.members[1].zone = "paris"
         #expect(view.notes == ["the leader should be in zone paris"])
-        let impossible = ["the leader should be in zone paris, but no voter there may lead"]
+        let impossible = [
+            "the leader should be in zone paris, but no voter there may lead; choose another with `raft leader zone`"
+        ]
         view.members[1].isWitness = true
         #expect(view.notes == impossible)
         #expect(view.table.text(color: false).contains("2     b:1      witness                    never "))
