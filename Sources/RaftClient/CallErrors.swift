@@ -15,7 +15,11 @@ struct CallErrors {
 
         init(_ status: RPCStatus) {
             guard let detail = status.detail else {
-                self = status.wasSent ? .noAnswer : status.code == .deadlineExceeded ? .stillConnecting : .noConnection
+                if status.wasSent {
+                    self = .noAnswer
+                } else {
+                    self = status.code == .deadlineExceeded ? .stillConnecting : .noConnection
+                }
                 return
             }
             self = detail.code != "notLeader" ? .answer : detail.leader == nil ? .leaderless : .hint

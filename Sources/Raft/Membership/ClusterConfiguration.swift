@@ -241,7 +241,8 @@ public struct ClusterConfiguration: Hashable, Sendable {
         guard (1...64).contains(name.utf8.count), name.unicodeScalars.allSatisfy({ $0.value >= 32 }) else {
             return "a zone has a name of 1 to 64 bytes without control characters, not \(name.debugDescription)"
         }
-        // "east" and "east " look the same in a list, but would count as two zones for a write that needs two.
+        // Names that differ by an invisible character or an outer space look the same in a list, but would count as
+        // two zones for a write that needs two.
         if let hidden = name.unicodeScalars.first(where: \.properties.isDefaultIgnorableCodePoint) {
             let shown = hidden.escaped(asASCII: true)
             return "the name of the zone contains the invisible character \(shown); type the name again"
