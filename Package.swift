@@ -89,10 +89,12 @@ let package = Package(
     targets: [
         // MARK: The library
         .target(name: "CChecksum"),
+        .target(name: "CThreads", linkerSettings: [.linkedLibrary("dispatch")]),
         .target(
             name: "Raft",
             dependencies: [
                 "CChecksum",
+                "CThreads",
                 .product(name: "DequeModule", package: "swift-collections"),
                 .product(name: "HeapModule", package: "swift-collections"),
                 .product(name: "Logging", package: "swift-log"),

@@ -34,10 +34,19 @@ extension RaftNode {
     ///   - term: See ``propose(_:onlyInTerm:within:)``. If a leader refuses one command because of its term, it also
     ///     refuses all that follow.
     ///   - timeout: The time for all commands together.
+    @inlinable
     public func propose(
         all commands: [Machine.Command], onlyInTerm term: Term? = nil, within timeout: Duration? = nil
     ) async -> [Result<Machine.Output, RaftError>] {
-        await outputs(of: commands, WriteOptions(term: term, timeout: timeout))
+        // Inlinable, because here each use of the type of the results would look it up at run time.
+        var results: [Result<Machine.Output, RaftError>] = []
+        results.reserveCapacity(commands.count)
+        await propose(commands, term, timeout) {
+            results.append(.success($0))
+        } failure: {
+            results.append(.failure($0))
+        }
+        return results
     }
 
     /// Proposes a command without waiting for its result. Nothing reports whether the command is applied.

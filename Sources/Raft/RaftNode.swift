@@ -11,13 +11,17 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
     let settings: Configuration
     let supervisor: Supervisor
     let handle: NodeHandle
+    let mailbox: MessageQueue<Message>
     let applier: any ApplierProtocol
     private let bootstrap: ClusterConfiguration?
     let loop: any Loop
     let deadlines: Deadlines
     /// Stored because each write would otherwise look up the generic type's metadata.
-    private let pendingCallType = PendingOutput<Machine.Output>.self
-    private let pendingBatchType = PendingBatch<Machine.Output>.self
+    let pendingCallType = PendingOutput<Machine.Output>.self
+    let groupType = TypedGroup<Machine.Output>.self
+    let groupCallType = TypedGroup<Machine.Output>.Call.self
+    let groupLimits: CommandGroup.Limits
+    let hasTracer: Bool
 
     /// Creates a node. It does nothing until ``start()`` is called.
     ///
@@ -53,10 +57,12 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
         }
         try loops.join()
         settings = configuration
+        groupLimits = CommandGroup.Limits(configuration)
+        hasTracer = configuration.tracer != nil
         loop = loops.loop
         deadlines = Deadlines(loop: loops.loop)
         self.bootstrap = bootstrap
-        let mailbox = MessageQueue<Message>(loop: loops.loop, maximumCount: configuration.maximumWaitingCalls)
+        mailbox = MessageQueue<Message>(loop: loops.loop, maximumCount: configuration.maximumWaitingCalls)
         let reader = LogReader(store: store, loop: loops.reads)
         let applier = Applier<Machine>(
             machine: machine, loop: Machine.execution == .inline ? loops.loop : loops.apply, node: mailbox,
@@ -71,7 +77,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
         handle = supervisor.handle
     }
 
-    deinit { handle.mailbox.post(.stop(nil)) }
+    deinit { mailbox.post(.stop(nil)) }
 
     /// Runs tasks on the node's own loop. Use it for tasks that call this node very often: no other thread has to wake
     /// up to deliver an answer. These tasks must never block or compute for long.
@@ -98,7 +104,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
     ///   - ``RaftError/Code/corrupt``: the command cannot be decoded from its own encoding. It had no effect.
     ///   - ``RaftError/Code/unsupportedByMembers``: some member may be unable to apply it. It had no effect.
     ///   - ``RaftError/Code/outcomeUnknown``, ``RaftError/Code/cancelled``: the command may have been applied; see
-    ///     ``RaftError/outcome``.
+    ///     ``RaftError/outcome``. A task that is cancelled while it waits may take 20 ms to notice.
     public func propose(_ command: Machine.Command) async throws(RaftError) -> Machine.Output {
         try await output(of: command, WriteOptions())
     }
@@ -111,128 +117,14 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
         post(command, WriteOptions(), completion)
     }
 
-    /// Like ``propose(_:)``. The pending call resumes the caller's task directly.
-    func output(of command: Machine.Command, _ options: WriteOptions) async throws(RaftError) -> Machine.Output {
-        let call = pendingCallType.init()
-        do {
-            return try await withTaskCancellationHandler {
-                try await withUnsafeThrowingContinuation { task in
-                    call.resume(task)
-                    post(command, options, call)
-                    call.cancelIfProposedAndCancelled(outcome: .unknown)
-                }
-            } onCancel: {
-                call.cancelIfProposedAndCancelled(outcome: .unknown)
-            }
-        } catch {
-            throw RaftError(error, or: .invariantViolated)
-        }
+    func offer(_ message: consuming Message, _ call: PendingCall) {
+        let offer = mailbox.offer(message)
+        if offer != .accepted { call.fail(error(for: offer)) }
     }
 
-    func post(
-        _ command: Machine.Command, _ options: WriteOptions,
-        _ completion: @escaping @Sendable (Result<Machine.Output, RaftError>) -> Void
-    ) {
-        post(command, options, pendingCallType.init(completion))
-    }
-
-    private func post(_ command: Machine.Command, _ options: WriteOptions, _ call: PendingOutput<Machine.Output>) {
-        guard let proposal = proposal(of: command, options, call) else { return }
-        offer(.propose(proposal), call)
-        deadlines.add(call, within: options.timeout, "there was no result", outcome: .unknown)
-    }
-
-    /// Proposes commands in this order and returns their results, which are all there when the last one is.
-    func outputs(
-        of commands: [Machine.Command], _ options: WriteOptions
-    ) async -> [Result<Machine.Output, RaftError>] {
-        if commands.isEmpty { return [] }
-        let batch = pendingBatchType.init(commands.count)
-        await withTaskCancellationHandler {
-            await withUnsafeContinuation { task in
-                var calls: [PendingCall] = []
-                calls.reserveCapacity(commands.count)
-                for position in 0..<commands.count { calls.append(pendingCallType.init(batch, at: position)) }
-                batch.begin(calls, task)
-                post(commands, options, calls)
-                deadlines.add(batch, within: options.timeout, "there was no result", outcome: .unknown)
-                batch.cancelIfProposedAndCancelled(outcome: .unknown)
-            }
-        } onCancel: {
-            batch.cancelIfProposedAndCancelled(outcome: .unknown)
-        }
-        return batch.takeResults()
-    }
-
-    private func post(_ commands: [Machine.Command], _ options: WriteOptions, _ calls: [PendingCall]) {
-        var next = 0
-        while next < commands.count {
-            // In parts, so that the node works on the first while the others are encoded.
-            let end = min(next + 64, commands.count)
-            var part: [Message] = []
-            part.reserveCapacity(end - next)
-            while next < end {
-                if let proposal = proposal(of: commands[next], options, calls[next]) { part.append(.propose(proposal)) }
-                next += 1
-            }
-            handle.mailbox.offer(all: part, settings)
-        }
-    }
-
-    /// Checks and encodes a command. Every command takes this path. Fails the call and returns nil if the command cannot
-    /// be proposed.
-    private func proposal(
-        of command: Machine.Command, _ options: WriteOptions, _ call: PendingCall
-    ) -> Proposal? {
-        if let timeout = options.timeout, timeout <= .zero {
-            call.fail(RaftError(.deadlineExceeded, "the deadline passed before the command was proposed"))
-            return nil
-        }
-        if command.requiredVersion > 0, let refusal = refusal(ofVersion: command.requiredVersion) {
-            call.fail(refusal)
-            return nil
-        }
-        var payload: [UInt8] = []
-        options.request?.encode(into: &payload)
-        command.encode(into: &payload)
-        guard payload.count <= settings.maximumCommandBytes else {
-            call.fail(
-                RaftError(
-                    .tooLarge,
-                    "a command of \(payload.count) bytes is above the limit of \(settings.maximumCommandBytes) (maximumCommandBytes)"
-                ))
-            return nil
-        }
-        if !command.isCertainlyDecodable {
-            do {
-                let front = options.request == nil ? 0 : SessionRequest.headerSize
-                _ = try Machine.Command(decoding: payload[front...])
-            } catch let error as UnencodableValue {
-                call.fail(
-                    RaftError(
-                        .corrupt,
-                        "the command cannot be encoded, and is not proposed: \(error.reason). Correct the value in \(Machine.Command.self)"
-                    ))
-                return nil
-            } catch {
-                call.fail(
-                    RaftError(
-                        .corrupt,
-                        "the command cannot be decoded from the \(payload.count) bytes that it was encoded to, and was not proposed: \(error). It would stop every member; correct the command or the encoding of \(Machine.Command.self)"
-                    ))
-                return nil
-            }
-        }
-        if let tracer = settings.tracer, let span = options.trace ?? tracer.currentSpan, span.isSampled {
-            call.trace = TracedCall(span, since: loop.now)
-        }
-        let kind: EntryKind = options.request == nil ? .command : .sessionCommand
-        return Proposal(
-            kind: kind, payload: payload, term: options.term, call: call,
-            forward: options.forward?(call, options.timeout.map { loop.now + $0 }))
-    }
-
-    func offer(_ message: consuming Message, _ call: PendingCall) { handle.mailbox.offer(message, call, settings) }
+    /// Not inlined, because it copies the settings.
+    @inline(never)
+    func error(for refusal: MessageQueue<Message>.Offer) -> RaftError { refusal.error(settings) }
 
     /// Reads the state machine.
     ///
@@ -297,7 +189,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
     /// Ends the node as if its process had been killed: nothing is closed, and callers get no answer. Call it only
     /// after the node's loops have ended.
     package func abandon() {
-        _ = handle.mailbox.close()
+        _ = mailbox.close()
         applier.abandon()
     }
 
@@ -373,7 +265,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
     /// Like ``stop()``, with a completion handler.
     public func stop(completion: @escaping @Sendable (Result<Void, RaftError>) -> Void) {
         let call = PendingCompletion(completion)
-        if !handle.mailbox.post(.stop(call)) { supervisor.succeedAtEnd(call) }
+        if !mailbox.post(.stop(call)) { supervisor.succeedAtEnd(call) }
     }
 }
 

@@ -14,9 +14,7 @@ public final class Locked<Value>: @unchecked Sendable {
     /// - Parameter value: The initial value.
     public init(_ value: sending Value) {
         self.value = value
-        mutex = .allocate(capacity: 1)
-        mutex.initialize(to: pthread_mutex_t())
-        pthread_mutex_init(mutex, nil)
+        mutex = makeMutex()
     }
 
     deinit {
@@ -41,4 +39,17 @@ public final class Locked<Value>: @unchecked Sendable {
         defer { unlock() }
         return try body(&value)
     }
+}
+
+/// Allocates a mutex that is tried for a moment before a thread sleeps on it. Our locks are held for much less time than
+/// sleeping and waking take.
+func makeMutex() -> UnsafeMutablePointer<pthread_mutex_t> {
+    let mutex = UnsafeMutablePointer<pthread_mutex_t>.allocate(capacity: 1)
+    mutex.initialize(to: pthread_mutex_t())
+    var attributes = pthread_mutexattr_t()
+    pthread_mutexattr_init(&attributes)
+    pthread_mutexattr_settype(&attributes, Int32(PTHREAD_MUTEX_ADAPTIVE_NP))
+    pthread_mutex_init(mutex, &attributes)
+    pthread_mutexattr_destroy(&attributes)
+    return mutex
 }

@@ -6,9 +6,27 @@
 public final class MessageQueue<Message: Sendable>: Sendable {
     private struct Contents {
         var messages: [Message] = []
+        /// A message that comes after these, and that the actor does not get before ``flush()``.
+        var heldBack: Message?
+        /// The group that more commands may join: that of `heldBack`, or else of the last message, which keeps it alive.
+        var lastGroup: Unmanaged<CommandGroup>?
+        /// The number of commands in `heldBack`.
+        var heldBackCount = 0
+        /// How many commands wait in the groups of `messages`, apart from the first of each.
+        var joinedCount = 0
         var isClosed = false
         /// Not a weak reference: an object with one weak reference pays for it on every retain and release.
         var owner: (any Activated)?
+
+        var count: Int { messages.count + joinedCount + heldBackCount }
+
+        mutating func flush() {
+            guard let message = heldBack else { return }
+            heldBack = nil
+            messages.append(message)
+            joinedCount += heldBackCount - 1
+            heldBackCount = 0
+        }
     }
 
     private let contents = Locked(Contents())
@@ -30,56 +48,109 @@ public final class MessageQueue<Message: Sendable>: Sendable {
 
     /// Adds a message that must not be lost, such as a result of the disk, regardless of the limit.
     @discardableResult
-    public func post(_ message: consuming Message) -> Bool { add(message, limit: .max) == .accepted }
+    public func post(_ message: consuming Message) -> Bool { add(message, limit: .max, keepsOrder: false) == .accepted }
 
     /// Adds a message if there is room for it.
     ///
     /// - Parameter headroom: How far this message may exceed the limit, so that messages of one kind cannot keep out
     ///   another.
     public func offer(_ message: consuming Message, headroom: Int = 0) -> Offer {
-        add(message, limit: maximumCount.addingReportingOverflow(headroom).overflow ? .max : maximumCount + headroom)
+        let (limit, overflow) = maximumCount.addingReportingOverflow(headroom)
+        return add(message, limit: overflow ? .max : limit, keepsOrder: true)
     }
 
-    private func add(_ message: consuming Message, limit: Int) -> Offer {
+    /// - Parameter keepsOrder: Whether the message must not overtake a group that is held back.
+    private func add(_ message: consuming Message, limit: Int, keepsOrder: Bool) -> Offer {
         // Not `withLock`: a closure would have to copy the message.
         contents.lock()
-        guard !contents.value.isClosed, contents.value.messages.count < limit else {
+        guard !contents.value.isClosed, contents.value.count < limit else {
             let refusal: Offer = contents.value.isClosed ? .closed : .full
             contents.unlock()
             // Released outside the lock, because it may hold the last reference to anything.
             withExtendedLifetime(message) {}
             return refusal
         }
+        let sleeper = contents.value.messages.isEmpty ? contents.value.owner : nil
+        if keepsOrder, contents.value.heldBackCount > 0 { contents.value.flush() }
+        if contents.value.heldBackCount == 0 { contents.value.lastGroup = nil }
         contents.value.messages.append(message)
-        let sleeper = contents.value.messages.count == 1 ? contents.value.owner : nil
         contents.unlock()
         if let sleeper { loop.post(sleeper) }
         return .accepted
     }
 
-    /// Adds the messages in this order as long as there is room, under one lock.
+    /// Adds `count` commands to the last group, or else as a new message. That is held back until ``flush()``, which the
+    /// caller must arrange. Each command counts towards the limit.
     ///
-    /// - Returns: The number of added messages, and why the others were not added.
-    func offer(all messages: [Message]) -> (count: Int, end: Offer) {
-        let (count, end, sleeper) = contents.withLock { contents -> (Int, Offer, (any Activated)?) in
-            if contents.isClosed { return (0, .closed, nil) }
-            let wasEmpty = contents.messages.isEmpty
-            let count = min(messages.count, max(0, maximumCount - contents.messages.count))
-            contents.messages.append(contentsOf: messages[..<count])
-            return (count, count < messages.count ? .full : .accepted, wasEmpty && count > 0 ? contents.owner : nil)
+    /// - Parameters:
+    ///   - join: Tries to add the commands to this group. Called under the mailbox's lock.
+    ///   - make: Makes the new message, and returns the group that others may join. Called under the mailbox's lock.
+    @inline(__always)
+    func offer(
+        count: Int, join: (CommandGroup) -> Bool, orHoldBack make: () -> (Message, CommandGroup?)
+    ) -> (offer: Offer, isNew: Bool) {
+        contents.lock()
+        guard !contents.value.isClosed, count <= maximumCount - contents.value.count else {
+            let refusal: Offer = contents.value.isClosed ? .closed : .full
+            contents.unlock()
+            return (refusal, false)
         }
+        if let group = contents.value.lastGroup, group._withUnsafeGuaranteedRef(join) {
+            if contents.value.heldBackCount > 0 {
+                contents.value.heldBackCount += count
+            } else {
+                contents.value.joinedCount += count
+            }
+            contents.unlock()
+            return (.accepted, false)
+        }
+        let sleeper = flushLocked()
+        let (message, group) = make()
+        contents.value.heldBack = message
+        contents.value.heldBackCount = count
+        contents.value.lastGroup = group.map(Unmanaged.passUnretained)
+        contents.unlock()
         if let sleeper { loop.post(sleeper) }
-        return (count, end)
+        return (.accepted, true)
+    }
+
+    /// Lets the actor have the message that is held back, if there is one.
+    func flush() {
+        contents.lock()
+        let sleeper = flushLocked()
+        contents.unlock()
+        if let sleeper { loop.post(sleeper) }
+    }
+
+    /// Lets no more commands join the groups that exist now.
+    func closeGroups() {
+        contents.lock()
+        let sleeper = flushLocked()
+        contents.value.lastGroup = nil
+        contents.unlock()
+        if let sleeper { loop.post(sleeper) }
+    }
+
+    /// Returns the owner if it must be woken.
+    private func flushLocked() -> (any Activated)? {
+        guard contents.value.heldBackCount > 0 else { return nil }
+        contents.value.flush()
+        return contents.value.messages.count == 1 ? contents.value.owner : nil
     }
 
     /// Moves all waiting messages into `empty`, which must be empty. The mailbox reuses its storage.
     public func takeAll(into empty: inout [Message]) {
-        contents.withLock { swap(&$0.messages, &empty) }
+        contents.withLock { contents in
+            swap(&contents.messages, &empty)
+            contents.joinedCount = 0
+            if contents.heldBackCount == 0 { contents.lastGroup = nil }
+        }
     }
 
     /// Closes the mailbox, releases the owner, and returns the messages that were still waiting.
     public func close() -> [Message] {
         var last = contents.withLock { contents in
+            contents.flush()
             defer { contents = Contents(isClosed: true) }
             return contents
         }

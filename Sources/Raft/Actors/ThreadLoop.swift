@@ -1,5 +1,6 @@
 internal import Glibc
 internal import HeapModule
+internal import Synchronization
 
 /// A loop on a thread of its own. Used for nodes inside a process, for disk work, and for state machines that may
 /// block.
@@ -34,7 +35,11 @@ public final class ThreadLoop: Loop, @unchecked Sendable {
     /// Whether the thread has run its last work.
     @exclusivity(unchecked) private var hasEnded = false
     @exclusivity(unchecked) private var isWaiting = false
+    @exclusivity(unchecked) private var isPolling = false
     @exclusivity(unchecked) private var running: [Work] = []
+    @exclusivity(unchecked) private var spinner = Spinner()
+    /// Tells the thread, while it polls, that there is work.
+    private let hasNews = Atomic(false)
     private var thread = pthread_t()
     private let name: String
     private let isBackground: Bool
@@ -46,9 +51,7 @@ public final class ThreadLoop: Loop, @unchecked Sendable {
     public init(name: String, isBackground: Bool = false) {
         self.name = name
         self.isBackground = isBackground
-        mutex = .allocate(capacity: 1)
-        mutex.initialize(to: pthread_mutex_t())
-        pthread_mutex_init(mutex, nil)
+        mutex = makeMutex()
         condition = .allocate(capacity: 1)
         condition.initialize(to: pthread_cond_t())
         var attributes = pthread_condattr_t()
@@ -94,9 +97,10 @@ public final class ThreadLoop: Loop, @unchecked Sendable {
         pthread_mutex_lock(mutex)
         let isLate = hasEnded
         if !isLate { pending.append(work) }
-        let wake = isWaiting
-        isWaiting = false
+        let (wake, tell) = (isWaiting, isPolling)
+        (isWaiting, isPolling) = (false, false)
         pthread_mutex_unlock(mutex)
+        if tell { hasNews.store(true, ordering: .relaxed) }
         if wake { pthread_cond_signal(condition) }
         if isLate, case .unit(let unit) = work { unit.loopEnded() }
     }
@@ -150,8 +154,15 @@ public final class ThreadLoop: Loop, @unchecked Sendable {
         if isBackground { Self.lowerPriorityOfThisThread() }
         pthread_mutex_lock(mutex)
         pthread_detach(pthread_self())  // No thread joins it, so its stack must be freed when it ends.
+        var hasPolled = false
         while !isStopped {
             takeDueTimers()
+            if pending.isEmpty, !hasPolled, !isBackground, spinner.shouldPoll() {
+                poll()
+                hasPolled = true
+                continue
+            }
+            hasPolled = false
             if pending.isEmpty {
                 isWaiting = true
                 if let next = timers.min {
@@ -181,6 +192,17 @@ public final class ThreadLoop: Loop, @unchecked Sendable {
         pthread_mutex_unlock(mutex)
         for case .unit(let unit) in dropped.0 { unit.loopEnded() }
         for timer in dropped.1.unordered { timer.unit.loopEnded() }
+    }
+
+    /// Waits for work for a moment without sleeping. Called with the mutex locked.
+    private func poll() {
+        isPolling = true
+        hasNews.store(false, ordering: .relaxed)
+        pthread_mutex_unlock(mutex)
+        let found = Spinner.poll(hasNews)
+        pthread_mutex_lock(mutex)
+        isPolling = false
+        spinner.note(found: found)
     }
 
     /// Waits on the condition for at most `delay`. Its clock stops while the computer is suspended, but the loop's

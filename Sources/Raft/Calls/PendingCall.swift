@@ -9,7 +9,7 @@ class PendingCall: @unchecked Sendable {
     private let settled = Atomic<Bool>(false)
     private let isProposedOrCancelled = Atomic<Bool>(false)
     /// The trace that the call belongs to; nil for almost all calls. Set before others see the call.
-    final var trace: TracedCall?
+    @exclusivity(unchecked) final var trace: TracedCall?
     init() {}
 
     /// Claims the right to answer this call. Returns true only for the first caller.
@@ -31,54 +31,51 @@ class PendingCall: @unchecked Sendable {
 
     /// Delivers an error to the caller. Subclasses override it. Called at most once.
     func failed(_ error: RaftError) {}
+
+    /// Called on the last call of a run that the Applier has answered. A group may have more commands in the next run.
+    func endRun() {}
+}
+
+/// A pending call that is answered with values of one type.
+class TypedCall<Value: Sendable>: PendingCall, @unchecked Sendable {
+    // @unchecked: see the superclass.
+    /// Delivers a value to the caller. Subclasses override it.
+    func succeed(_ value: Value) {}
+
+    /// Delivers as many consecutive values as the call waits for, and returns their number: at least 1.
+    func succeed(from values: [Value], at position: Int, maximumCount: Int) -> Int {
+        succeed(values[position])
+        return 1
+    }
 }
 
 /// A caller that waits for one value. Once it is answered, its closure is released, even if the call itself is still
 /// referenced.
-class PendingValue<Value: Sendable>: PendingCall, @unchecked Sendable {
+class PendingValue<Value: Sendable>: TypedCall<Value>, @unchecked Sendable {
     // @unchecked: see the superclass. Only the thread that has claimed the call uses these fields.
     private var completion: (@Sendable (Result<Value, RaftError>) -> Void)?
     /// A waiting task, used instead of `completion`. A plain value needs no type lookup at run time, which otherwise
     /// took a seventh of the total time when tasks write.
     private var task: UnsafeContinuation<Value, any Error>?
-    /// The batch that waits for this value, used instead of `completion`, and the position of the value there.
-    private var batch: PendingBatch<Value>?
-    private let position: Int
 
-    required init(_ completion: @escaping @Sendable (Result<Value, RaftError>) -> Void) {
-        self.completion = completion
-        position = 0
-    }
-    required init(_ batch: PendingBatch<Value>, at position: Int) {
-        self.batch = batch
-        self.position = position
-    }
+    required init(_ completion: @escaping @Sendable (Result<Value, RaftError>) -> Void) { self.completion = completion }
     /// Creates a call for a task. Pass the task to ``resume(_:)`` before others see the call.
-    required override init() { position = 0 }
+    required override init() {}
 
     final func resume(_ task: UnsafeContinuation<Value, any Error>) { self.task = task }
 
     final override func failed(_ error: RaftError) {
-        if let task {
-            task.resume(throwing: error)
-        } else if let waiting = batch {
-            batch = nil
-            waiting.note(error, at: position)
-        } else {
-            settle(.failure(error))
-        }
+        if let task { task.resume(throwing: error) } else { settle(.failure(error)) }
     }
-    final func succeed(_ value: Value) {
+
+    final override func succeed(_ value: Value) {
         guard claim() else { return }
-        if let task {
-            task.resume(returning: value)
-        } else if let waiting = batch {
-            batch = nil
-            waiting.note(value, at: position)
-        } else {
-            settle(.success(value))
-        }
+        if let task { task.resume(returning: value) } else { complete(with: value) }
     }
+
+    /// Not inlined, so that calls of tasks do not look up the type of the result.
+    @inline(never)
+    private func complete(with value: Value) { settle(.success(value)) }
 
     /// Does not use `Optional.take()`, which looks up the generic closure's type on every call.
     private func settle(_ result: Result<Value, RaftError>) {
@@ -106,4 +103,10 @@ struct Proposal: Sendable {
     /// How to forward the command to the leader. Nil if it must not be forwarded, for example because another member
     /// has forwarded it already.
     var forward: ForwardCall?
+    /// Several commands, in place of `payload`. `call` is then their `TypedGroup.Call`.
+    var group: CommandGroup?
+
+    var entryCount: Int { group?.count ?? 1 }
+    /// The size of its entries in the log.
+    var byteCount: Int { (group?.payloadBytes ?? payload.count) + entryCount * EntryFormat.headerSize }
 }

@@ -93,32 +93,18 @@ struct ForwardReceiver: Sendable {
             proposal.call.trace = TracedCall(span, since: deadlines.loop.now)
         }
         log(sender, caller)
-        mailbox.offer(.propose(proposal), proposal.call, settings)
+        let offer = mailbox.offer(.propose(proposal))
+        if offer != .accepted { proposal.call.fail(offer.error(settings)) }
         deadlines.add(proposal.call, within: request.timeout, "there was no result", outcome: .unknown)
     }
 }
 
-extension MessageQueue<Raft.Message> {
-    /// Adds a caller's message, or fails the call if the mailbox is full or closed.
-    func offer(_ message: consuming Message, _ call: PendingCall, _ settings: Configuration) {
-        refuse(call, offer(message), settings)
-    }
-
-    /// Adds proposals in this order, and fails the calls of those for which there is no room.
-    func offer(all proposals: [Message], _ settings: Configuration) {
-        let (count, end) = offer(all: proposals)
-        for case .propose(let proposal) in proposals[count...] { refuse(proposal.call, end, settings) }
-    }
-
-    private func refuse(_ call: PendingCall, _ offer: Offer, _ settings: Configuration) {
-        switch offer {
-        case .accepted: break
-        case .full:
-            call.fail(
-                RaftError(
-                    .overloaded,
-                    "\(settings.maximumWaitingCalls) calls are waiting already (maximumWaitingCalls); try again soon"))
-        case .closed: call.fail(RaftError(.stopped, "node \(settings.id) has stopped"))
-        }
+extension MessageQueue<Raft.Message>.Offer {
+    /// The error for a caller whose message was not accepted.
+    func error(_ settings: Configuration) -> RaftError {
+        guard self == .full else { return RaftError(.stopped, "node \(settings.id) has stopped") }
+        return RaftError(
+            .overloaded,
+            "\(settings.maximumWaitingCalls) calls are waiting already (maximumWaitingCalls); try again soon")
     }
 }

@@ -58,7 +58,7 @@ public enum EntryFormat {
             bytes.append(contentsOf: header.assumingMemoryBound(to: UInt8.self))
         }
         // Bound to UInt8, because raw bytes would be copied one by one.
-        bytes.append(contentsOf: payload.assumingMemoryBound(to: UInt8.self))
+        if !payload.isEmpty { bytes.append(contentsOf: payload.assumingMemoryBound(to: UInt8.self)) }
         bytes.withUnsafeMutableBytes { all in
             let body = all[(start + 4)...]
             let crc = raft_crc32c(0, UnsafeRawBufferPointer(rebasing: body).baseAddress, body.count)
@@ -81,7 +81,7 @@ public struct MalformedRecords: Error, Hashable, Sendable, CustomStringConvertib
 /// disk, to every peer, and to every peer's disk.
 public struct EntryBatch: Sendable {
     /// Whole records, back to back. A slice of a batch uses only part of them.
-    private let storage: [UInt8]
+    @usableFromInline let storage: [UInt8]
     /// The offset of each record in `storage`, and the end of the last one.
     private let offsets: [UInt32]
     /// The records in `storage` that belong to this batch.
@@ -123,7 +123,7 @@ public struct EntryBatch: Sendable {
     public var first: LogID { id(at: 0) }
     public var last: LogID { id(at: count - 1) }
 
-    private func id(at position: Int) -> LogID { Self.id(in: storage, at: offsets[records.lowerBound + position]) }
+    func id(at position: Int) -> LogID { Self.id(in: storage, at: offsets[records.lowerBound + position]) }
 
     private static func id(in storage: [UInt8], at offset: UInt32) -> LogID {
         let start = Int(offset)
@@ -136,10 +136,12 @@ public struct EntryBatch: Sendable {
 
     /// Returns the entry at a position in the batch.
     public subscript(position: Int) -> Entry {
-        let start = Int(offsets[records.lowerBound + position])
-        let end = Int(offsets[records.lowerBound + position + 1])
-        return Entry(
-            id: id(at: position), kind: kind(at: position), payload: storage[(start + EntryFormat.headerSize)..<end])
+        Entry(id: id(at: position), kind: kind(at: position), payload: storage[payloadRange(at: position)])
+    }
+
+    func payloadRange(at position: Int) -> Range<Int> {
+        let record = records.lowerBound + position
+        return (Int(offsets[record]) + EntryFormat.headerSize)..<Int(offsets[record + 1])
     }
 
     /// Returns the kind of the entry at a position in the batch.
@@ -326,12 +328,14 @@ public struct EntryBatch: Sendable {
         /// Appends an entry and returns its index.
         @discardableResult
         public mutating func append(_ kind: EntryKind, _ payload: [UInt8]) -> LogIndex {
+            payload.withUnsafeBytes { append(kind, bytes: $0) }
+        }
+
+        mutating func append(_ kind: EntryKind, bytes payload: UnsafeRawBufferPointer) -> LogIndex {
             let index = nextIndex
             offsets.append(UInt32(storage.count))
-            payload.withUnsafeBytes {
-                EntryFormat.append(
-                    to: &storage, group: group, kind: kind, id: LogID(term: term, index: index), payload: $0)
-            }
+            EntryFormat.append(
+                to: &storage, group: group, kind: kind, id: LogID(term: term, index: index), payload: payload)
             flags |= kind.flag
             nextIndex = index.next
             return index

@@ -56,6 +56,9 @@ enum Message: Sendable {
     case tick
     /// The loop was blocked or suspended for this long after the time at which the role wanted to wake up.
     case overslept(Duration)
+
+    /// How much the message counts towards ``Configuration/maximumWaitingCalls``.
+    var callCount: Int { if case .propose(let proposal) = self { proposal.entryCount } else { 1 } }
 }
 
 /// An append message whose entries had to be read from disk, and how far they went.

@@ -102,7 +102,7 @@ extension Applier {
 
     private func settle(_ call: PendingCall, output place: Int) {
         guard place < outputs.count else { return call.fail(unknown) }
-        unsafeDowncast(call, to: PendingOutput<Machine.Output>.self).succeed(outputs[place])
+        unsafeDowncast(call, to: TypedCall<Machine.Output>.self).succeed(outputs[place])
     }
 
     private func settle(_ call: PendingCall, _ step: SessionRun.Step) {
@@ -124,7 +124,7 @@ extension Applier {
         case .repeated(_, .kept(let bytes), _):
             guard let codec else { return call.fail(unknown) }
             do {
-                unsafeDowncast(call, to: PendingOutput<Machine.Output>.self).succeed(try codec.decode(bytes))
+                unsafeDowncast(call, to: TypedCall<Machine.Output>.self).succeed(try codec.decode(bytes))
             } catch {
                 call.fail(
                     RaftError(

@@ -99,7 +99,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
     }
     nonisolated func abandon() { _ = mailbox.close() }
 
-    nonisolated func activate() { onLoop { $0.run() } }
+    nonisolated func activate() { onLoop(()) { me, _ in me.run() } }
 
     /// The loop has ended before the node. Nothing is applied or served any more, and every waiting caller gets an
     /// error.
@@ -362,6 +362,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
         guard !calls.isEmpty || run != nil else { return }
         WakeupBatch.begin()
         if let run { resume(calls, entries, run) } else { resume(calls, entries) }
+        calls.last?.call.endRun()
     }
 
     /// Remembers the configuration in force at the last applied entry, because a snapshot carries it.
@@ -376,32 +377,6 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
             }
             if let configuration = try? ClusterConfiguration(decoding: newest.payload) {
                 self.configuration = (newest.id, configuration)
-            }
-        }
-    }
-
-    /// Passes each output to the caller who proposed the command. Outputs are in the order of the commands; entries
-    /// that are not commands have none.
-    private func resume(_ calls: [(index: LogIndex, call: PendingCall)], _ entries: [EntryBatch]) {
-        var next = 0
-        var position = 0
-        for batch in entries {
-            for at in 0..<batch.count {
-                let kind = batch.kind(at: at)
-                guard kind == .command || kind == .blank else { continue }
-                guard next < calls.count else { return }
-                if calls[next].index == batch.firstIndex.advanced(by: at) {
-                    let (index, call) = calls[next]
-                    next += 1
-                    if kind == .blank {
-                        unsafeDowncast(call, to: PendingBarrier.self).succeed(index)
-                    } else if position < outputs.count {
-                        unsafeDowncast(call, to: PendingOutput<Machine.Output>.self).succeed(outputs[position])
-                    } else {
-                        call.fail(unknown)
-                    }
-                }
-                if kind == .command { position += 1 }
             }
         }
     }

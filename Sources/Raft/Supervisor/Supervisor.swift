@@ -59,6 +59,8 @@ actor Supervisor: Activated {
     private var isStartAwaited = false
     /// Whether the time to start the node has run out.
     private var hasStartTimedOut = false
+    /// The number of calls in `messages` that wait for the first role.
+    private var earlyCallCount = 0
     private static let startTimeout = Duration.seconds(5)
     private var hasLostLoop = false
     private var isEnding = false
@@ -368,14 +370,12 @@ actor Supervisor: Activated {
                 refuse(message)
             } else if hasStartTimedOut, !hasBegun {
                 refuse(message, neverStarted)
-            } else if messages.count < settings.maximumWaitingCalls {
+            } else if earlyCallCount + message.callCount <= settings.maximumWaitingCalls {
+                earlyCallCount += message.callCount
                 messages.append(message)  // Kept for the first role.
             } else {
-                refuse(
-                    message,
-                    RaftError(
-                        .overloaded,
-                        "\(messages.count) calls are already waiting for the node to start (maximumWaitingCalls)"))
+                let reason = "\(earlyCallCount) calls are already waiting for the node to start (maximumWaitingCalls)"
+                refuse(message, RaftError(.overloaded, reason))
             }
         }
         guard !hasBegun else { return }
@@ -395,7 +395,7 @@ actor Supervisor: Activated {
         guard !hasBegun, !hasEnded else { return }
         hasStartTimedOut = true
         for message in messages { refuse(message, neverStarted) }
-        messages = []
+        (messages, earlyCallCount) = ([], 0)
     }
 
     // MARK: Lost loops

@@ -33,7 +33,10 @@ struct ClusterCommand: AsyncParsableCommand {
 
     @Option(help: ArgumentHelp("The numbers of concurrent clients, one series each.", valueName: "list"))
     var clients = "1,64,256,1024,4096"
-    @Option(help: ArgumentHelp("The number of commands in each series.", valueName: "n")) var operations = 200_000
+    @Option(
+        help: ArgumentHelp(
+            "The number of commands in each series. No client makes more than 50000 calls.", valueName: "n"))
+    var operations = 1_000_000
     @Option(help: ArgumentHelp("The number of commands in each call.", valueName: "n")) var batch = 1
     @Option(help: ArgumentHelp("The size of each command.", valueName: "bytes")) var valueSize = 0
     @Option(help: "How clients make their calls: node, pool or completion.") var callers: [Callers] = Callers.allCases
@@ -76,7 +79,8 @@ struct ClusterCommand: AsyncParsableCommand {
                 Output.note("\(count) clients on \(callers)")
                 report.series.append(
                     try await ClusterRun(
-                        clients: count, calls: max(1, operations / batch / count), batch: batch, valueSize: valueSize,
+                        clients: count, calls: min(max(1, operations / batch / count), 50_000), batch: batch,
+                        valueSize: valueSize,
                         callers: callers, loops: loops, peers: (openraft.map { [$0] } ?? []) + others.peers
                     ).series(rounds: rounds))
             }

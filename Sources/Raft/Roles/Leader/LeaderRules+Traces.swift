@@ -8,9 +8,11 @@ extension LeaderRules {
         var traced: [TracedEntry] = []
         var steps: [TracedStep] = []
         // By position, because copying each proposal would cost more than looking at it.
+        var next = first
         for position in proposals.indices {
+            let index = next
+            next = index.advanced(by: proposals[position].entryCount)
             guard let call = proposals[position].call.trace else { continue }
-            let index = first.advanced(by: position)
             traced.append(TracedEntry(index: index, span: call.span))
             steps.append(
                 TracedStep(

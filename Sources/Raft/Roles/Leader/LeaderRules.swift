@@ -200,7 +200,7 @@ struct LeaderRules: RoleRules {
     // MARK: Proposals
 
     private mutating func propose(_ proposal: Proposal, _ state: borrowing NodeState, _ effects: inout Effects) {
-        let bytes = proposal.payload.count + EntryFormat.headerSize
+        let bytes = proposal.byteCount
         if proposal.payload.count > state.settings.maximumCommandBytes {
             let error = RaftError(
                 .tooLarge,
@@ -246,8 +246,16 @@ struct LeaderRules: RoleRules {
     private mutating func appendGathered(_ state: inout NodeState, _ effects: inout Effects) {
         let first = state.log.last.index.next
         var builder = EntryBatch.Builder(
-            first: first, term: state.currentTerm, reservingBytes: gatheredBytes, count: gathered.count)
+            first: first, term: state.currentTerm, reservingBytes: gatheredBytes,
+            count: gathered.reduce(0) { $0 + $1.entryCount })
         for proposal in gathered {
+            if let group = proposal.group {
+                group.forEachPayload { payload in
+                    let index = builder.append(.command, bytes: payload)
+                    proposals.add(proposal.call, at: index, bytes: payload.count + EntryFormat.headerSize)
+                }
+                continue
+            }
             let index = builder.append(proposal.kind, proposal.payload)
             proposals.add(
                 proposal.call, at: index, bytes: proposal.payload.count + EntryFormat.headerSize)

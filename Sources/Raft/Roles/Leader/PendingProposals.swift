@@ -20,8 +20,10 @@ struct PendingProposals: Sendable {
     /// Removes and returns the calls of entries that are about to be applied.
     mutating func take(through index: LogIndex) -> [(index: LogIndex, call: PendingCall)] {
         var taken: [(index: LogIndex, call: PendingCall)] = []
-        while let first = waiting.first, first.index <= index {
-            waiting.removeFirst()
+        guard !waiting.isEmpty, waiting[0].index <= index else { return taken }
+        taken.reserveCapacity(min(waiting.count, index.distance(above: waiting[0].index) + 1))
+        while !waiting.isEmpty, waiting[0].index <= index {
+            let first = waiting.removeFirst()
             byteCount -= first.bytes
             taken.append((first.index, first.call))
         }

@@ -5,61 +5,11 @@ import Testing
 @testable import Raft
 
 @Suite("Batches of commands", .live, .timeLimit(.minutes(10)))
-struct PendingBatchTests {
-    private let batch = PendingBatch<Int>(1000)
-
-    private func results(_ answer: ([PendingOutput<Int>]) -> Void) async -> [Result<Int, RaftError>] {
-        await withUnsafeContinuation { task in
-            let calls = (0..<1000).map { PendingOutput(batch, at: $0) }
-            batch.begin(calls, task)
-            answer(calls)
-        }
-        return batch.takeResults()
-    }
-
-    @Test("Results are in the order of the calls, whichever thread answers first")
-    func order() async {
-        let loops = (0..<4).map { ThreadLoop(name: "batch-\($0)") }
-        let results = await results { calls in
-            for (number, loop) in loops.enumerated() {
-                loop.post(
-                    Block {
-                        for position in calls.indices.reversed() where position % 4 == number {
-                            if number == 3 {
-                                calls[position].fail(RaftError(.notLeader, "\(position)"))
-                            } else {
-                                calls[position].succeed(position)
-                            }
-                        }
-                    })
-            }
-        }
-        #expect(results.count == 1000 && batch.isSettled)
-        for (position, result) in results.enumerated() {
-            switch result {
-            case .success(let value): #expect(value == position && position % 4 != 3)
-            case .failure(let error): #expect(error.message == "\(position)" && position % 4 == 3)
-            }
-        }
-        for loop in loops { loop.stop() }
-    }
-
-    @Test("An error of the whole batch reaches each call that has no result yet, and no other")
-    func failure() async {
-        let results = await results { calls in
-            for call in calls[..<400] { call.succeed(1) }
-            batch.fail(RaftError(.deadlineExceeded, "late"))
-            for call in calls { call.succeed(2) }
-        }
-        #expect(results[..<400].allSatisfy { (try? $0.get()) == 1 })
-        for result in results[400...] {
-            let error = #expect(throws: RaftError.self) { try result.get() }
-            #expect(error?.message == "late")
-        }
-    }
-
-    @Test("A batch that is cancelled halfway has a result for each command, and its commands are applied in order")
-    func cancelledHalfway() async throws {
+struct RaftNodeBatchTests {
+    @Test(
+        "A batch that is cancelled halfway has a result for each command, and its commands are applied in order",
+        arguments: CallerPlace.allCases)
+    func cancelledHalfway(_ place: CallerPlace) async throws {
         var configuration = LocalCluster.configuration(1)
         configuration.maximumCommandBytes = 8
         let (loops, gate) = (NodeLoops.threads(name: "gated"), Gated.Gate())
@@ -69,10 +19,10 @@ struct PendingBatchTests {
             bootstrap: LocalCluster.members([1]), logger: .silent)
         try await node.start()
         try await node.untilLeader()
-        let proposing = Task { await node.propose(all: (1...10_000).map { Gated.Command(number: $0) }) }
+        let proposing = place.start { await node.propose(all: (1...10_000).map { Gated.Command(number: $0) }) }
         await gate.reached.wait()
         proposing.cancel()
-        let results = await proposing.value
+        let results = try await proposing.value
         gate.isOpen.withLock { $0 = true }
         #expect(results.count == 10_000)
         var isCancelled = false

@@ -1,0 +1,84 @@
+/// A run of committed entries, as passed to a state machine: its commands, and the id of its last entry.
+public struct CommandBatch<Command: ReplicatedCommand>: Sendable {
+    @usableFromInline let entries: [EntryBatch]
+    /// The last entry of the run, which need not be a command. A state machine with files of its own stores it with the
+    /// state.
+    public let through: LogID
+    /// The session commands of the run that must be applied, in order. The others were applied before, or are refused.
+    @usableFromInline let applying: [LogIndex]
+    @usableFromInline let failure: FailedCommand?
+
+    /// Creates a run in which session commands are skipped. Only a node can apply those, because only it knows which
+    /// ones were applied before.
+    ///
+    /// - Parameter entries: Not empty, in order and without gaps.
+    public init(_ entries: [EntryBatch]) { self.init(entries, applying: []) }
+
+    /// - Parameter failure: Records the command at which the run threw an error.
+    init(_ entries: [EntryBatch], applying: [LogIndex], failure: FailedCommand? = nil) {
+        self.failure = failure
+        precondition(!entries.isEmpty, "a run of committed entries has at least one")
+        self.entries = entries
+        self.applying = applying
+        through = entries[entries.count - 1].last
+    }
+
+    /// The maximum number of commands in the run. Entries that are not commands are counted, too.
+    public var maximumCount: Int { entries.reduce(0) { $0 + $1.count } }
+
+    /// Calls `body` for each command, in order.
+    ///
+    /// - Throws: Any error of `body` or of ``ReplicatedCommand/init(decoding:)``.
+    @inlinable
+    public func forEachCommand(_ body: (Command, LogID) throws -> Void) throws {
+        var next = 0
+        failure?.forget()
+        for batch in entries {
+            let bytes = batch.storage
+            for position in 0..<batch.count {
+                guard let (id, payload) = batch.command(at: position, applying, &next) else { continue }
+                var isDecoded = false
+                do {
+                    let command = try Command(decoding: bytes[payload])
+                    isDecoded = true
+                    try body(command, id)
+                } catch {
+                    failure?.note(id, isDecoded: isDecoded)
+                    throw error
+                }
+            }
+        }
+    }
+}
+
+extension EntryBatch {
+    /// The id of the command at a position, and its place in `storage`. Nil if the entry is not to be applied.
+    ///
+    /// - Parameter next: The position in `applying` of the next session command to apply.
+    @usableFromInline
+    func command(at position: Int, _ applying: [LogIndex], _ next: inout Int) -> (id: LogID, payload: Range<Int>)? {
+        let (id, payload) = (id(at: position), payloadRange(at: position))
+        if kind(at: position) == .command { return (id, payload) }
+        guard next < applying.count, applying[next] == id.index else { return nil }
+        next += 1
+        return (id, payload.dropFirst(SessionRequest.headerSize))
+    }
+}
+
+/// The command at which a run threw an error, for the message to the operator.
+@usableFromInline
+final class FailedCommand: @unchecked Sendable {
+    // @unchecked: written while a state machine applies a run and read afterwards, both by its Applier.
+    @exclusivity(unchecked) private(set) var id: LogID?
+    private(set) var isDecoded = false
+    var isUnreadable: Bool { id != nil && !isDecoded }
+
+    @usableFromInline
+    func forget() { id = nil }
+
+    @usableFromInline
+    func note(_ id: LogID, isDecoded: Bool) {
+        self.id = id
+        self.isDecoded = isDecoded
+    }
+}
