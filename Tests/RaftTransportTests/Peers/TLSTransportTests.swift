@@ -577,8 +577,9 @@ struct TLSTransportTests {
             one.transport.probe(2, at: address) { tell.yield(address) }
             #expect(await answers.next() == address)
         }
-        await one.stop()
+        // Before the stop: the probe of this member repeats its attempt, which would then be refused.
         tell.finish()
+        await one.stop()
         #expect(await answers.next() == nil)
     }
 
