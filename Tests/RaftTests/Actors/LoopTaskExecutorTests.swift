@@ -55,4 +55,27 @@ private struct Tally: StateMachine {
         total += 1
         return total
     }
+
+    @Test("Tasks on the executor of a node that stops get their errors, and run to their end")
+    func afterStop() async throws {
+        let lone = try await LoneNode()
+        let (node, begun) = (lone.node, Latch(100))
+        let write: @Sendable () async -> RaftError.Code = {
+            while true {
+                do throws(RaftError) { _ = try await node.propose(.init(1)) } catch { return error.code }
+            }
+        }
+        let tasks = (0..<100).map { _ in
+            Task(executorPreference: node.taskExecutor) {
+                begun.countDown()
+                _ = await write()
+                // The loop ends some time after the node.
+                try await Task.sleep(for: .milliseconds(50))
+                return await write()
+            }
+        }
+        await begun.wait()
+        await node.stop()
+        for task in tasks { #expect(try await task.value == .stopped) }
+    }
 }
