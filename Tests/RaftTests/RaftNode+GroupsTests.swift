@@ -168,12 +168,38 @@ struct RaftNodeGroupsTests {
         writer.loop.stop()
     }
 
+    @Test("Commands that tasks propose while the node is busy reach it in a few messages")
+    func fewMessages() async throws {
+        let loop = ManualLoop()
+        let node = try RaftNode(
+            configuration: LocalCluster.configuration(1), machine: Counter(), store: MemoryLogStore(),
+            transport: LocalNetwork().transport(for: 1, on: loop),
+            loops: NodeLoops(loop: loop, disk: loop, apply: loop, reads: loop), logger: .silent)
+        let begun = Latch(600)
+        let tasks = (0..<600).map { _ in
+            CallerPlace.otherExecutor.start {
+                begun.countDown()
+                return try await node.propose(.init(1))
+            }
+        }
+        await begun.wait()
+        // The executor has one thread, so this runs after the last task has suspended.
+        try await CallerPlace.otherExecutor.start {}.value
+        let messages = node.mailbox.close()
+        #expect(messages.map(\.callCount) == [256, 256, 88])
+        for case .propose(let proposal) in messages { proposal.call.fail(RaftError(.stopped, "ended")) }
+        for task in tasks { await #expect(throws: RaftError.self) { try await task.value } }
+    }
+
     @Test("Each command of a group counts while it waits for the node to start")
     func beforeStart() async throws {
-        let lone = try await LoneNode(starts: false) { $0.maximumWaitingCalls = 4 }
+        let lone = try await LoneNode(starts: false) { $0.maximumWaitingCalls = 64 }
         let node = lone.node
-        let first = await node.propose(all: (1...3).map { .init($0) }, within: .milliseconds(20))
-        #expect(first.count == 3)
+        let first = await node.propose(all: (1...63).map { .init($0) }, within: .milliseconds(20))
+        for result in first {
+            let error = #expect(throws: RaftError.self) { try result.get() }
+            #expect(error?.code == .deadlineExceeded)
+        }
         for result in await node.propose(all: [.init(4), .init(5)]) {
             let error = #expect(throws: RaftError.self) { try result.get() }
             #expect(error?.code == .overloaded && error?.outcome == .nothingHappened)

@@ -17,9 +17,9 @@ class CommandGroup: @unchecked Sendable {
         var bytes: Int
 
         init(_ settings: borrowing Configuration) {
+            // The mailbox and the leader accept or refuse a group as a whole, so it must be small beside their limits.
             // A skipped entry fails its call, which would be the whole group.
-            count = settings.skippedEntries.isEmpty ? min(256, settings.maximumWaitingCalls) : 1
-            // The leader accepts or refuses a group as a whole.
+            count = settings.skippedEntries.isEmpty ? max(1, min(256, settings.maximumWaitingCalls / 16)) : 1
             bytes = min(64 << 10, settings.maximumUncommittedBytes / 16)
         }
 

@@ -103,6 +103,8 @@ struct CommandGroupTests {
     func limits() {
         var settings = Configuration(id: 1)
         #expect(CommandGroup.Limits(settings).allow(count: 256, payloadBytes: 4096))
+        settings.maximumWaitingCalls = 128
+        #expect(CommandGroup.Limits(settings).count == 8)
         settings.maximumUncommittedBytes = 1600
         #expect(!CommandGroup.Limits(settings).allow(count: 2, payloadBytes: 40))
         settings.skippedEntries = [LogID(7, 1)]
