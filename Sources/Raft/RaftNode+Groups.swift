@@ -1,15 +1,34 @@
 // How the commands of tasks join a ``CommandGroup``, and how their callers read the answers.
 
+/// Where each payload of a call but the last one ends.
+private typealias Splits = UnsafeBufferPointer<Int>
+
+/// The calls of a batch, in order. Most batches have only one, which needs no array.
+private struct BatchCalls: RandomAccessCollection {
+    private var earlier: [GroupedCall] = []
+    private var latest: GroupedCall?
+
+    var startIndex: Int { 0 }
+    var endIndex: Int { latest == nil ? 0 : earlier.count + 1 }
+    subscript(position: Int) -> GroupedCall { position < earlier.count ? earlier[position] : latest! }
+
+    mutating func append(_ call: GroupedCall) {
+        if let latest { earlier.append(latest) }
+        latest = call
+    }
+}
+
 extension RaftNode {
     /// Like ``propose(_:)``. Inlined, because each asynchronous call allocates a frame.
     @inline(__always)
     func output(of command: Machine.Command, _ options: WriteOptions) async throws(RaftError) -> Machine.Output {
         guard options.request == nil, options.forward == nil else { return try await ownOutput(of: command, options) }
         let call = GroupedCall(count: 1, queue: AnsweredTasks.ofCurrentTask)
-        offer(try encode(command, options), splits: [], call, options, trace: trace(options))
+        offer(try encode(command, options), splits: Splits(start: nil, count: 0), call, options, trace: trace(options))
         if options.timeout != nil { setDeadline(call.makeDeadline(), options) }
         await call.untilEnded()
-        return try output(0, of: call)
+        guard let group = call.group, call.position < group.answeredCount else { throw call.error }
+        return unsafeDowncast(group, to: groupType).output(at: call.position)
     }
 
     /// Proposes commands in this order, and reports their results in the same order.
@@ -20,48 +39,49 @@ extension RaftNode {
     ) async {
         for call in offer(commands, WriteOptions(term: term, timeout: timeout)) {
             await call.untilEnded()
-            for number in 0..<call.count {
-                do { success(try output(number, of: call)) } catch { failure(error) }
+            var answered = 0
+            if let group = call.group {
+                let (outputs, first) = (unsafeDowncast(group, to: groupType), call.position)
+                answered = min(max(group.answeredCount - first, 0), call.count)
+                for number in 0..<answered { success(outputs.output(at: first + number)) }
             }
+            for _ in answered..<call.count { failure(call.error) }
         }
-    }
-
-    private func output(_ number: Int, of call: GroupedCall) throws(RaftError) -> Machine.Output {
-        guard let group = call.group, call.position + number < group.answeredCount else { throw call.error }
-        return unsafeDowncast(group, to: groupType).output(at: call.position + number)
     }
 
     /// Offers the commands in parts that fit into a group, so that the node works on the first while the others are
     /// encoded. Returns a call for each part, and for each command that cannot be proposed.
-    private func offer(_ commands: [Machine.Command], _ options: WriteOptions) -> [GroupedCall] {
+    private func offer(_ commands: [Machine.Command], _ options: WriteOptions) -> BatchCalls {
         let queue = AnsweredTasks.ofCurrentTask
         let trace = trace(options)
-        var calls: [GroupedCall] = []
-        var (payloads, ends): ([UInt8], [Int]) = ([], [])
-        ends.reserveCapacity(min(commands.count, groupLimits.count))
-        func offerPart() {
-            guard !ends.isEmpty else { return }
-            let call = GroupedCall(count: ends.count, queue: queue)
-            ends.removeLast()
-            offer(payloads, splits: ends, call, options, trace: trace)
-            calls.append(call)
-            payloads = []
-            ends.empty()
-        }
-        for position in 0..<commands.count {
-            do {
-                let payload = try encode(commands[position], options)
-                let fits = groupLimits.allow(count: ends.count + 1, payloadBytes: payloads.count + payload.count)
-                if !fits || trace != nil { offerPart() }
-                if payloads.isEmpty { payloads = payload } else { payloads.append(contentsOf: payload) }
-                ends.append(payloads.count)
-            } catch {
-                offerPart()
-                calls.append(GroupedCall(count: 1, queue: queue))
-                calls[calls.count - 1].fail(error)
+        var calls = BatchCalls()
+        withUnsafeTemporaryAllocation(of: Int.self, capacity: min(commands.count, groupLimits.count)) { ends in
+            var (payloads, count): ([UInt8], Int) = ([], 0)
+            func offerPart() {
+                guard count > 0 else { return }
+                let call = GroupedCall(count: count, queue: queue)
+                offer(payloads, splits: Splits(rebasing: ends[..<(count - 1)]), call, options, trace: trace)
+                calls.append(call)
+                (payloads, count) = ([], 0)
             }
+            let all = commands.span
+            for position in all.indices {
+                do throws(RaftError) {
+                    let payload = try encode(all[position], options)
+                    let fits = groupLimits.allow(count: count + 1, payloadBytes: payloads.count + payload.count)
+                    if !fits || trace != nil { offerPart() }
+                    if payloads.isEmpty { payloads = payload } else { payloads.append(contentsOf: payload) }
+                    ends.initializeElement(at: count, to: payloads.count)
+                    count += 1
+                } catch {
+                    offerPart()
+                    let call = GroupedCall(count: 1, queue: queue)
+                    call.fail(error)
+                    calls.append(call)
+                }
+            }
+            offerPart()
         }
-        offerPart()
         if options.timeout != nil {
             for call in calls where !call.hasEnded { setDeadline(call.makeDeadline(), options) }
         }
@@ -71,7 +91,7 @@ extension RaftNode {
     /// Adds the commands of one call to the group at the end of the mailbox, or else to a new group. A traced command
     /// gets a group of its own.
     private func offer(
-        _ payloads: [UInt8], splits: [Int], _ call: GroupedCall, _ options: WriteOptions, trace: TracedCall?
+        _ payloads: [UInt8], splits: Splits, _ call: GroupedCall, _ options: WriteOptions, trace: TracedCall?
     ) {
         let (offer, isNew) = mailbox.offer(count: call.count) { group in
             guard trace == nil, group.term == options.term, group.queue?.toOpaque() == call.queue?.toOpaque(),

@@ -59,7 +59,7 @@ class CommandGroup: @unchecked Sendable {
     /// Adds the commands of one call.
     ///
     /// - Parameter splits: Where each payload but the last one ends.
-    final func add(_ more: [UInt8], splits: [Int], for call: GroupedCall) {
+    final func add(_ more: [UInt8], splits: some Sequence<Int>, for call: GroupedCall) {
         call.group = self
         call.position = count
         let start = payloads.count
