@@ -24,7 +24,8 @@ final class TypedGroup<Output: Sendable>: CommandGroup, @unchecked Sendable {
 
         override func succeed(from values: [Output], at position: Int, maximumCount: Int) -> Int {
             let count = min(maximumCount, group.count - group.outputCount)
-            guard count > 0 else { return 1 }
+            // A group that has failed may have missed outputs, so it does not know how many of these are its own.
+            guard count > 0, !isSettled else { return 1 }
             let outputs = group.outputs ?? .allocate(capacity: group.count)
             group.outputs = outputs
             for number in 0..<count { (outputs + group.outputCount + number).initialize(to: values[position + number]) }

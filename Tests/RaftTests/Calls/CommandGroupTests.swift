@@ -90,6 +90,21 @@ struct CommandGroupTests {
             stage.ended == [true, true, true] && stage.outputs == [1, 2] && stage.calls[2].error.message == "lost")
     }
 
+    @Test("The rest of a group whose first commands were dropped leaves the next caller its output")
+    func restOfFailed() {
+        let (tests, applier, stage) = (ApplierTests(), ApplierTests.Stage(), Stage(["a", "b", "c"]))
+        _ = applier.open()
+        stage.pending.fail(RaftError(.outcomeUnknown, "replaced by a snapshot", outcome: .unknown))
+        let after = Locked<Int?>(nil)
+        let call = PendingOutput<Int> { result in after.withLock { $0 = try? result.get() } }
+        applier.applier.apply(
+            CommittedRun(
+                first: 1, through: 2, entries: [tests.words(["c", "y"], from: 1)],
+                calls: stage.places(1...1) + [(2, call)]))
+        applier.loop.run()
+        #expect(after.withLock { $0 } == 2 && stage.outputs == [])
+    }
+
     @Test("A call that fails by itself keeps its error, and the others get their outputs")
     func ownError() {
         let stage = Stage(["a", "b"])
