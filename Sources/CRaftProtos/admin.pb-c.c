@@ -2758,7 +2758,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__reload_certificates_response__
   (ProtobufCMessageInit) raft__admin__v1__reload_certificates_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__add_member__field_descriptors[5] =
+static const ProtobufCFieldDescriptor raft__admin__v1__add_member__field_descriptors[7] =
 {
   {
     "id",
@@ -2820,18 +2820,44 @@ static const ProtobufCFieldDescriptor raft__admin__v1__add_member__field_descrip
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "zone",
+    6,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__AddMember, zone),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "is_witness",
+    7,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__AddMember, is_witness),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__admin__v1__add_member__field_indices_by_name[] = {
   1,   /* field[1] = address */
   4,   /* field[4] = has_promotion */
   0,   /* field[0] = id */
+  6,   /* field[6] = is_witness */
   3,   /* field[3] = promoted_when_ready */
   2,   /* field[2] = wait */
+  5,   /* field[5] = zone */
 };
 static const ProtobufCIntRange raft__admin__v1__add_member__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 5 }
+  { 0, 7 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__add_member__descriptor =
 {
@@ -2841,7 +2867,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__add_member__descriptor =
   "Raft__Admin__V1__AddMember",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__AddMember),
-  5,
+  7,
   raft__admin__v1__add_member__field_descriptors,
   raft__admin__v1__add_member__field_indices_by_name,
   1,  raft__admin__v1__add_member__number_ranges,

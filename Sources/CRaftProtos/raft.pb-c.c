@@ -817,7 +817,7 @@ void   raft__peer__v1__peer_reply__free_unpacked
   assert(message->base.descriptor == &raft__peer__v1__peer_reply__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
-static const ProtobufCFieldDescriptor raft__peer__v1__hello__field_descriptors[12] =
+static const ProtobufCFieldDescriptor raft__peer__v1__hello__field_descriptors[13] =
 {
   {
     "cluster",
@@ -963,6 +963,18 @@ static const ProtobufCFieldDescriptor raft__peer__v1__hello__field_descriptors[1
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "is_witness",
+    13,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__Hello, is_witness),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__peer__v1__hello__field_indices_by_name[] = {
   11,   /* field[11] = application_version */
@@ -974,6 +986,7 @@ static const unsigned raft__peer__v1__hello__field_indices_by_name[] = {
   7,   /* field[7] = history */
   2,   /* field[2] = incarnation */
   8,   /* field[8] = is_history_committed */
+  12,   /* field[12] = is_witness */
   1,   /* field[1] = node */
   9,   /* field[9] = takes_compressed */
   10,   /* field[10] = version */
@@ -981,7 +994,7 @@ static const unsigned raft__peer__v1__hello__field_indices_by_name[] = {
 static const ProtobufCIntRange raft__peer__v1__hello__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 12 }
+  { 0, 13 }
 };
 const ProtobufCMessageDescriptor raft__peer__v1__hello__descriptor =
 {
@@ -991,7 +1004,7 @@ const ProtobufCMessageDescriptor raft__peer__v1__hello__descriptor =
   "Raft__Peer__V1__Hello",
   "raft.peer.v1",
   sizeof(Raft__Peer__V1__Hello),
-  12,
+  13,
   raft__peer__v1__hello__field_descriptors,
   raft__peer__v1__hello__field_indices_by_name,
   1,  raft__peer__v1__hello__number_ranges,
@@ -1577,7 +1590,7 @@ const ProtobufCMessageDescriptor raft__peer__v1__append_reply__descriptor =
   (ProtobufCMessageInit) raft__peer__v1__append_reply__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_request__field_descriptors[11] =
+static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_request__field_descriptors[12] =
 {
   {
     "term",
@@ -1711,8 +1724,21 @@ static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_request__field_d
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "asks_who_is_reached",
+    12,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__HeartbeatRequest, asks_who_is_reached),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__peer__v1__heartbeat_request__field_indices_by_name[] = {
+  11,   /* field[11] = asks_who_is_reached */
   4,   /* field[4] = commit */
   7,   /* field[7] = fresh_index */
   6,   /* field[6] = fresh_mark */
@@ -1728,7 +1754,7 @@ static const unsigned raft__peer__v1__heartbeat_request__field_indices_by_name[]
 static const ProtobufCIntRange raft__peer__v1__heartbeat_request__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 11 }
+  { 0, 12 }
 };
 const ProtobufCMessageDescriptor raft__peer__v1__heartbeat_request__descriptor =
 {
@@ -1738,14 +1764,14 @@ const ProtobufCMessageDescriptor raft__peer__v1__heartbeat_request__descriptor =
   "Raft__Peer__V1__HeartbeatRequest",
   "raft.peer.v1",
   sizeof(Raft__Peer__V1__HeartbeatRequest),
-  11,
+  12,
   raft__peer__v1__heartbeat_request__field_descriptors,
   raft__peer__v1__heartbeat_request__field_indices_by_name,
   1,  raft__peer__v1__heartbeat_request__number_ranges,
   (ProtobufCMessageInit) raft__peer__v1__heartbeat_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_reply__field_descriptors[11] =
+static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_reply__field_descriptors[12] =
 {
   {
     "term",
@@ -1879,6 +1905,18 @@ static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_reply__field_des
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "reached",
+    12,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_UINT64,
+    offsetof(Raft__Peer__V1__HeartbeatReply, n_reached),
+    offsetof(Raft__Peer__V1__HeartbeatReply, reached),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_PACKED,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__peer__v1__heartbeat_reply__field_indices_by_name[] = {
   7,   /* field[7] = digest */
@@ -1887,6 +1925,7 @@ static const unsigned raft__peer__v1__heartbeat_reply__field_indices_by_name[] =
   3,   /* field[3] = is_rejected */
   10,   /* field[10] = is_witness */
   4,   /* field[4] = mark */
+  11,   /* field[11] = reached */
   2,   /* field[2] = round */
   1,   /* field[1] = stream */
   9,   /* field[9] = takes_passed_on */
@@ -1896,7 +1935,7 @@ static const unsigned raft__peer__v1__heartbeat_reply__field_indices_by_name[] =
 static const ProtobufCIntRange raft__peer__v1__heartbeat_reply__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 11 }
+  { 0, 12 }
 };
 const ProtobufCMessageDescriptor raft__peer__v1__heartbeat_reply__descriptor =
 {
@@ -1906,7 +1945,7 @@ const ProtobufCMessageDescriptor raft__peer__v1__heartbeat_reply__descriptor =
   "Raft__Peer__V1__HeartbeatReply",
   "raft.peer.v1",
   sizeof(Raft__Peer__V1__HeartbeatReply),
-  11,
+  12,
   raft__peer__v1__heartbeat_reply__field_descriptors,
   raft__peer__v1__heartbeat_reply__field_indices_by_name,
   1,  raft__peer__v1__heartbeat_reply__number_ranges,

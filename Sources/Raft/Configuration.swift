@@ -18,22 +18,21 @@ public struct Configuration: Sendable {
     /// How long a follower waits for a leader before it starts an election. Drawn at random from this range each time
     /// (Raft §5.2).
     ///
-    /// A value that you set is used as it is. Otherwise the leader derives the timers for all members from the round trips
-    /// between them: see ``timingBounds``.
+    /// A value that you set wins over timers that the cluster has recorded. Otherwise the leader derives the timers for all
+    /// members from the round trips between them: see ``timingBounds``. Either way, a node lengthens its elections while
+    /// their answers arrive too late.
     public var electionTimeout: ClosedRange<Duration> = .milliseconds(1000)...(.milliseconds(2000)) {
         didSet { hasOwnTiming = true }
     }
-    /// How often a leader sends heartbeats. A value that you set is used as it is, like ``electionTimeout``.
+    /// How often a leader sends heartbeats. A value that you set wins, like ``electionTimeout``.
     public var heartbeatInterval: Duration = .milliseconds(100) { didSet { hasOwnTiming = true } }
     /// Whether this node's operator has chosen the timers.
     private(set) var hasOwnTiming = false
     /// The bounds for the minimum election timeout that the leader derives from measured round trips. It records the
-    /// timers in the cluster's configuration, so that they are the same on every member (``ClusterTiming``). Nil turns this
-    /// off.
+    /// timers in the cluster's configuration, so that they are the same on every member (``ClusterTiming``). This node
+    /// never waits less than its own lower bound, whatever is recorded. Nil turns this off.
     public var timingBounds: ClosedRange<Duration>? = .milliseconds(400)...(.seconds(10))
-    var timing: ClusterTiming {
-        ClusterTiming(heartbeatInterval: heartbeatInterval, electionTimeout: electionTimeout)
-    }
+    var derivesTiming: Bool { !hasOwnTiming && timingBounds != nil }
 
     /// Whether this node, as leader, raises the version of the cluster (``ClusterVersion``) and of the program's commands
     /// (``applicationVersion``) by itself, once every member supports the next one. Set it to false on all members before an

@@ -48,6 +48,9 @@ public struct NodeStatus: Sendable {
     /// On a leader: how many of the voters that currently answer may still fail before the cluster can no longer
     /// commit. Negative if too few answer already. At most one heartbeat interval old; nil on every other node.
     public var failureTolerance: Int?
+    /// On the leader of a cluster in which a witness votes: on which disks the acknowledged writes are. At most one
+    /// heartbeat interval old; nil otherwise.
+    public var copies: CopyStatus?
     /// On a leader: the leadership transfer in progress, or nil. At most one heartbeat interval old.
     public var transfer: TransferStatus?
     /// On a leader: the members whose state differs from the majority's although they have applied the same entries. If
@@ -96,6 +99,7 @@ public struct NodeStatus: Sendable {
         if !peers.isEmpty { peers = [] }
         leaseExpiry = nil
         failureTolerance = nil
+        copies = nil
         transfer = nil
         if !differingMembers.isEmpty { differingMembers = [] }
         comparedIndex = 0

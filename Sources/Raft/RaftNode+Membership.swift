@@ -42,6 +42,21 @@ extension RaftNode {
                 ifUnchangedSince: seen, timeout: timeout)
         }
 
+        /// Adds a node as a learner, and records in the same entry where it runs and whether it is a witness.
+        ///
+        /// Without that, the leader records what the node says about itself, in a later entry. Until then the node counts
+        /// for no zone. Both need ``ClusterVersion/places``.
+        ///
+        /// - Throws: The same errors as ``add(_:at:blocking:promotedWhenReady:ifUnchangedSince:timeout:)``.
+        public func add(
+            _ id: NodeID, at address: String, zone: String?, isWitness: Bool = false, blocking: Bool = false,
+            promotedWhenReady: Bool? = nil, ifUnchangedSince seen: LogID? = nil, timeout: Duration? = nil
+        ) async throws(RaftError) {
+            let request = ConfigurationRequest.add(
+                id, address: address, promotedWhenReady: promotedWhenReady, zone: zone, isWitness: isWitness)
+            try await complete(request, blocking, false, seen, timeout)
+        }
+
         /// Sets whether a learner is promoted automatically once it has caught up and has been steady for
         /// ``Configuration/steadyInterval``. The setting survives a change of leaders, and ends when the learner
         /// becomes a voter.
@@ -152,29 +167,19 @@ extension RaftNode {
         public func raiseVersion(
             to version: ClusterVersion = .newest, ifUnchangedSince seen: LogID? = nil, timeout: Duration? = nil
         ) async throws(RaftError) {
-            let slot = PendingCallSlot(outcomeIfCancelled: .unknown)
-            try await waiting(slot) { done in
-                let call = PendingCompletion(done)
-                post(.version(version), false, false, seen, timeout, call)
-                slot.set(call)
-            }
+            try await complete(.version(version), false, false, seen, timeout)
         }
 
         /// Performs any of these changes, given as a value.
         ///
-        /// - Parameter forced: Make the change even if too few of the new voters answer, instead of throwing
-        ///   ``RaftError/Code/quorumAtRisk``. If they stay silent, the leader undoes the change before it would have to
-        ///   step down.
+        /// - Parameter forced: Make the change even if too few of the new voters or of the zones answer, instead of
+        ///   throwing ``RaftError/Code/quorumAtRisk``. If the voters stay silent, the leader undoes the change before it
+        ///   would have to step down. If the zones do, writes wait for them.
         public func perform(
             _ request: MembershipRequest, blocking: Bool = false, forced: Bool = false,
             ifUnchangedSince seen: LogID? = nil, timeout: Duration? = nil
         ) async throws(RaftError) {
-            let slot = PendingCallSlot(outcomeIfCancelled: .unknown)
-            try await waiting(slot) { done in
-                let call = PendingCompletion(done)
-                post(.membership(request), blocking, forced, seen, timeout, call)
-                slot.set(call)
-            }
+            try await complete(.membership(request), blocking, forced, seen, timeout)
         }
 
         /// Like ``perform(_:blocking:forced:ifUnchangedSince:timeout:)``, with a completion handler. `completion` is
@@ -195,6 +200,17 @@ extension RaftNode {
             completion: @escaping @Sendable (Result<Void, RaftError>) -> Void
         ) {
             post(request, blocking, forced, seen, timeout, PendingCompletion(completion))
+        }
+
+        private func complete(
+            _ request: ConfigurationRequest, _ isBlocking: Bool, _ isForced: Bool, _ seen: LogID?, _ timeout: Duration?
+        ) async throws(RaftError) {
+            let slot = PendingCallSlot(outcomeIfCancelled: .unknown)
+            try await waiting(slot) { done in
+                let call = PendingCompletion(done)
+                post(request, isBlocking, isForced, seen, timeout, call)
+                slot.set(call)
+            }
         }
 
         private func post(

@@ -428,10 +428,15 @@ struct  Raft__Admin__V1__AddMember
    */
   protobuf_c_boolean promoted_when_ready;
   protobuf_c_boolean has_promotion;
+  /*
+   * Recorded by the entry that adds the member. Earlier releases ignore both.
+   */
+  char *zone;
+  protobuf_c_boolean is_witness;
 };
 #define RAFT__ADMIN__V1__ADD_MEMBER__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__add_member__descriptor) \
-    , 0, (char *)protobuf_c_empty_string, 0, 0, 0 }
+    , 0, (char *)protobuf_c_empty_string, 0, 0, 0, (char *)protobuf_c_empty_string, 0 }
 
 
 struct  Raft__Admin__V1__PromoteWhenReady

@@ -104,10 +104,14 @@ struct  Raft__Peer__V1__Hello
    */
   uint32_t version;
   uint32_t application_version;
+  /*
+   * Whether the node is a witness. Earlier releases say it only in their replies to heartbeats.
+   */
+  protobuf_c_boolean is_witness;
 };
 #define RAFT__PEER__V1__HELLO__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__peer__v1__hello__descriptor) \
-    , (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0 }
+    , (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0 }
 
 
 struct  Raft__Peer__V1__VoteRequest
@@ -250,10 +254,14 @@ struct  Raft__Peer__V1__HeartbeatRequest
   uint64_t snapshot_for;
   uint64_t snapshot_stream;
   uint64_t snapshot_least;
+  /*
+   * Whether the leader looks for a successor that reaches enough zones.
+   */
+  protobuf_c_boolean asks_who_is_reached;
 };
 #define RAFT__PEER__V1__HEARTBEAT_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__peer__v1__heartbeat_request__descriptor) \
-    , 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0 }
+    , 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0 }
 
 
 struct  Raft__Peer__V1__HeartbeatReply
@@ -285,13 +293,18 @@ struct  Raft__Peer__V1__HeartbeatReply
    */
   protobuf_c_boolean takes_passed_on;
   /*
-   * Whether the node is a witness, as long as the configuration does not say so.
+   * Whether the node is a witness.
    */
   protobuf_c_boolean is_witness;
+  /*
+   * If the heartbeat has asked: the members that the node reaches, itself among them.
+   */
+  size_t n_reached;
+  uint64_t *reached;
 };
 #define RAFT__PEER__V1__HEARTBEAT_REPLY__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__peer__v1__heartbeat_reply__descriptor) \
-    , 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0, 0 }
+    , 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0, 0, 0,NULL }
 
 
 struct  Raft__Peer__V1__TimeoutNowRequest

@@ -221,6 +221,8 @@ public struct ClusterConfiguration: Hashable, Sendable {
         }
         if let reason = policy.timing?.fault { throw refuse(reason, what: "timers") }
         if let reason = Self.fault(ofZone: policy.preferredZone) { throw refuse(reason, what: "preferred zone") }
+        // Members without a zone count for none, but logs of earlier releases hold configurations that counted them as one.
+        // So the leader checks new changes more strictly.
         let zoneCount = Set(sorted.filter { !$0.isWitness && !going.contains($0.id) }.map(\.zone)).count
         guard (1...max(zoneCount, 1)).contains(policy.durableZones) else {
             throw refuse(

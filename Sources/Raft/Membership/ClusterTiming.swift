@@ -52,6 +52,23 @@ extension ClusterTiming {
     }
 }
 
+extension Configuration {
+    /// The timers of this node in a cluster that has recorded these, or none. What its operator has set wins: recorded timers
+    /// that elect nobody could never be replaced otherwise.
+    package func timing(recorded: ClusterTiming?, isLeader: Bool = false) -> ClusterTiming {
+        var chosen = ClusterTiming(heartbeatInterval: heartbeatInterval, electionTimeout: electionTimeout)
+        guard let recorded else { return chosen }
+        if !hasOwnTiming, let timingBounds {
+            guard recorded.electionTimeout.lowerBound < timingBounds.lowerBound else { return recorded }
+            chosen = .needed(for: [], leaseWindow: nil, within: timingBounds)
+        }
+        // Until this node has recorded its choice as leader, the others expect and send heartbeats as recorded.
+        let intervals = (chosen.heartbeatInterval, recorded.heartbeatInterval)
+        chosen.heartbeatInterval = isLeader ? min(intervals.0, intervals.1) : max(intervals.0, intervals.1)
+        return chosen
+    }
+}
+
 extension Duration {
     /// Rounded up by at most a quarter, so that small differences between measurements give the same timers: 40, 50, 60,
     /// 70, 80, 100, 120, 140, 160 ms, and so on.

@@ -1,6 +1,8 @@
 /// A requested change of the configuration: of its members, or of what it says about places.
 package enum ConfigurationRequest: Hashable, Sendable {
     case membership(MembershipRequest)
+    /// Adds a learner. The same entry records its zone, and whether it is a witness.
+    case add(NodeID, address: String, promotedWhenReady: Bool?, zone: String?, isWitness: Bool)
     /// Sets or clears the zone of a member.
     case zone(NodeID, String?)
     /// Sets the zone in which the cluster should be led; nil for any.
@@ -11,5 +13,22 @@ package enum ConfigurationRequest: Hashable, Sendable {
     case version(ClusterVersion, application: UInt32? = nil)
 
     /// The change, if it is one of members.
-    var membership: MembershipRequest? { if case .membership(let request) = self { request } else { nil } }
+    package var membership: MembershipRequest? {
+        switch self {
+        case .membership(let request): request
+        case .add(let id, let address, let isPromoted, _, _): .add(id, address: address, promotedWhenReady: isPromoted)
+        case .zone, .preferredZone, .durableZones, .version: nil
+        }
+    }
+
+    /// The same request, with this choice if it adds a learner and does not say whether to promote it.
+    func promotingByDefault(_ isPromoted: Bool) -> ConfigurationRequest {
+        switch self {
+        case .membership(.add(let id, let address, nil)):
+            .membership(.add(id, address: address, promotedWhenReady: isPromoted))
+        case .add(let id, let address, nil, let zone, let isWitness):
+            .add(id, address: address, promotedWhenReady: isPromoted, zone: zone, isWitness: isWitness)
+        default: self
+        }
+    }
 }

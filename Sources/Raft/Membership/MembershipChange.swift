@@ -51,6 +51,12 @@ enum MembershipChange {
         var policy = configuration.policy
         switch request {
         case .membership: return .unchanged  // Handled above.
+        case .add(let id, let address, let isPromoted, let zone, let isWitness):
+            return adding(
+                .init(
+                    id: id, address: address, isPromotedWhenReady: isPromoted ?? false, zone: zone, isWitness: isWitness
+                ),
+                configuration)
         case .zone(let id, let zone): return changing(id, configuration) { $0.zone = zone }
         case .preferredZone(let zone):
             if let zone, !configuration.members.contains(where: { $0.zone == zone }) {
@@ -94,7 +100,7 @@ enum MembershipChange {
         guard !configuration.isJoint else { return .refused(changeInProgress(configuration)) }
         switch request {
         case .add(let id, let address, let isPromoted):
-            return adding(id, address, isPromoted ?? false, configuration)
+            return adding(.init(id: id, address: address, isPromotedWhenReady: isPromoted ?? false), configuration)
         case .promoteWhenReady(let id, let isPromoted):
             guard !configuration.isVoter(id) || !configuration.contains(id) else {
                 return .refused(RaftError(.notALearner, "node \(id) is not a learner: it votes already"))
@@ -193,21 +199,25 @@ enum MembershipChange {
 
     // MARK: One request
 
-    private static func adding(
-        _ id: NodeID, _ address: String, _ isPromoted: Bool, _ configuration: ClusterConfiguration
-    ) -> Outcome {
-        if let known = configuration.address(of: id) {
-            guard known == address else {
-                return .refused(
-                    RaftError(
-                        .invalidConfiguration,
-                        "node \(id) is a member already, at \(known); change its address instead"))
-            }
-            return .unchanged
+    /// If the node is a member already, only a zone that is given is recorded.
+    private static func adding(_ new: ClusterConfiguration.Member, _ configuration: ClusterConfiguration) -> Outcome {
+        guard let known = configuration.member(new.id) else {
+            return made(configuration.voterSets, configuration, members: configuration.members + [new])
         }
-        return made(
-            configuration.voterSets, configuration,
-            members: configuration.members + [.init(id: id, address: address, isPromotedWhenReady: isPromoted)])
+        guard known.address == new.address else {
+            return .refused(
+                RaftError(
+                    .invalidConfiguration,
+                    "node \(new.id) is a member already, at \(known.address); change its address instead"))
+        }
+        guard known.isWitness || !new.isWitness else {
+            return .refused(
+                RaftError(
+                    .invalidConfiguration,
+                    "node \(new.id) is a member with data; to make it a witness, remove it, and add it again with an empty data directory"
+                ))
+        }
+        return changing(new.id, configuration) { $0.zone = new.zone ?? $0.zone }
     }
 
     /// Changes the attributes of one member. Nobody's vote changes.

@@ -19,6 +19,16 @@ struct MembershipHistory: Sendable {
     /// not known.
     var before: ClusterConfiguration? { entries.last { $0.members != membersID }?.configuration }
 
+    /// The newest configuration in which the node votes, among those that a later leader may still put in force: from the
+    /// newest one that is committed through `index` on.
+    func newest(inWhichVotes id: NodeID, committedThrough index: LogIndex) -> ClusterConfiguration? {
+        for entry in entries.reversed() {
+            if entry.configuration.isVoter(id) { return entry.configuration }
+            if entry.id.index <= index { break }
+        }
+        return nil
+    }
+
     /// The longest lease window by which a leader may hold a lease, or nil if there can be no lease.
     ///
     /// This is not the window of the configuration in force. The newest configuration may never be committed, and later

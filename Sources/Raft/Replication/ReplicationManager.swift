@@ -92,19 +92,19 @@ actor ReplicationManager {
         let stream = ReplicationStream(
             id: id, peer: peer, loop: loop, mailbox: mailbox, reader: reader,
             maximumBytes: settings.maximumAppendBytes,
-            onOpen: { [self] incarnation, versions in onLoop { $0.opened(peer, id, incarnation, versions) } },
+            onOpen: { [self] incarnation, hello in onLoop { $0.opened(peer, id, incarnation, hello) } },
             onFailure: { [self] reason in onLoop { $0.failed(peer, id, reason) } })
         slots[at].slot.stream = stream
         slots[at].slot.address = address
         stream.onLoop { $0.begin(transport, address: address) }
     }
 
-    private func opened(
-        _ peer: NodeID, _ id: StreamID, _ incarnation: Incarnation, _ versions: SupportedVersions?
-    ) {
+    private func opened(_ peer: NodeID, _ id: StreamID, _ incarnation: Incarnation, _ hello: Hello?) {
         guard let at = slots.firstIndex(where: { $0.peer == peer && $0.slot.stream?.id == id }) else { return }
         slots[at].slot.openedAt = loop.now
-        mailbox.post(.streamStarted(peer, id, incarnation: incarnation, versions: versions))
+        mailbox.post(
+            .streamStarted(
+                peer, id, incarnation: incarnation, versions: hello?.versions, isWitness: hello?.isWitness == true))
     }
 
     private func failed(_ peer: NodeID, _ id: StreamID, _ reason: String) {

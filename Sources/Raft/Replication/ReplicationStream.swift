@@ -12,7 +12,7 @@ actor ReplicationStream: PeerLinkObserver {
     nonisolated let peer: NodeID
     private nonisolated let loop: any Loop
     private nonisolated let mailbox: MessageQueue<Message>
-    private nonisolated let onOpen: @Sendable (Incarnation, SupportedVersions?) -> Void
+    private nonisolated let onOpen: @Sendable (Incarnation, Hello?) -> Void
     private nonisolated let onFailure: @Sendable (String) -> Void
     private let reader: LogReader
     private let maximumBytes: Int
@@ -23,12 +23,12 @@ actor ReplicationStream: PeerLinkObserver {
     @exclusivity(unchecked) private var isReading = false
     @exclusivity(unchecked) private var isEnded = false
 
-    /// - Parameter onOpen: Called on the loop when the peer has been reached, with what it supports, if that is known.
+    /// - Parameter onOpen: Called on the loop when the peer has been reached, with its hello, if the transport reports that.
     /// - Parameter onFailure: Called on the loop, once, if the stream cannot continue.
     init(
         id: StreamID, peer: NodeID, loop: any Loop, mailbox: MessageQueue<Message>, reader: LogReader,
         maximumBytes: Int,
-        onOpen: @escaping @Sendable (Incarnation, SupportedVersions?) -> Void,
+        onOpen: @escaping @Sendable (Incarnation, Hello?) -> Void,
         onFailure: @escaping @Sendable (String) -> Void
     ) {
         self.id = id
@@ -111,9 +111,9 @@ actor ReplicationStream: PeerLinkObserver {
     // MARK: The link, from any thread
 
     nonisolated func linkOpened(_ incarnation: Incarnation) { opened(incarnation, nil) }
-    nonisolated func linkOpened(to peer: Hello) { opened(peer.incarnation, peer.versions) }
-    private nonisolated func opened(_ incarnation: Incarnation, _ versions: SupportedVersions?) {
-        loop.post(Block { [self] in onLoop { if !$0.isEnded { $0.onOpen(incarnation, versions) } } })
+    nonisolated func linkOpened(to peer: Hello) { opened(peer.incarnation, peer) }
+    private nonisolated func opened(_ incarnation: Incarnation, _ hello: Hello?) {
+        loop.post(Block { [self] in onLoop { if !$0.isEnded { $0.onOpen(incarnation, hello) } } })
     }
     nonisolated func linkReceived(_ reply: PeerReply) { mailbox.post(.reply(reply, from: peer)) }
     nonisolated func linkClosed(_ reason: LinkFailure) {

@@ -18,6 +18,7 @@ enum Following {
         guard carrier == nil else { return true }
         state.lastLeaderContact = state.now
         state.removedBy = nil
+        state.restorePace()
         if state.electionTimer.deadline != nil { state.resetElectionTimer() }
         return true
     }
@@ -269,7 +270,13 @@ enum Following {
             digest: state.digests.newest,
             zone: state.membership.current?.zone(of: state.me) == nil ? state.settings.zone : nil,
             takesPassedOn: path.isReusable)
-        reply.isWitness = state.settings.isWitness && state.membership.current?.isWitness(state.me) != true
+        reply.isWitness = state.settings.isWitness
+        if request.asksWhoIsReached, state.isVoter {
+            var probe = state.reach
+            probe.ask(state, &effects)
+            reply.reached = probe.reached(state)
+            state.reach = probe
+        }
         state.answer(path, .heartbeat(reply), &effects)
         return .stay
     }

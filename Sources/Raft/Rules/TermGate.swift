@@ -51,6 +51,7 @@ enum TermGate {
             }
             return adopt(request.term, isPassive: isPassive, &state, &effects)
         case .reply(let reply, _):
+            if case .vote(let vote) = reply { state.pace.noteAnswer(in: vote.round) }
             guard let (term, isRejection) = termOf(reply) else { return nil }
             if term < state.currentTerm { return .stay }
             if term == state.currentTerm { return nil }

@@ -108,6 +108,7 @@ package enum Mark: UInt8, CaseIterable, Sendable {
     case leaderDiskStalled
     case twoLeaders
     case timersAdapted
+    case roundsStretched
 
     // MARK: The log
     case cutOneTerm
@@ -133,6 +134,7 @@ package enum Mark: UInt8, CaseIterable, Sendable {
     case entriesPassedOn
     case snapshotSentForLeader
     case commitWaitedForZone
+    case commitWaitedForData
 
     // MARK: The disk
     case crashDuringAppend

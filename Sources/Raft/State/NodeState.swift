@@ -44,7 +44,10 @@ struct NodeState: ~Copyable, Sendable {
     var leaderPath: (stream: StreamID, path: any ReplyPath)?
     /// The neighbour that gets a snapshot from this node, for a distant leader.
     var helping: HeartbeatRequest.Recipient?
+    /// Which other members this node reaches, while its leader asks for that.
+    var reach = ReachProbe()
     var electionTimer = ElectionTimer()
+    var pace = ElectionPace()
     /// How many further election rounds use a short timeout, because the leader is known to be gone.
     var shortRounds = 0
     static let maximumShortRounds = 4
@@ -130,27 +133,23 @@ struct NodeState: ~Copyable, Sendable {
     }
 
     var me: NodeID { settings.id }
-    /// The timers in force: those of the cluster, or of this node's settings as long as the cluster has none.
-    var timing: ClusterTiming { membership.timing ?? settings.timing }
-    /// How long a write may take before this node neither leads nor campaigns. Derived timers may be shorter than a pause of
-    /// a healthy disk, and heartbeats continue meanwhile.
-    var longestWrite: Duration { max(timing.electionTimeout.lowerBound, settings.electionTimeout.lowerBound) }
     var currentTerm: Term { hardState.currentTerm }
     var isTermDurable: Bool { durableHardState.currentTerm == hardState.currentTerm }
     var isVoter: Bool { membership.current?.isVoter(me) ?? false }
     /// Whether this node starts an election when it hears no leader.
     ///
-    /// That includes a node that has just lost its vote, until the configuration that took the vote is committed. It
-    /// may be the only node with that configuration. Its log is then longer than the others', so it must refuse them
+    /// That includes a node that has lost its vote, until a configuration without it is committed, however many follow the
+    /// committed one. It may be the only node with those. Its log is then longer than the others', so it must refuse them
     /// its vote, and they may have no majority without it. So this node must campaign. It wins with the votes of the
     /// others, and then steps down.
-    var mayCampaign: Bool {
-        isVoter || (!isConfigurationCommitted && membership.before?.isVoter(me) == true)
+    var mayCampaign: Bool { isVoter || votingConfiguration != nil }
+    private var votingConfiguration: ClusterConfiguration? {
+        membership.newest(inWhichVotes: me, committedThrough: commitIndex)
     }
     /// Whether this node's vote counts, for itself or for others. It does not count if the configuration binds another
     /// incarnation of this node, or if this node has joined the cluster and is not bound yet (R27).
     var mayVote: Bool {
-        let member = membership.current?.member(me) ?? (mayCampaign ? membership.before?.member(me) : nil)
+        let member = membership.current?.member(me) ?? votingConfiguration?.member(me)
         guard let bound = member?.incarnation else { return !joinedExistingCluster }
         return bound == incarnation
     }
@@ -248,44 +247,6 @@ struct NodeState: ~Copyable, Sendable {
         return RaftError(.notLeader, message, leader: leader == me ? nil : leaderHint)
     }
 
-    /// Whether this node waits three times as long before it campaigns, so that others can win first. True if it should
-    /// never lead, or if its log has no room for the commands that a leader gets.
-    private var delaysElection: Bool { preference == .never || logShortage != nil }
-
-    /// Restarts the wait for a leader. With derived timers it ends in the first third of their range: candidates that begin
-    /// together agree on one of them, and only their later rounds need the whole range.
-    mutating func resetElectionTimer() {
-        guard let derived = membership.timing?.electionTimeout else {
-            return resetElectionTimer(within: settings.electionTimeout)
-        }
-        resetElectionTimer(within: derived.lowerBound...(derived.lowerBound * 2 + derived.upperBound) / 3)
-    }
-
-    private mutating func resetElectionTimer(within usual: ClosedRange<Duration>) {
-        shortRounds = 0
-        let range = delaysElection ? usual.lowerBound * 3...usual.upperBound * 3 : usual
-        electionTimer.reset(now: now, range: range, random: &random)
-    }
-
-    /// Shortens the election timer because the leader is known to be gone. Voters campaign at a random time within one
-    /// heartbeat interval (Raft §5.2), and those that wait for others a little later.
-    mutating func shortenElectionTimeout() {
-        let beat = timing.heartbeatInterval
-        electionTimer.reset(now: now, range: delaysElection ? beat * 2...beat * 3 : .zero...beat, random: &random)
-        shortRounds = Self.maximumShortRounds
-    }
-
-    /// Sets the timeout of an election round. Candidates that know the leader to be gone start within one heartbeat
-    /// interval of each other. They split the vote more often, so their next rounds begin sooner than the election
-    /// timeout.
-    mutating func startRoundTimer() {
-        guard shortRounds > 0 else { return resetElectionTimer(within: timing.electionTimeout) }
-        let beat = timing.heartbeatInterval
-        // A round must outlast a round trip. With derived timers that can take two heartbeat intervals.
-        let least = beat * ((membership.timing == nil ? 1 : 3) + (delaysElection ? 2 : 0))
-        electionTimer.reset(now: now, range: least...least + beat, random: &random)
-    }
-
     /// This node's own leadership preference.
     var preference: LeadershipPreference { membership.current?.preference(of: me) ?? .ordinary }
 }
@@ -381,7 +342,9 @@ extension NodeState {
 
     /// Notes that writes through `id` are durable. Returns whether more of the log is durable than before.
     mutating func finishWrites(through id: WriteID, _ effects: inout Effects) -> Bool {
+        let age = oldestWriteAge
         guard let write = writes.finish(through: id) else { return false }
+        pace.noteWrite(took: age)
         durableHardState = write.hardState
         guard write.last > durableIndex else { return false }
         durableIndex = write.last

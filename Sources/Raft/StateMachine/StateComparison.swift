@@ -14,6 +14,8 @@ struct StateComparison: Sendable {
     /// The members whose state differs from that of the largest group, ordered by id. Without a largest group, every
     /// compared member.
     private(set) var differing: [NodeID] = []
+    /// For each member that differs from a largest group, the members of that group.
+    private(set) var outvoted: [NodeID: [NodeID]] = [:]
     /// The last entry after which at least two members were compared.
     private(set) var comparedIndex: LogIndex = 0
 
@@ -63,6 +65,8 @@ struct StateComparison: Sendable {
             if trusted.count == 1 { agreeing = trusted[0] }
         }
         let others = row.digests.map(\.member).filter { !agreeing.contains($0) }.sorted()
+        for member in agreeing { outvoted[member] = nil }
+        for member in others where !agreeing.isEmpty { outvoted[member] = agreeing }
         let now = (differing.filter { !agreeing.contains($0) && !others.contains($0) } + others).sorted()
         guard now != differing else { return nil }
         let isNew = now.contains { !differing.contains($0) }

@@ -35,6 +35,7 @@ final class NodeHandle: PeerReceiver, Sendable {
             cluster: settings.cluster, node: settings.id, incarnation: Incarnation(rawValue: 0), bootstrap: nil,
             configuration: .zero)
         hello.versions = settings.versions
+        hello.isWitness = settings.isWitness
         published = Locked(
             Published(hello: hello, status: NodeStatus(notStarted: settings.id, cluster: settings.cluster)))
     }
@@ -63,7 +64,7 @@ final class NodeHandle: PeerReceiver, Sendable {
 
     /// The timers in force.
     func timing(_ settings: borrowing Configuration) -> ClusterTiming {
-        published.withLock { $0.configuration?.policy.timing } ?? settings.timing
+        settings.timing(recorded: published.withLock { $0.configuration?.policy.timing })
     }
 
     /// Publishes the configuration that a step has decided on, before the effects of that step are performed.

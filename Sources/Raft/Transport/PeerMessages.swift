@@ -168,6 +168,8 @@ public struct HeartbeatRequest: Hashable, Sendable {
     /// A neighbour of the receiver that needs a snapshot, which the receiver sends for the distant leader. Repeated until
     /// the neighbour has it.
     public var snapshotFor: Recipient?
+    /// Whether the leader looks for a successor that reaches enough zones; see ``HeartbeatReply/reached``.
+    public var asksWhoIsReached = false
 
     /// A member that needs a snapshot.
     public struct Recipient: Hashable, Sendable {
@@ -216,8 +218,10 @@ public struct HeartbeatReply: Hashable, Sendable {
     public var zone: String?
     /// Whether the leader's entries may come through a neighbour of the sender.
     public var takesPassedOn: Bool
-    /// Whether the sender is a witness, as long as its configuration does not say so.
+    /// Whether the sender is a witness.
     public var isWitness = false
+    /// The members that the sender reaches, itself among them. Empty unless the heartbeat has asked for that.
+    public var reached: [NodeID] = []
     public init(
         term: Term, stream: StreamID, round: UInt64, isRejected: Bool, mark: UInt64 = 0, isFull: Bool = false,
         digest: StateDigest? = nil, zone: String? = nil, takesPassedOn: Bool = false

@@ -149,6 +149,8 @@ public struct Hello: Hashable, Sendable {
     public var history: ClusterHistory?
     /// What the node can read and apply. Releases that do not say it support the first versions only.
     public var versions = SupportedVersions()
+    /// Whether the node is a witness. A leader must know that before it counts anything that the node acknowledges.
+    public var isWitness = false
     public init(
         cluster: String, node: NodeID, incarnation: Incarnation, bootstrap: UInt64?, configuration: LogID,
         history: ClusterHistory? = nil

@@ -27,6 +27,7 @@ package struct ChangeMembershipRequest: Hashable, Sendable {
         let textBytes =
             switch request {
             case .membership(.add(_, let address, _)), .membership(.changeAddress(_, let address)): address.utf8.count
+            case .add(_, let address, _, let zone, _): address.utf8.count + (zone?.utf8.count ?? 0)
             case .zone(_, let zone), .preferredZone(let zone): zone?.utf8.count ?? 0
             case .membership, .durableZones, .version: 0
             }
@@ -38,6 +39,10 @@ package struct ChangeMembershipRequest: Hashable, Sendable {
         message.force = forced ? 1 : 0
         switch request {
         case .membership(let request): return Self.encoded(request, waiting: waiting, &message, arena)
+        case .add(let id, let address, let isPromoted, let zone, let isWitness):
+            return Self.encoded(
+                .add(id, address: address, promotedWhenReady: isPromoted), waiting: waiting, zone: zone,
+                isWitness: isWitness, &message, arena)
         case .zone(let id, let zone):
             var field = Raft__Admin__V1__PlaceMember()
             raft__admin__v1__place_member__init(&field)
@@ -64,8 +69,8 @@ package struct ChangeMembershipRequest: Hashable, Sendable {
     }
 
     private static func encoded(
-        _ request: MembershipRequest, waiting: Bool, _ message: inout Raft__Admin__V1__ChangeMembershipRequest,
-        _ arena: borrowing MessageArena
+        _ request: MembershipRequest, waiting: Bool, zone: String? = nil, isWitness: Bool = false,
+        _ message: inout Raft__Admin__V1__ChangeMembershipRequest, _ arena: borrowing MessageArena
     ) -> [UInt8] {
         switch request {
         case .promoteWhenReady(let id, let isWanted):
@@ -91,6 +96,8 @@ package struct ChangeMembershipRequest: Hashable, Sendable {
         case .add(let id, let address, let isPromoted):
             var field = Raft__Admin__V1__AddMember()
             raft__admin__v1__add_member__init(&field)
+            field.zone = arena.string(zone ?? "")
+            field.is_witness = isWitness ? 1 : 0
             field.id = id.rawValue
             field.address = arena.string(address)
             field.wait = waiting ? 1 : 0
@@ -171,10 +178,15 @@ package struct ChangeMembershipRequest: Hashable, Sendable {
             case RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE_ADD:
                 let field = message.add.pointee
                 waiting = field.wait != 0
-                request = .membership(
-                    .add(
-                        NodeID(field.id), address: ProtobufCodec.string(field.address),
-                        promotedWhenReady: field.has_promotion == 0 ? nil : field.promoted_when_ready != 0))
+                let (id, address) = (NodeID(field.id), ProtobufCodec.string(field.address))
+                let isPromoted = field.has_promotion == 0 ? nil : field.promoted_when_ready != 0
+                let zone = ProtobufCodec.string(field.zone)
+                request =
+                    zone.isEmpty && field.is_witness == 0
+                    ? .membership(.add(id, address: address, promotedWhenReady: isPromoted))
+                    : .add(
+                        id, address: address, promotedWhenReady: isPromoted, zone: zone.isEmpty ? nil : zone,
+                        isWitness: field.is_witness != 0)
             case RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE_PROMOTE_WHEN_READY:
                 let field = message.promote_when_ready.pointee
                 request = .membership(.promoteWhenReady(NodeID(field.id), field.wanted != 0))

@@ -56,12 +56,16 @@ extension PeerCodec {
             body.is_witness = heartbeat.isWitness ? 1 : 0
             body.takes_passed_on = heartbeat.takesPassedOn ? 1 : 0
             var zone = heartbeat.zone.map { Array($0.utf8CString) } ?? []
+            var reached = heartbeat.reached.map(\.rawValue)
             return zone.withUnsafeMutableBufferPointer { zone in
                 if !zone.isEmpty { body.zone = zone.baseAddress }
-                return withUnsafeMutablePointer(to: &body) { body in
-                    envelope.body_case = RAFT__PEER__V1__PEER_REPLY__BODY_HEARTBEAT
-                    envelope.heartbeat = body
-                    return ProtobufCodec.encode(envelope)
+                return reached.withUnsafeMutableBufferPointer { reached in
+                    (body.reached, body.n_reached) = (reached.baseAddress, reached.count)
+                    return withUnsafeMutablePointer(to: &body) { body in
+                        envelope.body_case = RAFT__PEER__V1__PEER_REPLY__BODY_HEARTBEAT
+                        envelope.heartbeat = body
+                        return ProtobufCodec.encode(envelope)
+                    }
                 }
             }
         case .snapshot(let snapshot):
@@ -143,6 +147,8 @@ extension PeerCodec {
                         ? nil : StateDigest(index: LogIndex(body.digest_index), value: body.digest),
                     zone: zone.isEmpty ? nil : zone, takesPassedOn: body.takes_passed_on != 0)
                 reply.isWitness = body.is_witness != 0
+                guard body.n_reached <= ClusterConfiguration.maximumMemberCount else { throw refuse("reached") }
+                reply.reached = UnsafeBufferPointer(start: body.reached, count: body.n_reached).map { NodeID($0) }
                 return .heartbeat(reply)
             case RAFT__PEER__V1__PEER_REPLY__BODY_READ_INDEX:
                 guard let body = envelope.pointee.read_index?.pointee else { throw refuse("no body") }
@@ -191,6 +197,7 @@ extension PeerCodec {
         message.takes_compressed = Zstandard.shared == nil ? 0 : 1
         message.version = UInt32(hello.versions.cluster.rawValue)
         message.application_version = hello.versions.application
+        message.is_witness = hello.isWitness ? 1 : 0
         message.is_history_committed = hello.history?.isCommitted == true ? 1 : 0
         return ProtobufCodec.encode(message)
     }
@@ -217,6 +224,7 @@ extension PeerCodec {
             hello.versions = SupportedVersions(
                 cluster: max(ClusterVersion(rawValue: UInt16(clamping: message.version)), .first),
                 application: message.application_version)
+            hello.isWitness = message.is_witness != 0
             return hello
         }
     }

@@ -13,6 +13,8 @@ struct CandidateRules: RoleRules {
     /// Whether this candidate has given up a round for a rival. It does so only once, because the rival may be unable to
     /// win.
     private var hasYielded = false
+    /// How many times longer than usual this round lasts; nil for a short one. See ``ElectionPace``.
+    private var roundFactor: Int?
 
     enum Phase: Equatable {
         case preVote
@@ -74,6 +76,7 @@ struct CandidateRules: RoleRules {
             guard state.electionTimer.isDue(state.now) else { return .stay }
             if phase == .vote { state.settings.reached(.splitVote) }
             if let line = state.unreachable.line(state.membership.current, now: state.now) { effects.warn(line) }
+            if let roundFactor { state.pace.noteExpiry(of: round, stretchedBy: roundFactor) }
             state.shortRounds = max(0, state.shortRounds - 1)
             return startPreVote(&state, &effects)
         case .overslept(let duration):
@@ -116,10 +119,16 @@ struct CandidateRules: RoleRules {
         round = state.random.next()
         granted = [state.me]
         hasAsked = false
-        state.startRoundTimer()
+        startRoundTimer(&state)
         if isElected(state) { return startVote(&state, &effects) }
         ask(&state, &effects)
         return .stay
+    }
+
+    private mutating func startRoundTimer(_ state: inout NodeState) {
+        roundFactor = state.shortRounds > 0 ? nil : state.pace.factor
+        if state.pace.factor > 1 { state.settings.reached(.roundsStretched) }
+        state.startRoundTimer()
     }
 
     private mutating func startVote(_ state: inout NodeState, _ effects: inout Effects) -> Transition {
@@ -138,7 +147,7 @@ struct CandidateRules: RoleRules {
         case .storingOwnVote where state.durableHardState == state.hardState:
             phase = .vote
             granted = [state.me]
-            state.startRoundTimer()
+            startRoundTimer(&state)
             if isElected(state) { return win(state, &effects) }
             ask(&state, &effects)
         case .preVote:

@@ -38,6 +38,9 @@ struct FollowerRules: RoleRules {
 
     mutating func handle(_ message: Message, _ state: inout NodeState, _ effects: inout Effects) -> Transition {
         if earlyPreVotes.hold(message, state) { return .stay }
+        if case .reply(.readIndex(let reply), let from) = message {
+            state.reach.note(reply, from: from, now: state.now)
+        }
         if let transition = TermGate.check(
             message, isPassive: true, hearsLeader: { $0.hasHeardLeaderRecently }, &state, &effects)
         {
@@ -129,6 +132,11 @@ struct FollowerRules: RoleRules {
         if state.oldestWriteAge > state.longestWrite {
             state.settings.reached(.campaignHeldBack)
             effects.warn("no election started: a log write has been pending for \(state.oldestWriteAge)")
+            state.resetElectionTimer()
+            return .stay
+        }
+        // A candidate may be waiting for this node's vote, which a slow disk delays.
+        if state.durableHardState != state.hardState {
             state.resetElectionTimer()
             return .stay
         }

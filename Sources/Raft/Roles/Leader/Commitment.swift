@@ -6,8 +6,8 @@ enum Commitment {
     /// Entries of older terms are committed only through a later one of this term: counting copies of the old one could
     /// commit what another leader may still overwrite (Raft §5.4.2, Figure 8).
     ///
-    /// Each voter counts for what it has on disk. That includes this node. If the policy asks for copies in several zones,
-    /// learners count for their zone, too.
+    /// Each voter counts for what it has on disk. That includes this node. Witnesses and copies in several zones may hold
+    /// the commit back: see ``DataCopies``.
     static func index(
         _ configuration: ClusterConfiguration, progress: [Progress], _ state: borrowing NodeState
     ) -> LogIndex? {
@@ -17,9 +17,13 @@ enum Commitment {
             id == me ? durable : progress.firstIndex { $0.peer == id }.map { progress[$0].matchIndex } ?? 0
         }
         var agreed = VoterQuorum(configuration).agreed(held)
-        let zones = configuration.policy.durableZones
-        if zones > 1 {
-            let placed = placed(in: zones, configuration, held)
+        if agreed > state.commitIndex, progress.indices.contains(where: { progress[$0].isWitness }) {
+            let copied = DataCopies(configuration, progress, state).onVoters
+            if copied < agreed { state.settings.reached(.commitWaitedForData) }
+            agreed = min(agreed, copied)
+        }
+        if agreed > state.commitIndex, configuration.policy.durableZones > 1 {
+            let placed = DataCopies(configuration, progress, state).inZones(configuration.policy.durableZones)
             if placed < agreed { state.settings.reached(.commitWaitedForZone) }
             agreed = min(agreed, placed)
         }
@@ -29,17 +33,5 @@ enum Commitment {
             return nil
         }
         return agreed
-    }
-
-    /// The highest entry that is on disk in so many zones. Members without a zone count as if they shared one.
-    static func placed(
-        in count: Int, _ configuration: ClusterConfiguration, _ held: (NodeID) -> LogIndex
-    ) -> LogIndex {
-        var newest: [String?: LogIndex] = [:]
-        for member in configuration.members where !member.isWitness {
-            newest[member.zone] = max(newest[member.zone] ?? 0, held(member.id))
-        }
-        let sorted = newest.values.sorted(by: >)
-        return sorted.count >= count ? sorted[count - 1] : 0
     }
 }

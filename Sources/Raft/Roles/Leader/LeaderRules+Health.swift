@@ -10,6 +10,11 @@ extension LeaderRules {
                 && peer.state == .replicate
                 && isNearEnd(peer, state)
             progress[at].noteSteady(isSteady, now: state.now)
+            if peer.presence.storedIndex >= state.log.last.index
+                || state.now - peer.lastContact >= state.timing.electionTimeout.lowerBound
+            {
+                progress[at].presence.restart(now: state.now)
+            }
         }
     }
 
@@ -71,6 +76,13 @@ extension LeaderRules {
         if let difference = states.note(digest, of: member) { effects.alarm(difference) }
     }
 
+    /// Whether a member's state differs from the one that most members have. It must not spread, so such a member neither
+    /// sends snapshots nor is given the leadership. If nobody knows which state is right, the operator decides.
+    func isOutvoted(_ id: NodeID, _ state: borrowing NodeState) -> Bool {
+        guard let others = states.outvoted[id], let configuration = state.membership.current else { return false }
+        return others.contains(where: configuration.contains)
+    }
+
     /// Reports the peers only if `withPeers` is true, because that costs more.
     func report(into status: inout NodeStatus, withPeers: Bool, _ state: borrowing NodeState) {
         guard withPeers || state.membership.current?.leaseWindow != nil else { return }
@@ -89,40 +101,38 @@ extension LeaderRules {
             }
             return shown
         }
-        status.failureTolerance = failureTolerance(state)
+        if let configuration = state.membership.current {
+            let copies = DataCopies(configuration, progress, state)
+            // An earlier leader may have acknowledged everything before this term.
+            status.copies = copies.status(through: max(state.commitIndex, openingIndex.previous))
+            status.failureTolerance = failureTolerance(configuration, copies, status.copies, state)
+        }
         status.comparedIndex = states.comparedIndex
         if !states.differing.isEmpty || !status.differingMembers.isEmpty {
             status.differingMembers = states.differing.filter { state.membership.current?.contains($0) == true }
         }
     }
 
-    /// How many more voters may fail before nothing can be committed, counting only those that answer and have room for
-    /// more entries. While the voters change, the lower number of the two sets. If the policy asks for copies in several
-    /// zones, these must be possible, too.
-    private func failureTolerance(_ state: borrowing NodeState) -> Int? {
-        guard let configuration = state.membership.current else { return nil }
-        let (me, now, limit) = (state.me, state.now, state.timing.electionTimeout.lowerBound)
+    /// How many more voters may fail before nothing can be committed, counting only those that answer and can take more
+    /// entries. While the voters change, the lower number of the two sets. If the policy asks for copies in several zones,
+    /// these must be possible, too. With a witness, one voter that holds every acknowledged write must be left.
+    private func failureTolerance(
+        _ configuration: ClusterConfiguration, _ copies: DataCopies, _ shown: CopyStatus?, _ state: borrowing NodeState
+    ) -> Int? {
+        let (me, hasRoom) = (state.me, state.logShortage == nil)
         func answers(_ id: NodeID) -> Bool {
-            if id == me { return state.logShortage == nil }
-            return progress.contains {
-                $0.peer == id && $0.stream != nil && now - $0.lastContact < limit && $0.isFull != true
-            }
+            if id == me { return hasRoom }
+            return !copies.isSilent(id)
+                && progress.contains { $0.peer == id && $0.stream != nil && $0.isFull != true && !$0.isIncompatible }
         }
-        let spare = configuration.voterSets.map { $0.count(where: answers) - VoterQuorum.majority(of: $0.count) }
-        return (spare + (Self.copyTolerance(configuration, answers).map { [$0] } ?? [])).min()
-    }
-
-    /// How many more members may fail before too few zones are left for the copies that the policy asks for; negative if
-    /// too few are left already. Nil if one zone is enough.
-    private static func copyTolerance(_ configuration: ClusterConfiguration, _ answers: (NodeID) -> Bool) -> Int? {
-        let wanted = configuration.policy.durableZones
-        guard wanted > 1 else { return nil }
-        var sizes: [String?: Int] = [:]
-        for member in configuration.members where !member.isWitness && answers(member.id) {
-            sizes[member.zone, default: 0] += 1
+        var spare = configuration.voterSets.map { $0.count(where: answers) - VoterQuorum.majority(of: $0.count) }
+        if let shown { spare.append(shown.holders.count(where: answers) - 1) }
+        if configuration.policy.durableZones > 1 {
+            let sizes = copies.zones(among: answers).values.map(\.count)
+            let zones = sizes.count - configuration.policy.durableZones
+            // At worst, the smallest zones fail completely.
+            spare.append(zones < 0 ? zones : sizes.sorted().prefix(zones + 1).reduce(0, +) - 1)
         }
-        let spare = sizes.count - wanted
-        // At worst, the smallest zones fail completely.
-        return spare < 0 ? spare : sizes.values.sorted().prefix(spare + 1).reduce(0, +) - 1
+        return spare.min()
     }
 }

@@ -25,14 +25,10 @@ extension LeaderRules {
                 effects.add(.fail([order.call], error))
                 return
             }
-            membershipWork.deferredChange = order
+            membershipWork.deferredChange = (order, order.timeout.map { state.now + $0 })
             return
         }
-        var request = completed(order.request, configuration, state)
-        if case .membership(.add(let id, let address, nil)) = request {
-            request = .membership(
-                .add(id, address: address, promotedWhenReady: state.settings.promotesLearners))
-        }
+        let request = completed(order.request, configuration, state).promotingByDefault(state.settings.promotesLearners)
         let outcome = MembershipChange.outcome(of: request, in: bound(configuration, state)) { learner in
             unfitness(of: learner, state)
         }
@@ -43,12 +39,14 @@ extension LeaderRules {
         case .unchanged:
             if case .redirect(let voters)? = order.request.membership {
                 if let refusal = lackOfData(among: voters) { return effects.add(.fail([order.call], refusal)) }
-                if !order.isForced,
-                    let next = MembershipChange.end(of: configuration, requestedVoters: voters.sorted()),
-                    let refusal = lostQuorum(of: next, state)
-                {
-                    state.settings.reached(.changeRefusedForQuorum)
-                    return effects.add(.fail([order.call], refusal))
+                if let next = MembershipChange.end(of: configuration, requestedVoters: voters.sorted()) {
+                    if !order.isForced, let refusal = lostQuorum(of: next, state) {
+                        state.settings.reached(.changeRefusedForQuorum)
+                        return effects.add(.fail([order.call], refusal))
+                    }
+                    if let refusal = lostZones(from: configuration, to: next, isForced: order.isForced, state) {
+                        return effects.add(.fail([order.call], refusal))
+                    }
                 }
                 redirect(to: voters, waiting, &effects)
             } else if case .add(let learner, _, _)? = order.request.membership, order.isBlocking {
@@ -64,9 +62,7 @@ extension LeaderRules {
             if next.isJoint, let refusal = lackOfData(among: next.voterSets[1]) {
                 return effects.add(.fail([order.call], refusal))
             }
-            if !order.isForced, next.policy.durableZones > configuration.policy.durableZones,
-                let refusal = lostZones(of: next, state)
-            {
+            if let refusal = lostZones(from: configuration, to: next, isForced: order.isForced, state) {
                 return effects.add(.fail([order.call], refusal))
             }
             if let refusal = refusalToRaise(configuration, to: next, for: request, state) {
@@ -205,7 +201,11 @@ extension LeaderRules {
         }
         finishChange(state, &effects)
         guard configuration.isVoter(state.me) else { return leave(state, &effects) }
-        if let order = membershipWork.deferredChange.take() { changeMembership(order, &state, &effects) }
+        if let deferred = membershipWork.deferredChange.take() {
+            var order = deferred.order
+            order.timeout = deferred.deadline.map { $0 - state.now }
+            changeMembership(order, &state, &effects)
+        }
         // One entry binds every member that is waiting for it. The change may have bound them already.
         guard state.isConfigurationCommitted, transfer == nil, waitsForBinding(configuration, state) else { return }
         enter(bound(configuration, state), &state, &effects)
@@ -327,6 +327,14 @@ extension LeaderRules {
             membershipWork.change = nil
             membershipWork.adding = nil
         }
+        if let deferred = membershipWork.deferredChange, let deadline = deferred.deadline, state.now >= deadline {
+            let error = RaftError(
+                .deadlineExceeded,
+                "the change was not begun, because the configuration of entry \(state.membership.currentID) is not committed yet; check which members answer, and try again",
+                outcome: .nothingHappened)
+            effects.add(.fail([deferred.order.call], error))
+            membershipWork.deferredChange = nil
+        }
         if let relaxing = membershipWork.relaxing, isOver(relaxing) {
             let error = RaftError(
                 .deadlineExceeded, "the change is not committed yet, but continues", outcome: .unknown)
@@ -357,7 +365,7 @@ extension LeaderRules {
 
     /// Ends all pending calls when this node stops leading. The next leader may finish a change that this one started.
     mutating func endMembership(_ state: borrowing NodeState, _ effects: inout Effects) {
-        if let order = membershipWork.deferredChange { effects.add(.fail([order.call], state.notLeader())) }
+        if let order = membershipWork.deferredChange?.order { effects.add(.fail([order.call], state.notLeader())) }
         let unconfirmed = membershipWork.confirmations.map(\.waiting.call)
         if !unconfirmed.isEmpty { effects.add(.fail(unconfirmed, state.notLeader())) }
         var late = membershipWork.catchUps.map(\.waiting.call)

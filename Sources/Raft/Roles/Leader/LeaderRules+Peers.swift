@@ -56,7 +56,11 @@ extension LeaderRules {
             progress[at].recordContact(now: state.now)
             progress[at].confirm(round: reply.round)
             let hasMoved = progress[at].zone != reply.zone
+            let wasWitness = progress[at].isWitness
             progress[at].heartbeatAnswered(reply, now: state.now)
+            // A witness applies no commands, so their version does not matter to it.
+            if progress[at].isWitness != wasWitness { checkVersions(at, state, &effects) }
+            if !reply.reached.isEmpty { survey.note(reply.reached, by: from) }
             if hasMoved, let configuration = state.membership.current { noteZones(configuration, state) }
             progress[at].note(mark: reply.mark)
             progress[at].note(isFull: reply.isFull)
@@ -150,31 +154,8 @@ extension LeaderRules {
         }
     }
 
-    /// The last entry that witnesses are told about.
-    ///
-    /// As long as a quorum of the voters with data keeps up, a witness only learns what all of these have. So it never
-    /// replaces a copy of the data, and any of them can be elected. Otherwise it learns what this leader has on disk, and its
-    /// vote lets nobody lead who lacks an entry that it has acknowledged. It never learns more: if this leader restarted
-    /// without the entry, the two could elect nobody.
-    ///
-    /// A leader that has given up its vote will not campaign again, so its copy is of no use in an election. The witness then
-    /// learns only what a voter with data has.
     private func lastForWitness(_ state: borrowing NodeState) -> LogIndex {
-        let durable = state.durableIndex
-        guard let configuration = state.membership.current else { return durable }
-        var held = durable
-        let (me, now, limit) = (state.me, state.now, state.timing.electionTimeout.lowerBound)
-        var current: [NodeID] = [me]
-        var furthest = configuration.isVoter(me) ? durable : 0
-        for peer in progress where !peer.isWitness && configuration.isVoter(peer.peer) {
-            furthest = max(furthest, peer.matchIndex)
-            guard peer.state == .replicate, peer.hasAnswered(within: limit, now: now), isNearEnd(peer, state) else {
-                continue
-            }
-            current.append(peer.peer)
-            held = min(held, peer.matchIndex)
-        }
-        return VoterQuorum(configuration).isReached(where: current.contains) ? held : min(durable, furthest)
+        state.membership.current.map { DataCopies($0, progress, state).limit } ?? 0
     }
 
     /// Chooses the peers in the same distant zone that need the same entries, and counts those as sent.
@@ -221,6 +202,7 @@ extension LeaderRules {
             term: state.currentTerm, leader: state.me, stream: stream, round: reads.round,
             commit: min(progress[at].matchIndex, state.commitIndex), leaderCommit: state.commitIndex,
             freshMark: progress[at].fresh.mark, freshIndex: progress[at].fresh.index)
+        heartbeat.asksWhoIsReached = survey.isOpen
         let helper = progress[at].peer
         if let helped = progress.first(where: { $0.helper == helper }), let stream = helped.stream,
             let least = helped.heldIndex

@@ -43,21 +43,18 @@ extension LeaderRules {
         _ configuration: ClusterConfiguration, _ state: borrowing NodeState, _ effects: inout Effects
     ) {
         guard !copies.isEmpty else { return }
-        let (me, durable, progress) = (state.me, state.durableIndex, progress)
-        func held(by id: NodeID) -> LogIndex {
-            id == me ? durable : progress.first { $0.peer == id }?.matchIndex ?? 0
-        }
+        let count = DataCopies(configuration, progress, state)
+        let zones = max(count.zones { _ in true }.count, 1)
         copies.removeAll { wait in
-            let zones = Set(configuration.members.filter { !$0.isWitness }.map(\.zone)).count
             if wait.zones > zones {
                 let error = RaftError(
                     .invalidConfiguration,
-                    "the members with data are in \(zones) zone\(zones == 1 ? "" : "s"), so there cannot be copies in \(wait.zones)"
+                    "the members with data are in \(zones) zone\(zones == 1 ? "" : "s"), so there cannot be copies in \(wait.zones); a member without a recorded zone counts for none"
                 )
                 effects.add(.fail([wait.call], error))
                 return true
             }
-            guard Commitment.placed(in: wait.zones, configuration, held) >= wait.through else {
+            guard count.inZones(wait.zones) >= wait.through else {
                 return wait.call.isSettled
             }
             effects.add(.succeed(wait.call))
@@ -67,7 +64,7 @@ extension LeaderRules {
 
     /// The timers for the cluster. The old ones stay until others are much better, or until enough is measured.
     private func neededTiming(_ configuration: ClusterConfiguration, _ state: borrowing NodeState) -> ClusterTiming? {
-        guard let bounds = state.settings.timingBounds, !state.settings.hasOwnTiming else { return nil }
+        guard let bounds = state.settings.timingBounds, state.settings.derivesTiming else { return nil }
         let old = configuration.policy.timing
         var measured: [Duration] = []
         for voter in configuration.voters where voter != state.me {

@@ -20,11 +20,14 @@ extension LeaderRules {
         for set in next.voterSets {
             let silent = set.filter { !isInContact($0, state) }
             let needed = VoterQuorum.majority(of: set.count)
-            guard set.count - silent.count < needed else { continue }
+            let data = set.filter(DataCopies(next, progress, state).keepsData)
+            // Voters that are all witnesses are refused by `lackOfData`, whatever they answer.
+            let lacksData = !data.isEmpty && data.allSatisfy(silent.contains)
+            guard set.count - silent.count < needed || lacksData else { continue }
             let reasons = silent.map { "node \($0) \(silence(of: $0, state))" }.joined(separator: ", ")
             return RaftError(
                 .quorumAtRisk,
-                "\(needed) of the voters \(set) must answer, or the cluster can neither elect a leader nor write: \(reasons). Bring the missing node back, or remove that one instead; to make the change anyway, force it (--force)"
+                "\(needed) of the voters \(set) must answer\(lacksData ? ", one of them with data" : ""), or the cluster can neither elect a leader nor write: \(reasons). Bring the missing node back, or remove that one instead; to make the change anyway, force it (--force)"
             )
         }
         return nil
@@ -35,20 +38,6 @@ extension LeaderRules {
     func lackOfData(among voters: [NodeID]) -> RaftError? {
         guard voters.allSatisfy({ id in position(of: id).map { progress[$0].isWitness } ?? false }) else { return nil }
         return ClusterConfiguration.refusal(ofOnlyWitnesses: voters)
-    }
-
-    /// The reason why nothing could be committed under this policy: too few zones have a member with data that answers.
-    func lostZones(of next: ClusterConfiguration, _ state: borrowing NodeState) -> RaftError? {
-        let wanted = next.policy.durableZones
-        var answering: Set<String?> = []
-        for member in next.members where !member.isWitness && isInContact(member.id, state) {
-            answering.insert(member.zone)
-        }
-        guard answering.count < wanted else { return nil }
-        return RaftError(
-            .quorumAtRisk,
-            "entries are to be durable in \(wanted) zones, but members of only \(answering.count) answer, so nothing could be written; bring the others back first"
-        )
     }
 
     /// How long a member has been silent, and why. Completes a sentence that begins with the member.

@@ -45,6 +45,7 @@ extension LeaderRules {
         guard let manifest = snapshots.newest, snapshots.damaged == nil, snapshots.building == nil else { return }
         let helper = progress.first { other in
             progress[at].canBeHelped(by: other, now: state.now) && !progress.contains { $0.helper == other.peer }
+                && !isOutvoted(other.peer, state)
         }?.peer
         if let helper {
             effects.info(
@@ -59,6 +60,8 @@ extension LeaderRules {
         _ manifest: SnapshotManifest, _ at: Int, _ stream: StreamID, _ state: borrowing NodeState,
         _ effects: inout Effects
     ) {
+        // The peer waits for the next leader; see `transferToPreferred`.
+        guard progress[at].isRecordedWitness || !isOutvoted(state.me, state) else { return }
         effects.info("node \(progress[at].peer) needs a snapshot: sending \(manifest)")
         progress[at].becomeSnapshot(manifest, now: state.now)
         let order = OutgoingSnapshot(
@@ -73,8 +76,9 @@ extension LeaderRules {
     ) {
         let peer = progress[at].peer
         switch reply.outcome {
-        case .received:
+        case .received(let offset):
             progress[at].receivedPiece(now: state.now)
+            progress[at].presence.received(reply.snapshot, through: offset, now: state.now)
         case .rejected:
             break  // The snapshot transfer continues by itself; TermGate has handled a later term.
         case .unable:
@@ -126,6 +130,9 @@ extension LeaderRules {
                 "this node builds none, because its state machine does not support them or it has no snapshot store")
         }
         guard state.applyOrdered > 0 else { return refuse("this node has not applied anything yet") }
+        guard !isOutvoted(state.me, state) else {
+            return refuse("the state of node \(state.me) differs from that of most members")
+        }
         let peers = peer.map { [$0] } ?? progress.map(\.peer)
         guard !peers.isEmpty else { return refuse("node \(state.me) is the only member") }
         for peer in peers {
@@ -140,6 +147,8 @@ extension LeaderRules {
         guard !pushes.isEmpty else { return }
         pushes.removeAll { $0.call.isSettled }
         dropDeparted(state, &effects)
+        // Those who wait are told when this leader has handed over.
+        guard !isOutvoted(state.me, state) else { return }
         guard let newest = state.snapshots.newest, state.snapshots.damaged == nil else { return }
         for push in pushes.indices where newest.last.index >= pushes[push].index {
             for peer in pushes[push].peers {

@@ -17,7 +17,7 @@ extension LeaderRules {
         pass(to: target, .asked, call, state, &effects)
     }
 
-    private mutating func pass(
+    mutating func pass(
         to target: NodeID, _ cause: LeadershipTransfer.Cause, _ call: PendingCompletion?, _ state: borrowing NodeState,
         _ effects: inout Effects
     ) {
@@ -30,6 +30,8 @@ extension LeaderRules {
             case .neverLeads: ", because this node should never lead"
             case .isPreferred: ", which is preferred as leader"
             case .isFull: ", which has room for more entries"
+            case .lacksZones: ", which reaches enough zones for the copies of each write"
+            case .differs: ", because the state of this node differs from that of most members"
             }
         effects.info("term \(state.currentTerm): transferring leadership to node \(target)\(reason)")
     }
@@ -83,6 +85,12 @@ extension LeaderRules {
     }
 
     private func unfitness(toLead peer: Progress, _ state: borrowing NodeState) -> RaftError? {
+        if isOutvoted(peer.peer, state) {
+            return RaftError(
+                .mayNotLead,
+                "the state of node \(peer.peer) differs from that of most members; remove it, and add it again with an empty data directory"
+            )
+        }
         let silence = state.now - peer.lastContact
         // Without a failure the stream may simply not be open yet. The transfer will find out.
         if peer.stream == nil, let reason = peer.lastFailure {
@@ -141,7 +149,8 @@ extension LeaderRules {
     }
 
     /// Transfers leadership to a more suitable member. A leader without room for more entries moves it to a member with
-    /// room; one that should never lead moves it to any other; an ordinary one moves it to a steady preferred member.
+    /// room; one whose state differs or that should never lead moves it to any other; an ordinary one moves it to a steady
+    /// preferred member.
     /// It never moves between members of equal rank or to a member without room, so it cannot move back and forth.
     /// Called once per heartbeat.
     mutating func transferToPreferred(_ state: borrowing NodeState, _ effects: inout Effects) {
@@ -154,26 +163,41 @@ extension LeaderRules {
             leadership.failedAt.map { state.now - $0 < state.timing.electionTimeout.upperBound * 3 } ?? false
         if state.logShortage != nil {
             // Only to a member that has reported room: the disk of one that has not answered may be full, too.
-            guard !isWaiting, let target = fittestSuccessor(state, includesNever: true, where: { $0.isFull == false })
-            else { return }
-            return pass(to: target, .isFull, nil, state, &effects)
+            if !isWaiting { passIfPossible(.isFull, includesNever: true, state, &effects) { $0.isFull == false } }
+            return
+        }
+        if isOutvoted(state.me, state) {
+            if !isWaiting { passIfPossible(.differs, includesNever: true, state, &effects) { $0.isFull != true } }
+            return
         }
         switch state.preference {
         case .preferred: return
         case .never:
             settings.reached(.neverLeaderLed)
-            guard !isWaiting, let target = fittestSuccessor(state, where: { $0.isFull != true }) else { return }
-            pass(to: target, .neverLeads, nil, state, &effects)
+            if !isWaiting { passIfPossible(.neverLeads, state, &effects) { $0.isFull != true } }
         case .ordinary:
             guard state.now - max(leadership.failedAt ?? .zero, leadership.since) >= settings.preferenceInterval
             else { return }
-            let now = state.now
-            let steady = successors(state) { $0 == .preferred }.filter { peer in
-                peer.isFull != true && peer.steadySince.map { now - $0 >= settings.steadyInterval } ?? false
+            let (now, configuration) = (state.now, state.membership.current)
+            passIfPossible(.isPreferred, state, &effects) { peer in
+                configuration?.preference(of: peer.peer) == .preferred && peer.isFull != true
+                    && peer.steadySince.map { now - $0 >= settings.steadyInterval } ?? false
             }
-            guard let target = steady.max(by: { $0.matchIndex < $1.matchIndex })?.peer else { return }
-            pass(to: target, .isPreferred, nil, state, &effects)
         }
+    }
+
+    /// Starts an automatic transfer to the best of the wanted voters, once it is known to reach enough zones.
+    private mutating func passIfPossible(
+        _ cause: LeadershipTransfer.Cause, includesNever: Bool = false, _ state: borrowing NodeState,
+        _ effects: inout Effects, to isWanted: (Progress) -> Bool
+    ) {
+        guard fittestSuccessor(state, includesNever: includesNever, where: isWanted) != nil else { return }
+        if state.membership.current.map({ $0.policy.durableZones > 1 }) == true {
+            survey.keepOpen(now: state.now, for: state.timing.electionTimeout.upperBound)
+        }
+        let able = progress.map(\.peer).filter { wouldMeetPolicy($0, state) }
+        let target = fittestSuccessor(state, includesNever: includesNever) { isWanted($0) && able.contains($0.peer) }
+        if let target { pass(to: target, cause, nil, state, &effects) }
     }
 
     // MARK: Completing a transfer
@@ -214,7 +238,7 @@ extension LeaderRules {
         state.settings.reached(.transferFailed)
         state.settings.reached(.transferTimedOut)
         switch failed.cause {
-        case .neverLeads, .isPreferred, .isFull: leadership.failedAt = state.now
+        case .neverLeads, .isPreferred, .isFull, .lacksZones, .differs: leadership.failedAt = state.now
         case .asked, .stopping: break
         }
         let lag = position(of: failed.target).map { progress[$0].lag(behind: state.log.last.index) } ?? 0

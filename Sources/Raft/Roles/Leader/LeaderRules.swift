@@ -17,6 +17,7 @@ struct LeaderRules: RoleRules {
     var leadership = LeadershipWork()
     var pushes: [SnapshotPush] = []
     var states = StateComparison()
+    var survey = ReachSurvey()
     /// Callers that wait until everything through an index is on disk in so many zones.
     var copies: [(through: LogIndex, zones: Int, call: PendingCompletion)] = []
     private var gathered: [Proposal] = []
@@ -77,6 +78,7 @@ struct LeaderRules: RoleRules {
                         "node \(state.me) lost its leadership before the command was committed; it may be applied by the next leader, or never",
                         outcome: .unknown, leader: state.leader == state.me ? nil : state.leaderHint)))
         }
+        if wasNeverAnswered(state) { state.pace.stretch() }
         endTransfer(state, &effects)
         endMembership(state, &effects)
         failPushes(state, &effects)
@@ -107,11 +109,11 @@ struct LeaderRules: RoleRules {
         case .digested(let digest):
             state.digests.note(digest)
             compare(digest, of: state.me, &effects)
-        case .streamStarted(let peer, let id, let incarnation, let versions):
+        case .streamStarted(let peer, let id, let incarnation, let versions, let isWitness):
             if let at = position(of: peer) {
                 progress[at].streamStarted(
                     id, nextIndex: state.log.last.index.next, now: state.now, incarnation: incarnation,
-                    versions: versions)
+                    versions: versions, isWitness: isWitness)
                 checkVersions(at, state, &effects)
                 sendHeartbeat(at, state, &effects)
             }
@@ -293,7 +295,8 @@ struct LeaderRules: RoleRules {
         guard state.now >= nextHeartbeat else { return .stay }
         let isEarly = settings.shouldInject(.earlyHeartbeat)
         nextHeartbeat = state.now + (isEarly ? timing.heartbeatInterval / 8 : timing.heartbeatInterval)
-        if !hasQuorumContact(within: timing.electionTimeout.upperBound, state),
+        state.restorePace()
+        if !hasQuorumContact(within: timing.electionTimeout.upperBound * state.pace.factor, state),
             !undoChangeWithoutQuorum(&state, &effects)
         {
             settings.reached(.quorumLost)
@@ -318,7 +321,8 @@ struct LeaderRules: RoleRules {
             if peer.helper != nil, state.now - peer.movedAt > max(timing.electionTimeout.upperBound * 4, .seconds(10)) {
                 progress[at].lostCarrier(now: state.now)
             }
-            let isLost = !peer.inflight.isEmpty && state.now - peer.movedAt > timing.electionTimeout.lowerBound
+            let patience = max(timing.electionTimeout.lowerBound, (peer.roundTrip.shortest ?? .zero) * 2)
+            let isLost = !peer.inflight.isEmpty && state.now - peer.movedAt > patience
             if isLost || settings.shouldInject(.earlyProbe) {
                 settings.reached(.probedAgain)
                 if progress[at].carrier != nil {
@@ -336,17 +340,33 @@ struct LeaderRules: RoleRules {
         adaptToPlaces(&state, &effects)
         // Much shorter timers must not run out before the next heartbeat, which was planned with the old ones.
         nextHeartbeat = min(nextHeartbeat, state.now + state.timing.electionTimeout.lowerBound / 2)
+        if seekZones(state, &effects) { return .become(state.passiveRole) }
         transferToPreferred(state, &effects)
         state.compareState(&effects)
         return .stay
     }
 
     /// Whether a quorum, which includes this node, has answered within `limit` (check-quorum, dissertation §6.2).
+    ///
+    /// Members may have gone back to an older release just before they got the entry that raises the version. They do not
+    /// count while that entry is not committed: only a leader without it can continue with them.
     private func hasQuorumContact(within limit: Duration, _ state: borrowing NodeState) -> Bool {
+        let (now, isFinal) = (state.now, state.isConfigurationCommitted)
+        return isQuorum(state) { now - $0.lastContact < limit && (isFinal || !$0.isIncompatible) }
+    }
+
+    /// Whether this leader has waited in vain for the first answers of a quorum. They may take longer than the timers allow.
+    private func wasNeverAnswered(_ state: borrowing NodeState) -> Bool {
+        state.now - leadership.since >= state.timing.electionTimeout.lowerBound * state.pace.factor / 2
+            && !isQuorum(state) { $0.hasAnswered }
+    }
+
+    /// Whether this node and the peers that meet a condition are a quorum.
+    private func isQuorum(_ state: borrowing NodeState, where counts: (Progress) -> Bool) -> Bool {
         guard let configuration = state.membership.current else { return false }
-        let (me, now, progress) = (state.me, state.now, progress)
+        let me = state.me
         return VoterQuorum(configuration).isReached { id in
-            id == me || progress.contains { $0.peer == id && now - $0.lastContact < limit }
+            id == me || progress.contains { $0.peer == id && counts($0) }
         }
     }
 }

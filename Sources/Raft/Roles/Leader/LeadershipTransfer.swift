@@ -11,6 +11,10 @@ struct LeadershipTransfer: Sendable {
         case isPreferred
         /// This node's log has no room for more entries, and the target's has.
         case isFull
+        /// This node reaches too few zones for the copies of each write, and the target reaches enough.
+        case lacksZones
+        /// This node's state differs from that of most members.
+        case differs
     }
 
     let target: NodeID

@@ -45,8 +45,9 @@ struct MembershipWork: Sendable {
     /// The addresses of members that were found somewhere else than the configuration says; see
     /// ``Configuration/addresses``.
     var found: [NodeID: String] = [:]
-    /// A request that arrived while a configuration that only binds incarnations was uncommitted.
-    var deferredChange: PendingMembershipChange?
+    /// A request that arrived while a configuration that only binds incarnations was uncommitted, and the end of its
+    /// caller's patience.
+    var deferredChange: (order: PendingMembershipChange, deadline: Instant?)?
     var confirmations: [Confirmation] = []
     var catchUps: [CatchUp] = []
     /// Sorted by id.

@@ -72,6 +72,7 @@ struct Progress: Sendable {
     /// When the peer last answered in this term. Until its first answer, when this leader first contacted it.
     private(set) var lastContact: Instant
     private(set) var hasAnswered = false
+    var presence: Presence
     /// The log after this entry is kept for the peer. It is the last entry of the snapshot that was sent. Nil once the
     /// peer can continue from the end of the newest snapshot, so that no purge can affect it.
     private(set) var heldIndex: LogIndex?
@@ -97,11 +98,12 @@ struct Progress: Sendable {
         self.nextIndex = nextIndex
         movedAt = now
         lastContact = now
+        presence = Presence(now: now)
     }
 
     mutating func streamStarted(
         _ id: StreamID, nextIndex: LogIndex, now: Instant, incarnation: Incarnation = Incarnation(rawValue: 0),
-        versions: SupportedVersions? = nil
+        versions: SupportedVersions? = nil, isWitness: Bool = false
     ) {
         stream = id
         if incarnation.rawValue != 0 { self.incarnation = incarnation }
@@ -109,7 +111,7 @@ struct Progress: Sendable {
         matchIndex = 0
         toldIndex = 0
         // The peer may run another release now.
-        (self.versions, takesPassedOn, saysWitness) = (versions, false, false)
+        (self.versions, takesPassedOn, saysWitness) = (versions, false, isWitness)
         self.nextIndex = nextIndex
         state = .probe
         clearInflight()
@@ -174,6 +176,7 @@ struct Progress: Sendable {
     /// Notes that the peer holds everything through `index`, which is committed: it has installed a snapshot or was
     /// already past it.
     mutating func installed(through index: LogIndex, now: Instant) {
+        presence.stored(through: index, now: now)
         if index > matchIndex {
             matchIndex = index
             movedAt = now
@@ -292,6 +295,7 @@ struct Progress: Sendable {
         if isNew {
             movedAt = now
             matchIndex = index
+            presence.stored(through: index, now: now)
         }
         nextIndex = max(nextIndex, matchIndex.next)
         return isNew

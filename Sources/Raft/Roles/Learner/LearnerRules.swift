@@ -72,6 +72,15 @@ struct LearnerRules: RoleRules {
             effects.add(.fail([call], error))
             return .stay
         }
+        let zones = Set(configuration.members.filter { !$0.isWitness }.compactMap(\.zone)).count
+        guard configuration.policy.durableZones <= max(zones, 1) else {
+            let error = RaftError(
+                .invalidConfiguration,
+                "each write needs copies in \(configuration.policy.durableZones) zones, but the members with data name only \(zones); give each member its zone"
+            )
+            effects.add(.fail([call], error))
+            return .stay
+        }
         var builder = EntryBatch.Builder(first: 1, term: 0)
         builder.append(.configuration, configuration.encoded)
         guard let batch = builder.finish() else { return .stay }

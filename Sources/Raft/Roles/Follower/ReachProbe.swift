@@ -1,0 +1,33 @@
+/// Finds out which members a follower reaches, while its leader asks for that (``ReachSurvey``).
+///
+/// The probe is a request for a read index. Every release answers it in every role, and a member that does not lead changes
+/// nothing for it.
+struct ReachProbe: Sendable {
+    private var answeredAt: [NodeID: Instant] = [:]
+    private var askedAt: Instant?
+    /// Requests for real reads have random ids.
+    private static let id: UInt64 = 0
+
+    /// Asks all other members, unless it has just done so.
+    mutating func ask(_ state: borrowing NodeState, _ effects: inout Effects) {
+        if let askedAt, state.now - askedAt < state.timing.electionTimeout.lowerBound / 4 { return }
+        askedAt = state.now
+        let request = ReadIndexRequest(term: state.currentTerm, asker: state.me, id: Self.id)
+        for member in state.membership.current?.members ?? [] where member.id != state.me && member.id != state.leader {
+            effects.add(.askReadIndex(member.id, request))
+        }
+    }
+
+    /// Notes an answer, whatever its term: a member that hears no leader may be in an old one.
+    mutating func note(_ reply: ReadIndexReply, from member: NodeID, now: Instant) {
+        if reply.id == Self.id { answeredAt[member] = now }
+    }
+
+    /// This node, its leader, and the members that have answered within the election timeout; in order of id.
+    func reached(_ state: borrowing NodeState) -> [NodeID] {
+        let (me, leader, since) = (state.me, state.leader, state.now - state.timing.electionTimeout.lowerBound)
+        return (state.membership.current?.members ?? []).map(\.id).filter { id in
+            id == me || id == leader || answeredAt[id].map { $0 >= since } ?? false
+        }
+    }
+}

@@ -1,0 +1,93 @@
+// Keeps writes possible while the policy asks for copies in several zones: refuses changes that would stop them, and
+// passes leadership to a member that reaches more zones.
+
+extension LeaderRules {
+    // MARK: Before a change
+
+    /// The reason why nothing could be committed after a change: too few zones would have a member with data, or, unless
+    /// the change is forced, one that answers. A change that makes nothing worse is allowed, because it may be the repair.
+    ///
+    /// - Parameter next: The next configuration. If it is joint, the one that ends it is judged.
+    func lostZones(
+        from current: ClusterConfiguration, to next: ClusterConfiguration, isForced: Bool, _ state: borrowing NodeState
+    ) -> RaftError? {
+        let end = next.isJoint ? MembershipChange.end(of: next, requestedVoters: nil) ?? next : next
+        let wanted = end.policy.durableZones
+        guard wanted > 1 else { return nil }
+        let (before, after) = (DataCopies(current, progress, state), DataCopies(end, progress, state))
+        func tooFew(among isGiven: (NodeID) -> Bool) -> Int? {
+            let count = after.zones(among: isGiven).count
+            let isWorse = wanted > current.policy.durableZones || count < before.zones(among: isGiven).count
+            return count < wanted && isWorse ? count : nil
+        }
+        if let count = tooFew(among: { _ in true }) {
+            return RaftError(
+                .invalidConfiguration,
+                "change refused: each write needs copies in \(wanted) zones, and the members with data would be in \(count); a member without a recorded zone counts for none. Ask for fewer copies (`raft member copies`), or name the zones of more members (`raft member zone`)"
+            )
+        }
+        let silent = end.members.map(\.id).filter { !isInContact($0, state) }
+        guard !isForced, let count = tooFew(among: { !silent.contains($0) }) else { return nil }
+        let reasons = silent.map { "node \($0) \(silence(of: $0, state))" }.joined(separator: ", ")
+        return RaftError(
+            .quorumAtRisk,
+            "entries are to be durable in \(wanted) zones, but members of only \(count) answer, so nothing could be written: \(reasons). Bring the others back first; to make the change anyway, force it (--force)"
+        )
+    }
+
+    // MARK: A leader that cannot meet the policy
+
+    /// Passes leadership on if this leader hears too few zones and another voter reaches enough. If nobody does, it stays: a
+    /// new leader could not even serve reads. Called once per heartbeat.
+    ///
+    /// - Returns: Whether to step down, because only voters that this leader cannot reach could commit.
+    mutating func seekZones(_ state: borrowing NodeState, _ effects: inout Effects) -> Bool {
+        survey.expire(now: state.now)
+        guard let configuration = state.membership.current, configuration.policy.durableZones > 1, transfer == nil,
+            !state.isStopping, membershipWork.stepDownDeadline == nil
+        else { return false }
+        let copies = DataCopies(configuration, progress, state)
+        guard copies.zones(among: { !copies.isSilent($0) }).count < configuration.policy.durableZones else {
+            survey.alternativeSince = nil
+            return false
+        }
+        survey.keepOpen(now: state.now, for: state.timing.electionTimeout.upperBound)
+        let reports = survey.reports.filter { !copies.isSilent($0.key) }
+        let successor = fittestSuccessor(state, includesNever: true) { peer in
+            reports[peer.peer].map { copies.suffice($0.contains) } ?? false
+        }
+        // A witness that follows this leader refuses its vote to the others.
+        let blocksOthers = reports.contains { reporter, reached in
+            !copies.keepsData(reporter)
+                && copies.suffice { reached.contains($0) && (copies.isSilent($0) || !copies.keepsData($0)) }
+        }
+        guard successor != nil || blocksOthers else {
+            survey.alternativeSince = nil
+            return false
+        }
+        // When a zone returns, others may notice it before this leader's next attempt to connect.
+        let since = survey.alternativeSince ?? state.now
+        survey.alternativeSince = since
+        guard state.now - since >= state.settings.maximumBackoff + state.timing.electionTimeout.upperBound else {
+            return false
+        }
+        survey.alternativeSince = nil
+        guard let successor else {
+            effects.warn(
+                "term \(state.currentTerm): steps down because other voters reach more zones: \(silentVoters(state))")
+            return true
+        }
+        pass(to: successor, .lacksZones, nil, state, &effects)
+        return false
+    }
+
+    /// Whether a successor would meet the policy. Otherwise it would only pass leadership back. A release that does not
+    /// report whom it reaches is trusted after a while.
+    func wouldMeetPolicy(_ peer: NodeID, _ state: borrowing NodeState) -> Bool {
+        guard let configuration = state.membership.current, configuration.policy.durableZones > 1 else { return true }
+        guard let reached = survey.reports[peer] else {
+            return survey.age(now: state.now) >= state.timing.electionTimeout.upperBound
+        }
+        return DataCopies(configuration, progress, state).suffice(reached.contains)
+    }
+}

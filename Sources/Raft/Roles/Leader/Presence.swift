@@ -1,0 +1,25 @@
+/// Whether a peer gets on with what its leader sends it. A voter with data that answers but stores nothing must not stop
+/// the writes for ever; see ``DataCopies``.
+struct Presence: Sendable {
+    /// The last entry that the peer has acknowledged in this term. Unlike `matchIndex` it outlasts a stream, so that a
+    /// repeated acknowledgement is no progress.
+    private(set) var storedIndex: LogIndex = 0
+    /// The most that it has received of a snapshot.
+    private var snapshot: (id: SnapshotID, offset: UInt64)?
+    /// When it last stored something new, had nothing to store, or was silent.
+    private(set) var advancedAt: Instant
+
+    init(now: Instant) { advancedAt = now }
+
+    mutating func stored(through index: LogIndex, now: Instant) {
+        if index > storedIndex { (storedIndex, advancedAt) = (index, now) }
+    }
+
+    mutating func received(_ id: SnapshotID, through offset: UInt64, now: Instant) {
+        if let snapshot, snapshot.id == id, snapshot.offset >= offset { return }
+        (snapshot, advancedAt) = ((id, offset), now)
+    }
+
+    /// Starts the wait for progress again. A peer that was silent may have lost a part of its snapshot.
+    mutating func restart(now: Instant) { (snapshot, advancedAt) = (nil, now) }
+}
