@@ -1,0 +1,13 @@
+// Two voters with data and a witness.
+//
+// reaches: witnessCounted witnessVoted recovered crashed overwritten committedInLastTerm
+// broken: OLD_WITNESS_RULE violates WritesOnEnoughDisks
+// broken: OLD_WITNESS_RULE violates ElectableAfterFailure
+// broken: PROBED_IS_ABSENT violates WritesOnEnoughDisks
+// broken: BEHIND_IS_ABSENT violates WritesOnEnoughDisks
+#define NODES 3
+#define TERMS 3
+#define ENTRIES 5
+#define VOTERS 7
+#define WITNESSES 4
+#include "../Raft.pml"

@@ -1,0 +1,45 @@
+// When a witness counts for a commit, and which entries it is told of.
+//
+// OLD_WITNESS_RULE commits by the plain quorum. It holds the witness back only while the voters with data that keep up
+// are a quorum; a voter that is probed or behind does not keep up.
+
+#define IS_PROBED(l, n) (n != l && node[l].matchIndex[n] == 0)
+#define IS_BEHIND(l, n) (node[l].matchIndex[n] > 0 && node[l].matchIndex[n] + 1 < node[l].lastIndex)
+
+#if defined(OLD_WITNESS_RULE)
+#define IS_ABSENT(l, n) (HAS(silent[l], n) || IS_PROBED(l, n) || IS_BEHIND(l, n))
+#elif defined(PROBED_IS_ABSENT)
+#define IS_ABSENT(l, n) (HAS(silent[l], n) || IS_PROBED(l, n))
+#elif defined(BEHIND_IS_ABSENT)
+#define IS_ABSENT(l, n) (HAS(silent[l], n) || IS_BEHIND(l, n))
+#else
+#define IS_ABSENT(l, n) HAS(silent[l], n)
+#endif
+
+hidden byte present;
+
+// Sets `present` to the nodes with data that leader l does not regard as absent.
+inline findPresent(l) {
+    present = WITH_DATA;
+    EACH(k) { present = present & ~(IS_ABSENT(l, k) -> SET(k) : 0) }
+}
+
+// At least one voter with data, and a majority of the set unless fewer are present.
+#define ENOUGH_DATA_IN(nodes, set) \
+    (((nodes) & (set) & WITH_DATA) != 0 \
+     && COUNT((nodes) & (set) & WITH_DATA) >= MIN(MAJORITY(set), COUNT((set) & present)))
+#define ENOUGH_DATA(nodes, entry) \
+    (ENOUGH_DATA_IN(nodes, OLD(entry)) && (NEW(entry) == 0 || ENOUGH_DATA_IN(nodes, NEW(entry))))
+
+// `nodes` have acknowledged an entry, and `entry` holds the leader's configuration.
+#if defined(OLD_WITNESS_RULE)
+#define MAY_COMMIT(nodes, entry) (IS_QUORUM(nodes, entry) && ENOUGH_ZONES(nodes, entry))
+#define MAY_TELL_WITNESS(nodes, entry) (!IS_QUORUM(present, entry) || (present & OLD(entry) & ~(nodes)) == 0)
+#else
+#define MAY_COMMIT(nodes, entry) (IS_QUORUM(nodes, entry) && ENOUGH_DATA(nodes, entry) && ENOUGH_ZONES(nodes, entry))
+#ifdef WITNESS_IGNORES_ZONES
+#define MAY_TELL_WITNESS(nodes, entry) ENOUGH_DATA(nodes, entry)
+#else
+#define MAY_TELL_WITNESS(nodes, entry) (ENOUGH_DATA(nodes, entry) && ENOUGH_ZONES(nodes, entry))
+#endif
+#endif
