@@ -50,6 +50,7 @@ struct Campaign {
         private var hashes: [(run: SeedRun, hash: UInt64)] = []
         private var reached = [Int](repeating: 0, count: MarkSet.names.count)
         private var featureCounts: [SimulationProfile.Feature: Int] = [:]
+        private var excuses: [SimulationReport.Excuse: Int] = [:]
         var seconds = 0.0
 
         mutating func add(_ run: SeedRun, _ result: Result<SimulationReport, any Error>) {
@@ -61,6 +62,7 @@ struct Campaign {
                 operations += report.acknowledged + report.reads
                 virtual += report.virtualTime
                 hashes.append((run, report.trace))
+                if let excuse = report.excuse { excuses[excuse, default: 0] += 1 }
                 for (position, mark) in report.marks.all.enumerated() where mark.isReached { reached[position] += 1 }
             case .failure(let error): failed.append((run, "\(error)"))
             }
@@ -72,6 +74,21 @@ struct Campaign {
             return
                 "\(done) seeds, \(events) events, \(operations) operations in \(Int(seconds)) s (\(rate) events a second, \(ratio) times real time), \(failed.count) failed"
         }
+
+        private var excusedCount: Int { excuses.values.reduce(0, +) }
+
+        /// How many of the runs have ended without the checks of liveness, and why.
+        var livenessSummary: String {
+            let share = String(format: "%.2f", Double(excusedCount) * 100 / Double(max(done, 1)))
+            let reasons = SimulationReport.Excuse.allCases.compactMap { excuse in
+                excuses[excuse].map { "; \(excuse.rawValue): \($0)" }
+            }
+            return "without checks of liveness: \(excusedCount) runs (\(share) %)\(reasons.joined())"
+        }
+
+        /// Whether more than 2 % of the runs were excused from liveness. A few runs say nothing about the share, so it is
+        /// taken of 500 at least.
+        var excusesTooMany: Bool { excusedCount * 50 > max(done, 500) }
 
         /// How many of the runs had each feature.
         var featureSummary: String {

@@ -200,9 +200,17 @@ struct MutantCampaign {
     static func runAsChild(_ mutant: String, _ seeds: Range<UInt64>, _ run: MutantRun, jobs: Int) async {
         MutantSwitch.activate?(mutant)
         func say(_ line: TrialLine) { FileHandle.standardOutput.write(Data((line.text + "\n").utf8)) }
+        let features = DeclaredMutant.find(mutant)?.features ?? []
         var next = seeds.lowerBound
         var limit = seeds.upperBound
         await concurrently(jobs) { () -> UInt64? in
+            while next < limit, !features.isEmpty,
+                !SeedRun(next, nodes: run.nodes, profile: run.profile).features.isSuperset(of: features)
+            {
+                say(.began(next))
+                say(.ended(next))
+                next += 1
+            }
             guard next < limit else { return nil }
             defer { next += 1 }
             say(.began(next))

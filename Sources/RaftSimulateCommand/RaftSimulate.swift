@@ -32,7 +32,8 @@ struct RaftSimulate: AsyncParsableCommand {
 
             Exit codes:
               0  No failure, or the history is linearizable.
-              1  A seed failed (it is written to --failures), too few seeds reached a coverage mark (--require-marks), a \
+              1  A seed failed (it is written to --failures), too few seeds reached a coverage mark (--require-marks), \
+            more than 2 % of the runs ended without checks of liveness, a \
             start after a crash or a flipped bit went wrong, or the history is not linearizable.
               2  Invalid arguments, or a file cannot be read.
               3  The history has too many possible orders to decide.
@@ -169,6 +170,7 @@ struct RaftSimulate: AsyncParsableCommand {
             throw ValidationError("no run has \(features); try more seeds, or another --profile or --nodes")
         }
         print(outcome.summary)
+        print(outcome.livenessSummary)
         if !required.isEmpty || marks { print(outcome.featureSummary) }
         if marks || requireMarks { print(outcome.markTable) }
         if let hashes { try outcome.hashLines.write(toFile: hashes, atomically: true, encoding: .utf8) }
@@ -185,6 +187,10 @@ struct RaftSimulate: AsyncParsableCommand {
         }
         if requireMarks, !outcome.missingMarks.isEmpty {
             print("coverage marks that too few seeds reached: \(outcome.missingMarks.joined(separator: ", "))")
+            hasFailed = true
+        }
+        if outcome.excusesTooMany {
+            print("more than 2 % of the runs have ended without checks of liveness, so they may hide a fault")
             hasFailed = true
         }
         if hasFailed { throw ExitCode(1) }

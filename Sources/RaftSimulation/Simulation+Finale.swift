@@ -20,7 +20,8 @@ extension SimulationProfile {
 }
 
 extension Simulation {
-    func endOtherwise() throws(Violation) {
+    /// Returns false if there is nothing to recover from, or if the recovery is refused. All nodes are down then.
+    func endWithRecovery() throws(Violation) -> Bool {
         repair()
         // Every node opens what the faults have left, without contact to the others, so that their data still differs.
         let ids = nodes.map(\.id)
@@ -30,8 +31,9 @@ extension Simulation {
         for node in nodes { node.crash(losingPower: false) }
         workload.checkOutcomes(isCutShort: true)
         if let violation = checker.violation { throw violation }
-        guard let (survivor, lost) = try recover() else { return try checkHistory(isCutShort: true) }
+        guard let (survivor, lost) = try recover() else { return false }
         try goOn(from: survivor, lost)
+        return true
     }
 
     /// Chooses the lost nodes, and recovers from the best of the others, as `raft recover` does. Returns nil if the

@@ -10,28 +10,25 @@ extension Simulation {
         }
         endFaults()
         rest()
-        if profile.faults.contains(.rotEverywhere) { return try checkHistory(isCutShort: true) }
-        if profile.finale != .healed, guest == nil { return try endOtherwise() }
+        let mayRecover = profile.finale != .healed && guest == nil && !profile.faults.contains(.rotEverywhere)
+        if mayRecover, try endWithRecovery() { return }
 
         var core = try heal()
         say("healed: \(core.map(\.id))")
         guard !core.isEmpty else {
             // Too much is lost to elect a leader. The remaining data must still be correct.
             try run(for: .seconds(5))
-            return try checkHistory(isCutShort: true)
+            return try endWithoutLiveness()
         }
         if profile.faults.contains(.churn) {
             // Until every caller has an answer. Callers wait at most three seconds.
             try run(for: .seconds(4))
             // A late message may have brought a change of the voters that needs a missing node.
             if !checker.canServe(core.map(\.id)) { core = startAll() }
-            guard !core.isEmpty else { return try checkHistory(isCutShort: true) }
+            guard !core.isEmpty else { return try endWithoutLiveness() }
             core = try members(among: core)
         }
-        let healed = scheduler.now
-        try wait(until: healed + timeout * 10 * patience(core) + .seconds(1), "L1", "no leader") { [self] in
-            leader(of: core) != nil
-        }
+        try waitForLeader(of: core)
         if profile.isQuietAtEnd { try converge(core, "L9", "the logs did not converge without new writes") }
 
         guest?.beginAudit(writes: 10, through: core.map(\.id))
@@ -47,7 +44,31 @@ extension Simulation {
         if profile.hasReturn { try comeBack(core) }
         if guest == nil { try takeWrites(core) }
         try shrink(core)
+        if guest == nil { try tryPlaces(core) }
         try checkHistory()
+    }
+
+    /// Ends a run in which no cluster could continue. Only lost data is an excuse: no change that a leader has accepted may
+    /// stop a cluster whose nodes are all intact.
+    private func endWithoutLiveness() throws(Violation) {
+        let intact = nodes.filter { !$0.isRotten }.map(\.id)
+        if intact.count == nodes.count, !checker.canServe(intact) {
+            throw failed("L13", "all nodes are intact, but their configuration lets nothing be committed")
+        }
+        excuse = checker.canElect(intact) ? .lostZones : .lostData
+        try checkHistory(isCutShort: true)
+    }
+
+    /// L1: these nodes follow one leader within ten election timeouts.
+    private func waitForLeader(of core: [SimulatedNode]) throws(Violation) {
+        let (since, usual) = (scheduler.now, timeout * 10 * patience(core) + .seconds(1))
+        var factor = 1
+        while leader(of: core) == nil {
+            try step()
+            // Answers that came too late have lengthened the rounds.
+            factor = max(factor, checker.elections?.longestPace(among: core.map(\.id)) ?? 1)
+            if scheduler.now - since > usual * factor { throw failed("L1", "after healing: no leader") }
+        }
     }
 
     /// When the nodes must have caught up, and served the calls that queue behind the entries that one of them lacks. With the
@@ -141,8 +162,10 @@ extension Simulation {
     /// complete. L4: no joint configuration remains.
     private func members(among core: [SimulatedNode]) throws(Violation) -> [SimulatedNode] {
         var members: [SimulatedNode] = []
+        let pace = checker.elections?.longestPace(among: core.map(\.id)) ?? 1
         try wait(
-            until: scheduler.now + timeout * 50 + .seconds(10), "L4", "the members did not agree on a configuration"
+            until: scheduler.now + timeout * (40 + 10 * pace) + .seconds(10), "L4",
+            "the members did not agree on a configuration"
         ) {
             let statuses = core.compactMap { $0.node?.status }
             guard

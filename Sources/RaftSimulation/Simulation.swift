@@ -14,7 +14,7 @@ public final class Simulation {
     /// The checkers of the clusters that were left behind by recoveries.
     private var earlier: [SafetyChecker] = []
     let nodes: [SimulatedNode]
-    private let majority: MajorityChecker
+    let majority: MajorityChecker
     /// The longest election timeout in the settings of any node.
     let longestTimeout: Duration
     let workload: Workload
@@ -24,6 +24,8 @@ public final class Simulation {
     private var plan: FaultPlan
     private let replayed: [TimedFault]?
     private(set) var isFaulty = true
+    /// Why the run has ended without the checks of liveness; nil if it had them.
+    var excuse: SimulationReport.Excuse?
     /// Every fault so far, with its time. Pass them to ``init(seed:nodeCount:profile:faults:onLine:)`` to repeat the
     /// run.
     public private(set) var faults: [TimedFault] = []
@@ -78,14 +80,8 @@ public final class Simulation {
             voters: ids, spares: spares, limits: profile.configuration, tally: tally)
         self.checker = checker
         longestTimeout = profile.longestTimeout
-        if let witness = profile.witness {
-            checker.witnesses = [witness]
-            let stray = profile.network.strayPerMille > 0 ? profile.network.strayDelay.upperBound : 0
-            // With a small limit, a leader often takes a voter for one that lags, and nothing shows that.
-            if profile.configuration.maximumReplicationLag >= 1000 {
-                checker.copies = CopyChecker(delay: stray + 500_000_000)
-            }
-        }
+        if let witness = profile.witness { checker.witnesses = [witness] }
+        checker.fewestCopies = members.policy.durableZones
         for id in ids + spares { checker.ownLimits[id] = profile.settings(of: id) }
         checker.watchTime { scheduler.nanoseconds }
         tally.sessions = Simulation.sessionChecker(checker, profile, of: ids + spares)
@@ -128,6 +124,7 @@ public final class Simulation {
             checker.checkClaims(of: request, to: node)
         }
         network.onRequestArrival = { truth($1).arrived($0, at: $1) }
+        network.onReplyArrival = { truth($2).arrived($0, from: $1, at: $2, isOnOpenLink: $3) }
         network.onReply = { truth($1).replying($0, from: $1, to: $2) }
         network.onMark = { tally.reached($0) }
         network.onArrival = { [nodes] from, to in
@@ -171,7 +168,7 @@ public final class Simulation {
         return SimulationReport(
             events: scheduler.eventCount, virtualTime: scheduler.now, acknowledged: counts.acknowledged,
             reads: counts.reads, unknown: counts.unknown, committed: checker.committed.count,
-            faults: faults.count, highestTerm: checker.termHighest, marks: tally.marks, trace: trace)
+            faults: faults.count, highestTerm: checker.termHighest, marks: tally.marks, trace: trace, excuse: excuse)
     }
 
     /// Starts all nodes and clients.
@@ -308,6 +305,13 @@ public final class Simulation {
             guard node(id)?.isRotten == false, isExpendable(id), checker.isKnown(id) else { return }
             if wouldBeginSecondHistory(emptying: id, isBootstrapped: node(id)?.members != nil) { return }
         case .addAnew(let id, _): if wouldBeginSecondHistory(emptying: id, isBootstrapped: false) { return }
+        case .changeMembers(let asked, .add(let id, let address, let isPromoted), let guarding):
+            // Half of the operators say where a new member is.
+            guard let own = node(id)?.settings, own.zone != nil, scheduler.nanoseconds % 2 == 0 else { break }
+            let request = ConfigurationRequest.add(
+                id, address: address, promotedWhenReady: isPromoted, zone: own.zone, isWitness: own.isWitness)
+            node(asked)?.change(request, guardedBy: guarding)
+            return
         case .rot(let id, _, _, _), .crashAtInstall(let id, _, _):
             // Bits rot on so few nodes that every committed entry keeps an intact copy, unless the run is about that
             // (like the ClusterFaultAtlas of TigerBeetle's simulator).
@@ -345,4 +349,14 @@ public struct SimulationReport: Sendable, Hashable {
     public var highestTerm: Term
     public var marks: MarkSet
     public var trace: UInt64
+    /// Why the run has ended without the checks of liveness; nil if it had them.
+    public var excuse: Excuse?
+
+    /// A reason why no cluster could have continued.
+    public enum Excuse: String, Sendable, CaseIterable {
+        /// Too few voters have intact data.
+        case lostData = "too much data lost"
+        /// The members with intact data are in fewer zones than the policy asks for.
+        case lostZones = "too few zones left"
+    }
 }

@@ -9,6 +9,10 @@ extension SimulationProfile {
         case zoneFaults = "zone-faults"
         /// One voter is a witness.
         case witness
+        /// Each write needs copies in several zones at first.
+        case copies
+        /// The network or the disks become slower for good at the end.
+        case slowdown
     }
 
     /// The settings that a ``Simulation`` with these arguments draws, without the cost of creating its nodes.
@@ -22,6 +26,8 @@ extension SimulationProfile {
         case .zones: layout.zoneCount > 0
         case .zoneFaults: layout.zoneCount > 0 && faults.contains(.zones)
         case .witness: witness != nil
+        case .copies: layout.durableZones > 1
+        case .slowdown: slowdown != .nothing
         }
     }
 }

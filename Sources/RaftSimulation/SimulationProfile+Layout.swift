@@ -40,6 +40,8 @@ extension SimulationProfile {
         }
         if chance(40) { layout.preferredZone = 1 + Int(random.next() % UInt64(layout.zoneCount)) }
         if chance(40) { layout.durableZones = 2 }
+        // In three zones nearly every majority has two of them, so the policy would rarely matter.
+        if layout.durableZones == 2, layout.delays[0] % 2 == 0 { layout.zoneCount = 2 }
         let isPlain = layout.preferredZone == 0 && layout.durableZones == 1
         layout.isRecorded = !isPlain || chance(50)
         if name == .churn, chance(60) { layout.changes = random.next() | 1 }

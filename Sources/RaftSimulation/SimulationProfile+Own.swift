@@ -16,6 +16,8 @@ extension SimulationProfile {
         own.isWitness = id == witness
         // The key-value service has commands that its first release does not know.
         if name == .keyvalue { own.applicationVersion = 1 }
+        // A witness applies no commands, so its program need not know the newest ones.
+        if name == .churn, witness != nil, id != witness { own.applicationVersion = 1 }
         if olderNodes != 0 {
             // The newer nodes have a command that the older ones cannot apply. So they need the next cluster version.
             let isOlder = olderNodes >> Int(id.rawValue - 1) & 1 == 1

@@ -21,8 +21,8 @@ public struct SimulationProfile: Sendable {
         /// Flipped bits, on so few nodes that every committed entry keeps an intact copy.
         public static let rot = Kinds(rawValue: 256)
         public static let drift = Kinds(rawValue: 512)
-        /// Flipped bits on any number of nodes. The nodes may stop, but must never return wrong data. Liveness is not
-        /// checked.
+        /// Flipped bits on any number of nodes. The nodes may stop, but must never return wrong data. Liveness is
+        /// checked only if enough nodes are left intact.
         public static let rotEverywhere = Kinds(rawValue: 1024)
         /// Members that restart with an empty disk, on as few nodes as for ``rot``.
         public static let lostDisks = Kinds(rawValue: 2048)
@@ -117,6 +117,7 @@ public struct SimulationProfile: Sendable {
     var layout = ClusterLayout()
     /// The nodes that play an older release until the repair: one bit per node, in order of id.
     var olderNodes = 0
+    var slowdown = Slowdown.nothing
     /// If not 0, each node has its own settings, drawn from this seed.
     public var variation: UInt64 = 0
     /// How the run ends.
@@ -268,6 +269,7 @@ public struct SimulationProfile: Sendable {
             if workload.silence > 0 { makeSessionsShort() }
         }
         drawLayout(seed: seed)
+        drawSlowdown(RandomSource(seed: seed ^ 0x736C_6F77))
         if name == .churn { drawReleases(RandomSource(seed: seed ^ 0x7072_6576_696F_7573)) }
     }
 
@@ -372,7 +374,7 @@ extension SimulationProfile: CustomStringConvertible {
         election timeout \(configuration.electionTimeout), heartbeat \(configuration.heartbeatInterval), \(leaseWindow.map { "leases of \($0)" } ?? "no leases"), clock drift up to \(configuration.maximumClockDrift) ppm
         \(makesSnapshots ? "snapshots after \(configuration.snapshotPolicy.entryCount.map(String.init) ?? "no") entries, \(configuration.snapshotPolicy.logBytes.map(String.init) ?? "no") bytes, \(configuration.snapshotPolicy.interval.map { "\($0)" } ?? "no time") in pieces of \(configuration.snapshotPieceBytes) bytes, keeping \(configuration.maximumKeptEntries)" : "no snapshots")
         appends of \(configuration.maximumAppendBytes) bytes, \(configuration.maximumInflightAppends) and \(configuration.maximumInflightBytes) bytes in flight, tail \(configuration.maximumTailBytes)\(variation == 0 ? "" : "; each node has its own settings")\(olderNodes == 0 ? "" : "; older releases \(String(olderNodes, radix: 2))")
-        end: \(finale.rawValue)\(healsCoreOnly ? ", only a majority returns" : "")
+        end: \(finale.rawValue)\(healsCoreOnly ? ", only a majority returns" : "")\(slowdown == .nothing ? "" : "; then slower for good: \(slowdown)")
         """
     }
 }

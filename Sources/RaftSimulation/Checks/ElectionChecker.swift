@@ -40,6 +40,9 @@ final class ElectionChecker {
         private(set) var longestWait: Int64
         /// A witness never campaigns.
         let isWitness: Bool
+        var pace = PaceBound()
+        /// Whether the node knows that an entry of its term is committed.
+        var knowsCommitInTerm = false
 
         init(at now: Int64, _ own: Limits, isWitness: Bool) {
             self.own = own
@@ -53,6 +56,7 @@ final class ElectionChecker {
 
         func take(_ status: NodeStatus, now: Int64, isJoining: Bool) {
             if role != status.role || term != status.currentTerm {
+                if role == .leader, !knowsCommitInTerm { pace.ledInVain() }
                 role = status.role
                 term = status.currentTerm
                 since = now
@@ -164,6 +168,8 @@ final class ElectionChecker {
         begun.insert(state.currentTerm)
     }
 
+    func wrote(on node: NodeID, now: Int64) { watches[node]?.pace.wrote(now: now) }
+
     func ended(_ node: NodeID) { watches[node] = nil }
 
     // MARK: Messages
@@ -171,6 +177,17 @@ final class ElectionChecker {
     /// Records that a vote has left the node. The node restarted its timer before it stored the vote, when its settings
     /// may have been others, so this does not shorten the timeout.
     func granted(by node: NodeID, now: Int64) { watches[node]?.resetAt = now }
+
+    func asked(_ request: VoteRequest) {
+        watches[request.candidate]?.pace.asked(round: request.round, isPreVote: request.phase == .preVote)
+    }
+
+    func answered(round: UInt64, of candidate: NodeID, isOnOpenLink: Bool) {
+        watches[candidate]?.pace.answered(round: round, isOnOpenLink: isOnOpenLink)
+    }
+
+    /// The most by which any of these nodes may have lengthened its elections.
+    func longestPace(among nodes: [NodeID]) -> Int { Int(nodes.compactMap { watches[$0]?.pace.factor }.max() ?? 1) }
 
     func arrived(from sender: NodeID, at node: NodeID, now: Int64) {
         guard let watch = watches[node] else { return }
@@ -180,8 +197,9 @@ final class ElectionChecker {
     }
 
     /// Records a message that only a leader sends. It restarts the follower's timer with the current configuration.
-    func led(by leader: NodeID, in term: Term, at node: NodeID, now: Int64) {
+    func led(by leader: NodeID, in term: Term, at node: NodeID, now: Int64, isHeartbeat: Bool = false) {
         guard let watch = watches[node], watch.term == term, elected[term] == leader else { return }
+        if isHeartbeat, watch.knowsCommitInTerm { watch.pace.restore() }
         watch.startTimer(now: now)
     }
 
@@ -192,10 +210,13 @@ final class ElectionChecker {
     /// - Parameters:
     ///   - isWriting: Whether the node's disk is busy.
     ///   - pausedUntil: The end of the node's last pause.
-    func look(at status: NodeStatus, now: Int64, isWriting: Bool, pausedUntil: Int64) -> Violation? {
+    func look(
+        at status: NodeStatus, now: Int64, isWriting: Bool, pausedUntil: Int64, knowsCommitInTerm: Bool = true
+    ) -> Violation? {
         let node = status.id
         if watches[node] == nil { watches[node] = watch(node, from: now) }
         watches[node]!.take(status, now: now, isJoining: joining.contains(node))
+        watches[node]!.knowsCommitInTerm = knowsCommitInTerm
         if status.role == .leader, let configuration = status.configuration,
             let violation = election(status, configuration)
         {
@@ -216,14 +237,17 @@ final class ElectionChecker {
     /// I31: returns the voters that this node has not heard from recently, if the others are no majority of their set.
     /// Returns nil if it has heard a majority of each set.
     func unheardVoters(of configuration: ClusterConfiguration, by node: NodeID, now: Int64) -> [NodeID]? {
-        guard let watch = watches[node] else { return nil }
         for set in configuration.voterSets {
-            let unheard = set.filter {
-                $0 != node && now - (watch.heard[$0] ?? 0) > watch.limits.late(watch.limits.minimumTimeout)
-            }
+            let unheard = set.filter { !hears(node, $0, now: now) }
             if unheard.count * 2 >= set.count { return unheard }
         }
         return nil
+    }
+
+    /// Whether a node may have heard from another one within its minimum election timeout.
+    func hears(_ node: NodeID, _ other: NodeID, now: Int64) -> Bool {
+        guard other != node, let watch = watches[node] else { return true }
+        return now - (watch.heard[other] ?? 0) <= watch.limits.late(watch.limits.minimumTimeout)
     }
 
     /// I1: a leader has the durable votes of a quorum.
@@ -244,16 +268,17 @@ extension ElectionChecker.Watch {
     fileprivate func violation(
         of node: NodeID, now: Int64, isWriting: Bool, pausedUntil: Int64
     ) -> Violation? {
+        pace.look(isWriting: isWriting, now: now)
         guard let configuration else { return nil }
         defer { lookedAt = now }
         switch role {
-        case .leader: return isHeld(lasting(node, configuration, now), now)
+        case .leader: return isHeld(lasting(node, configuration, now, pausedUntil), now)
         case .follower:
             if isWriting || !isVoter || isWitness { resetAt = now }
             let idle = now - max(resetAt, pausedUntil)
             // Nobody campaigns during a lease, even if the timers for it are not yet recorded.
             let lease = configuration.leaseWindow?.nanoseconds ?? 0
-            guard idle > limits.late(max(longestWait * patience, lease)) + 200_000_000 else { return nil }
+            guard idle > limits.late(max(longestWait * patience * pace.factor, lease)) + 200_000_000 else { return nil }
             return Violation(
                 invariant: "I25",
                 text:
@@ -264,13 +289,17 @@ extension ElectionChecker.Watch {
     }
 
     /// Returns why this leader should have stepped down, or nil if it may stay.
-    private func lasting(_ node: NodeID, _ configuration: ClusterConfiguration, _ now: Int64) -> String? {
+    private func lasting(_ node: NodeID, _ configuration: ClusterConfiguration, _ now: Int64, _ pausedUntil: Int64)
+        -> String?
+    {
+        let patience = limits.late(limits.maximumTimeout * pace.factor)
         let isHeard = configuration.isDecided { id in
-            id == node || now - max(heard[id] ?? 0, since, configuredAt) <= limits.late(limits.maximumTimeout)
+            id == node || now - max(heard[id] ?? 0, since, configuredAt) <= patience
         }
         if !isHeard { return "it has not heard from a quorum for more than \(limits.maximumTimeout / 1_000_000) ms" }
         if configuration.voters.count > 1, let since = behindSince,
-            now - since > limits.late(max(limits.minimumTimeout, own.minimumTimeout))
+            now - since > limits.late(max(limits.minimumTimeout, own.minimumTimeout)),
+            let slow = pace.longestWrite(pausedUntil: pausedUntil), now - since > limits.late(slow)
         {
             return "its disk has not responded for \((now - since) / 1_000_000) ms"
         }

@@ -1,15 +1,20 @@
 internal import Raft
 
 /// Checks L13: a majority of the committed voters that is up and connected finds a leader, whatever happens to the
-/// others.
+/// others. If it has the zones that the policy asks for, entries are committed, too.
 ///
 /// This is checked from time to time while faults go on. The same majority must be connected all the time, each node
-/// with each other one. ``SafetyChecker/canElect(_:)`` has the other conditions.
+/// with each other one. ``SafetyChecker/canElect(_:)`` has the other conditions. What the nodes think of their leader
+/// counts for nothing: a witness remembers one for ever.
 final class MajorityChecker {
-    /// Whether the network and the disks are good enough for elections to complete.
-    private let isFit: Bool
+    /// Whether the network and the disks are good enough for elections to complete in the usual time.
+    var isFit: Bool
+    /// A member of an older release may get no entries.
+    private let hasOlderNodes: Bool
     private var majority: [NodeID] = []
     private var since: Int64 = 0
+    /// At the last check: the committed entries, the shortest log in the majority, and the pieces of snapshots.
+    private var progress = (committed: 0, shortestLog: 0, pieces: 0)
 
     init(_ profile: SimulationProfile) {
         let layout = profile.layout
@@ -19,6 +24,7 @@ final class MajorityChecker {
         isFit =
             max(profile.network.lossPerMille, layout.lossPerMille) <= 10 && layout.bytesPerSecond == 0
             && profile.network.delay.upperBound * 6 < shortest && profile.diskLatency.upperBound * 6 < shortest
+        hasOlderNodes = profile.olderNodes != 0
     }
 
     /// - Parameter timeout: The longest election timeout of any node.
@@ -26,13 +32,20 @@ final class MajorityChecker {
         _ nodes: [SimulatedNode], _ network: SimulatedNetwork, _ checker: SafetyChecker, timeout: Duration, now: Int64
     ) -> Violation? {
         guard isFit else { return nil }
-        let limit = timeout.nanoseconds * 10 + 1_000_000_000
         func node(_ id: NodeID) -> SimulatedNode { nodes[Int(id.rawValue) - 1] }
-        if majority.contains(where: { node($0).knowsLeader }) {
+        func isSound(_ id: NodeID) -> Bool { node(id).isSound && node(id).checker === checker }
+        let earlier = progress
+        progress = (
+            checker.committed.count, majority.map { checker.mirrors[$0]?.entries.count ?? 0 }.min() ?? 0,
+            network.snapshotPieceCount
+        )
+        let leaders = nodes.filter { $0.role == .leader && $0.checker === checker }
+        let isIdle = leaders.contains { $0.node?.withStatus(\.last) == checker.committed.last?.id }
+        // A commit may have to wait for a member that catches up.
+        if isIdle || progress.committed != earlier.committed || (!leaders.isEmpty && progress != earlier) {
             since = now
             return nil
         }
-        func isSound(_ id: NodeID) -> Bool { node(id).isSound && node(id).checker === checker }
         let isWhole =
             !majority.isEmpty && majority.allSatisfy(isSound) && checker.canElect(majority)
             && majority.allSatisfy { a in majority.allSatisfy { a == $0 || network.carries(a, $0) } }
@@ -40,29 +53,39 @@ final class MajorityChecker {
         since = majority.reduce(since) { max($0, node($1).startedAt) }
         guard isWhole, let configuration = checker.committedConfiguration else {
             let voters = (checker.committedConfiguration?.voters ?? []).filter(isSound)
-            majority =
-                voters.lazy.map { first in
-                    voters.reduce(into: [first]) { found, next in
-                        if !found.contains(next), found.allSatisfy({ network.carries($0, next) }) { found.append(next) }
-                    }
-                }.first(where: checker.canElect) ?? []
+            let groups = voters.map { first in
+                voters.reduce(into: [first]) { found, next in
+                    if !found.contains(next), found.allSatisfy({ network.carries($0, next) }) { found.append(next) }
+                }
+            }
+            majority = groups.first(where: checker.canServe) ?? groups.first(where: checker.canElect) ?? []
             since = now
             return nil
         }
+        // A leader outside the majority may depend on a member that answers but cannot store entries.
+        let mustCommit = !hasOlderNodes && nodes.allSatisfy { !$0.isUp || isSound($0.id) } && checker.canServe(majority)
+        if !mustCommit, !leaders.isEmpty { since = now }
         // A member with the preference `never` waits three times as long, and may be the only one that can win.
         let isPatient = configuration.members.contains { $0.preference == .never }
-        guard now - since > limit * (isPatient ? 3 : 1) else { return nil }
+        let factor = (isPatient ? 3 : 1) * (checker.elections?.longestPace(among: majority) ?? 1)
+        guard
+            now - since > (timeout.nanoseconds * 10 + 1_000_000_000) * Int64(factor)
+                + (leaders.isEmpty ? 0 : Self.reconnection)
+        else {
+            return nil
+        }
         return Violation(
             invariant: "L13",
             text:
-                "nodes \(majority) are a majority of \(configuration.voterSets), up and connected, but have had no leader for \((now - since) / 1_000_000) ms"
+                "nodes \(majority) are a majority of \(configuration.voterSets), up and connected, but \(leaders.isEmpty ? "have had no leader" : "nothing was committed") for \((now - since) / 1_000_000) ms"
                 + nodes.map { "\n  " + $0.line }.joined())
     }
+
+    /// The longest pause of a leader before it connects to a member again, in nanoseconds.
+    private static let reconnection = Configuration(id: 1).maximumBackoff.nanoseconds
 }
 
 extension SimulatedNode {
-    fileprivate var knowsLeader: Bool { node?.withStatus { $0.leader != nil || $0.role == .leader } ?? false }
-
     /// Whether the node runs with intact data on a responsive disk.
     fileprivate var isSound: Bool {
         guard !isRotten, !isPaused, !fileSystem.isLimited, !fileSystem.hasStopped, diskLatency.upperBound < 100_000_000,

@@ -41,7 +41,6 @@ extension SafetyChecker {
     /// Records a message from `sender`, possibly from a process that has ended.
     func heard(_ sender: NodeID, at node: NodeID) {
         elections?.arrived(from: sender, at: node, now: now())
-        copies?.heard(sender, at: node, now: now())
     }
 
     /// I15: a node that has met one incarnation of another accepts nothing from a second one.

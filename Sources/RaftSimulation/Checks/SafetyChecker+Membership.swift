@@ -163,7 +163,8 @@ extension SafetyChecker {
     func arrived(_ request: PeerRequest, at node: NodeID) {
         switch request {
         case .append(let append): elections?.led(by: append.leader, in: append.term, at: node, now: now())
-        case .heartbeat(let heartbeat): elections?.led(by: heartbeat.leader, in: heartbeat.term, at: node, now: now())
+        case .heartbeat(let heartbeat):
+            elections?.led(by: heartbeat.leader, in: heartbeat.term, at: node, now: now(), isHeartbeat: true)
         case .snapshot(let snapshot): elections?.led(by: snapshot.leader, in: snapshot.term, at: node, now: now())
         case .timeoutNow(let order):
             guard leaders[order.term]?.node == order.leader else { return }

@@ -5,7 +5,7 @@ internal import Raft
 extension SafetyChecker {
     func sending(_ request: PeerRequest) {
         let node = request.sender
-        copies?.sent(request, now: now())
+        if case .vote(let vote) = request { elections?.asked(vote) }
         // A node may pass on what its leader says before the leader's term is on its own disk.
         guard let mirror = mirrors[node], !request.isPassedOn else { return }
         let durable = mirror.hardState.currentTerm
@@ -34,7 +34,6 @@ extension SafetyChecker {
 
     func replying(_ reply: PeerReply, from node: NodeID, to asker: NodeID) {
         acknowledged(reply, by: node, to: asker)
-        copies?.replied(reply, from: node, to: asker, now: now())
         if case .heartbeat(let heartbeat) = reply { messages?.sent(heartbeat, by: node) }
         guard let mirror = mirrors[node] else { return }
         let durable = mirror.hardState.currentTerm

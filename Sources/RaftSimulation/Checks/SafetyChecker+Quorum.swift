@@ -33,8 +33,8 @@ extension SafetyChecker {
     func canServe(_ ids: [NodeID]) -> Bool {
         guard canElect(ids), let committed = committedConfiguration else { return false }
         return ([committed] + ids.flatMap(laterConfigurations)).allSatisfy { configuration in
-            let copies = configuration.members.filter { !witnesses.contains($0.id) && ids.contains($0.id) }
-            return Set(copies.map(\.zone)).count >= configuration.policy.durableZones
+            let wanted = configuration.policy.durableZones
+            return wanted == 1 || recordedZoneCount(in: configuration, where: ids.contains) >= wanted
         }
     }
 
@@ -89,9 +89,11 @@ extension SafetyChecker {
         let node = status.id
         guard status.role == .leader, let old = before[node], old.role == .leader,
             old.currentTerm == status.currentTerm, old.configurationID != status.configurationID,
-            status.configurationID.term == status.currentTerm, old.configuration?.isJoint == false,
-            let configuration = status.configuration, configuration.isJoint,
-            let unheard = elections?.unheardVoters(of: configuration, by: node, now: now())
+            status.configurationID.term == status.currentTerm, let previous = old.configuration, !previous.isJoint,
+            let configuration = status.configuration
+        else { return }
+        checkZonesOfChange(from: previous, to: configuration, by: node)
+        guard configuration.isJoint, let unheard = elections?.unheardVoters(of: configuration, by: node, now: now())
         else { return }
         fail(
             "I31",

@@ -16,7 +16,7 @@ extension SafetyChecker {
         old.survived(through: plan.survivor.last, on: node)
         self.init(voters: [node], spares: spares, limits: old.limits, tally: old.tally)
         ownLimits = old.ownLimits
-        (witnesses, copies) = (old.witnesses, old.copies.map { CopyChecker(delay: $0.delay) })
+        (witnesses, namedZones) = (old.witnesses, old.namedZones)
         watchTime(old.now)
         mirrors[node]!.hardState = plan.hardState
         committed = old.mirrors[node]!.ids.map { id in (id, old.mirrors[node]!.prefix(at: id.index)!) }

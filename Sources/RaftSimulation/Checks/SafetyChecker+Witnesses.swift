@@ -10,6 +10,7 @@ extension SafetyChecker {
         if let other, other != prefix {
             fail("I3", "two different entries have the id \(entry.id); node \(node) stored the second one")
         }
+        noteCopy(of: entry.id, on: node)
         if other == nil, !witnesses.isEmpty { tellWitnesses(of: entry.id, prefix, after: mirror.entries.last?.term) }
         return prefix
     }
@@ -17,6 +18,7 @@ extension SafetyChecker {
     /// I21: returns the prefix hash of an entry that a node with data has found on its disk.
     func found(_ entry: Entry, _ mirror: Mirror, on node: NodeID) -> UInt64 {
         let prefix = Self.extend(mirror.entries.last?.prefix ?? 0, by: entry)
+        noteCopy(of: entry.id, on: node)
         if let other = known[entry.id] {
             if other != prefix { fail("I21", "node \(node) restarted with a different entry \(entry.id)") }
         } else if !witnesses.isEmpty {
@@ -25,6 +27,10 @@ extension SafetyChecker {
             tellWitnesses(of: entry.id, prefix, after: mirror.entries.last?.term)
         }
         return prefix
+    }
+
+    private func noteCopy(of id: LogID, on node: NodeID) {
+        if !witnesses.isEmpty, fewestCopies > 1 { storedOn[id, default: []].append(node) }
     }
 
     /// Records the prefix hash of an entry in the logs of witnesses that have it already. That happens only as long as the
@@ -63,6 +69,12 @@ extension SafetyChecker {
             // If the leader restarted now, it would lack the entry, and get no vote from the witness.
             fail("I35", "witness \(node) stored entry \(entry.id), which is on the disk of no node with data")
         }
+        if fewestCopies > 1, entry.id.index.rawValue > committed.count, isKnown, let holders = storedOn[entry.id],
+            zoneCount(of: Set(holders)) < fewestCopies
+        {
+            // It would refuse its vote to a member in another zone that has every acknowledged write.
+            fail("I35", "witness \(node) stored entry \(entry.id), which cannot be committed: only \(holders) have it")
+        }
         return prefix ?? 0
     }
 
@@ -74,19 +86,11 @@ extension SafetyChecker {
         }
     }
 
-    /// I35: a witness never campaigns. I36: judges what was acknowledged before this status.
+    /// I35: a witness never campaigns.
     func checkWitness(_ status: NodeStatus) {
         if witnesses.contains(status.id), status.role == .leader || status.role == .candidate {
             fail("I35", "node \(status.id) is a witness, but is \(status.role) in term \(status.currentTerm)")
         }
-        guard copies != nil else { return }
-        let timing = status.configuration?.policy.timing?.electionTimeout
-        let timeout = timing ?? (ownLimits[status.id] ?? limits).electionTimeout
-        let old = before[status.id]
-        take(
-            copies?.judge(
-                status, timeout.lowerBound, hasChanged: old?.configurationID != status.configurationID,
-                hasNewPeers: old?.peers != status.peers, now: now()))
     }
 
     /// I35: the snapshots of a witness contain no state.
@@ -95,45 +99,5 @@ extension SafetyChecker {
             hasStayedWitness(node, after: manifest.configurationID)
         else { return }
         fail("I35", "node \(node) is a witness, but stored the state of a \(manifest)")
-    }
-
-    // MARK: Copies
-
-    /// I36: checks a write whose caller was told that it succeeded.
-    ///
-    /// - Parameter time: When the call began, in nanoseconds.
-    func confirmed(_ index: LogIndex, askedAt time: Int64) {
-        let position = Int(index.rawValue) - 1
-        guard copies != nil, committed.indices.contains(position), case let term = committedBy[position],
-            let leader = leaders[term]?.node, let configuration = before[leader]?.configuration
-        else { return }
-        let data = configuration.voters.filter { !configuration.isWitness($0) }
-        // Without a witness among the voters, or as long as the leader does not know it, I6 says all.
-        guard data.count < configuration.voters.count, !configuration.isJoint else { return }
-        let holders = data.filter { id in
-            let held = snapshotPrefix(at: index, on: id) ?? counted(id, at: index).prefix(at: index)
-            return held == committed[position].prefix
-        }
-        guard holders.count * 2 <= data.count else { return }
-        copies?.doubt(
-            leader, term, since: time,
-            "a write was acknowledged at entry \(index), which is only on the disks of \(holders) among the voters with data \(data), although all of them keep up with leader \(leader)"
-        )
-    }
-
-    /// I37: an entry that a leader commits is on disk in as many zones as the policy asks for.
-    func checkZones(of index: LogIndex, heldBy holders: [NodeID], by status: NodeStatus) {
-        guard status.role == .leader, let configuration = status.configuration, configuration.policy.durableZones > 1
-        else { return }
-        func isPlaced(_ configuration: ClusterConfiguration) -> Bool {
-            let copies = configuration.members.filter { !$0.isWitness && holders.contains($0.id) }
-            return Set(copies.map(\.zone)).count >= configuration.policy.durableZones
-        }
-        // A leader may commit entries and change the configuration in the same step.
-        guard !isPlaced(configuration), before[status.id]?.configuration.map(isPlaced) != true else { return }
-        fail(
-            "I37",
-            "leader \(status.id) committed entry \(index), which is only on the disks of \(holders), but the policy is: \(configuration)"
-        )
     }
 }

@@ -63,8 +63,16 @@ final class SafetyChecker: @unchecked Sendable {
     @exclusivity(unchecked) var witnesses: Set<NodeID> = []
     /// I3, for runs with witnesses: the term of the entry before each entry that a node with data has stored.
     @exclusivity(unchecked) var predecessors: [LogID: Term] = [:]
-    /// Checks I36. Nil without witnesses.
-    @exclusivity(unchecked) var copies: CopyChecker?
+    /// I31, I36: what has arrived at each leader, in runs with witnesses or copies in several zones.
+    @exclusivity(unchecked) var answers = NodeTable<AnswerLog>()
+    /// When each leader has handled what arrived during its last pause.
+    @exclusivity(unchecked) var leadersAwakeAt = NodeTable<Int64>()
+    /// I37: the zones that an operator has named for each node.
+    @exclusivity(unchecked) var namedZones = NodeTable<Set<String>>()
+    /// I35: the fewest zones that the policy has ever asked for, or may be about to; and who has stored each entry while
+    /// those were several.
+    @exclusivity(unchecked) var fewestCopies = 1
+    @exclusivity(unchecked) var storedOn: [LogID: [NodeID]] = [:]
     /// The longest election timeout in any configuration so far; zero if none has timers.
     @exclusivity(unchecked) private(set) var longestTimeout = Duration.zero
     /// I9: the votes that each node has sent.
@@ -150,6 +158,7 @@ final class SafetyChecker: @unchecked Sendable {
     // MARK: Disks
 
     func wrote(_ operations: [LogOperation], on node: NodeID) {
+        elections?.wrote(on: node, now: now())
         for operation in operations {
             switch operation {
             case .hardState(let state):
@@ -326,7 +335,12 @@ final class SafetyChecker: @unchecked Sendable {
     ///   - pausedUntil: The end of the node's last pause.
     func look(at status: NodeStatus, isWriting: Bool, pausedUntil: Int64) {
         let node = status.id
-        take(elections?.look(at: status, now: now(), isWriting: isWriting, pausedUntil: pausedUntil))
+        let position = Int(clamping: status.commitIndex.rawValue) - 1
+        take(
+            elections?.look(
+                at: status, now: now(), isWriting: isWriting, pausedUntil: pausedUntil,
+                knowsCommitInTerm: committed.indices.contains(position)
+                    && committed[position].id.term == status.currentTerm))
         guard status.role != .stopped || status.stopReason == nil else {
             return fail("I24", "node \(node) stopped: \(status.stopReason!)")
         }
@@ -334,6 +348,7 @@ final class SafetyChecker: @unchecked Sendable {
         termHighest = max(termHighest, status.currentTerm)
         if status.role == .leader {
             checkLeader(status)
+            watchAnswers(to: status, pausedUntil: pausedUntil)
             checkBounds(status)
             checkMatches(status)
         }
@@ -357,6 +372,7 @@ final class SafetyChecker: @unchecked Sendable {
             }
         }
         if status.commitIndex > (before[node]?.commitIndex ?? 0) { checkCommit(status) }
+        if status.role == .leader { checkReport(status) }
         if status.lastApplied > status.commitIndex { fail("I10", "node \(node) applied beyond its commitIndex") }
         if status.commitIndex > status.last.index { fail("I10", "node \(node) committed beyond the end of its log") }
         checkSnapshot(status)
@@ -409,6 +425,7 @@ final class SafetyChecker: @unchecked Sendable {
                 "leader \(status.id) committed entry \(index) of term \(source.entries[Int(index.rawValue) - 1].term) in term \(status.currentTerm)"
             )
         }
+        checkDataCopies(of: index, heldBy: nodes, by: status)
         checkZones(of: index, heldBy: nodes, by: status)
         if let last = committed.last, source.prefix(at: last.id.index) != last.prefix {
             return fail(

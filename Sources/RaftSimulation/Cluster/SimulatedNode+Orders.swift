@@ -23,6 +23,7 @@ extension SimulatedNode {
         crash(losingPower: false)
         settings.supportedVersion = .newest
         settings.applicationVersion = 1
+        checker.ownLimits[id] = settings
         checker.messages?.olderNodes.remove(id)
     }
 
@@ -65,6 +66,7 @@ extension SimulatedNode {
             }
         let isOutdated = seen.map { checker.isOutdated($0, status) } ?? false
         let count = checker.committed.count
+        checker.asked(request)
         node.change(request, ifUnchangedSince: seen, timeout: .seconds(3)) {
             [checker, id, scheduler, lifetime] result in
             guard case .success = result else { return }

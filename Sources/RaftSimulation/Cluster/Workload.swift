@@ -110,6 +110,12 @@ final class Workload: @unchecked Sendable {
         for client in sessionClients { goOn(client) }
     }
 
+    /// Lets the clients without sessions make calls again after a rest.
+    func resume() {
+        isActive = true
+        for client in clients { think(client) }
+    }
+
     private func draw(_ range: ClosedRange<Int64>) -> Int64 {
         range.lowerBound + Int64(random.next() % UInt64(range.upperBound - range.lowerBound + 1))
     }
@@ -197,7 +203,6 @@ final class Workload: @unchecked Sendable {
             case .success(let output):
                 // The acknowledgement counts even if the client has given up.
                 acknowledge(output.index)
-                checker.confirmed(output.index, askedAt: calls[position].operation.callNanoseconds)
                 acknowledgedCount += 1
                 if checker.applied[output.index]?.serial != serial {
                     checker.fail(
@@ -468,7 +473,7 @@ public struct WorkloadProfile: Sendable {
 /// Returns true from the first call of `claim()`, and false from all later ones.
 final class Once: @unchecked Sendable {
     // @unchecked: used only by the thread that runs the scheduler.
-    private var isClaimed = false
+    private(set) var isClaimed = false
     func claim() -> Bool {
         defer { isClaimed = true }
         return !isClaimed

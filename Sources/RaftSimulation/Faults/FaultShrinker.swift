@@ -146,7 +146,7 @@ public struct FaultShrinker {
             { $0.network.lossPerMille = 0 }, { $0.network.isOrdered = true }, { $0.network.delay = 100_000...200_000 },
             { $0.diskLatency = 100_000...200_000 }, { $0.preparesSegments = false }, { $0.isQuietAtEnd = false },
             { $0.healsCoreOnly = false }, { $0.hasLongWindows = false }, { $0.hasReturn = false },
-            { $0.variation = 0 }, { $0.finale = .healed },
+            { $0.variation = 0 }, { $0.finale = .healed }, { $0.slowdown = .nothing },
             { $0.layout = ClusterLayout() }, { $0.layout.changes = 0 }, { $0.layout.witness = 0 },
             { $0.layout.repair() }, { $0.layout.preferredZone = 0 }, { $0.layout.durableZones = 1 },
             { $0.workload.padding = 0 }, { $0.workload.keyCount = 1 },

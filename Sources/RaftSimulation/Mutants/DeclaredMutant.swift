@@ -14,12 +14,15 @@ package struct DeclaredMutant: Sendable, Hashable {
     package let needs: String?
     /// What the runs that are to notice it are drawn from.
     package let profile: SimulationProfile.Name
-    /// Which text under `Tests/Scenarios` notices it, where no seed can: it costs messages, and breaks no promise.
+    /// What a run must have to notice it. The search skips other seeds.
+    package let features: Set<SimulationProfile.Feature>
+    /// Which text under `Tests/Scenarios` notices it, where no seed does: it breaks no promise, or needs what no run draws.
     package let scenario: String?
 
-    private init(
+    init(
         _ number: String, _ name: String, _ fault: String, from source: String, in files: String...,
-        needs: String? = nil, profile: SimulationProfile.Name = .swarm, scenario: String? = nil
+        needs: String? = nil, profile: SimulationProfile.Name = .swarm,
+        with features: Set<SimulationProfile.Feature> = [], scenario: String? = nil
     ) {
         self.number = number
         self.name = name
@@ -28,6 +31,7 @@ package struct DeclaredMutant: Sendable, Hashable {
         self.files = files.map { "\($0).swift" }
         self.needs = needs
         self.profile = profile
+        self.features = features
         self.scenario = scenario
     }
 
@@ -39,7 +43,9 @@ package struct DeclaredMutant: Sendable, Hashable {
         all.first { $0.number == wanted || $0.name == wanted }
     }
 
-    package static let all: [DeclaredMutant] = [
+    package static let all = ofRaft + ofAddedRules
+
+    private static let ofRaft: [DeclaredMutant] = [
         .init(
             "1", "old-term-commit", "A leader commits an entry of an older term by counting copies",
             from: "Raft, Figure 8; CCF", in: "Raft/Roles/Leader/Commitment"),

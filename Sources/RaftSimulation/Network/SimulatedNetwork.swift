@@ -53,6 +53,8 @@ final class SimulatedNetwork: @unchecked Sendable {
     @exclusivity(unchecked) private var clogged: [Pair: Int64] = [:]
     /// The number of requests that were sent so far.
     @exclusivity(unchecked) private(set) var requestCount = 0
+    /// The number of pieces of snapshots that have arrived so far.
+    @exclusivity(unchecked) private(set) var snapshotPieceCount = 0
     /// Called for every request and its destination.
     var onRequest: (PeerRequest, NodeID) -> Void = { _, _ in }
     /// Called for every reply, its sender, and its destination.
@@ -63,6 +65,8 @@ final class SimulatedNetwork: @unchecked Sendable {
     var onArrival: (ProcessLifetime, ProcessLifetime) -> Void = { _, _ in }
     /// Called for every request that arrives, before its receiver gets it.
     var onRequestArrival: (PeerRequest, NodeID) -> Void = { _, _ in }
+    /// Called for every reply that arrives, with its sender, its destination, and whether its link is still open.
+    var onReplyArrival: (PeerReply, NodeID, NodeID, _ isOnOpenLink: Bool) -> Void = { _, _, _, _ in }
     var onMark: (Mark) -> Void = { _ in }
 
     init(scheduler: Scheduler, profile: NetworkProfile, seed: UInt64) {
@@ -111,6 +115,7 @@ final class SimulatedNetwork: @unchecked Sendable {
     func forget() {
         (onRequest, onReply, onArrival) = ({ _, _ in }, { _, _, _ in }, { _, _ in })
         (onRequestArrival, onMark, gate) = ({ _, _ in }, { _ in }, nil)
+        onReplyArrival = { _, _, _, _ in }
     }
 
     private func isCut(_ a: NodeID, _ b: NodeID) -> Bool {
@@ -250,6 +255,7 @@ final class SimulatedNetwork: @unchecked Sendable {
                 }
                 onArrival(link.from, lifetime)
                 onRequestArrival(request, link.to)
+                if case .snapshot = request { snapshotPieceCount += 1 }
                 receiver.receive(request, reply: SimulatedReply(network: self, link: link, lifetime: lifetime))
             }
         }
@@ -261,6 +267,7 @@ final class SimulatedNetwork: @unchecked Sendable {
         pass(Traffic(reply, from: link.to, to: link.from.node)) { [self] in
             deliver(0, from: link.to, to: link.from.node, lifetime: link.from, callOn: isCall ? link : nil) { [self] in
                 if let peer = link.toLifetime, link.hears { onArrival(peer, link.from) }
+                if link.hears { onReplyArrival(reply, link.to, link.from.node, link.isOpen) }
                 link.received(reply)
             }
         }

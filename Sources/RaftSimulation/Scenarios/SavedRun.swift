@@ -254,6 +254,8 @@ private struct ProfileField: Sendable {
         field("places change by", \.layout.changes, { "\($0)" }, { UInt64($0) }).orElse("0"),
         number("witness", \.layout.witness).orElse("0"),
         flag("places are recorded at first", \.layout.isRecorded).orElse("yes"),
+        field("slower for good", \.slowdown, { $0.rawValue }, { SimulationProfile.Slowdown(rawValue: $0) })
+            .orElse("nothing"),
         number("older releases", \.olderNodes).orElse("0"),
     ]
 }

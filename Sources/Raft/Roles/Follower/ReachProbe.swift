@@ -8,8 +8,9 @@ struct ReachProbe: Sendable {
     /// Requests for real reads have random ids.
     private static let id: UInt64 = 0
 
-    /// Asks all other members, unless it has just done so.
+    /// Asks all other members, unless it has just done so. The request names the term, so that must be durable.
     mutating func ask(_ state: borrowing NodeState, _ effects: inout Effects) {
+        guard state.isTermDurable else { return }
         if let askedAt, state.now - askedAt < state.timing.electionTimeout.lowerBound / 4 { return }
         askedAt = state.now
         let request = ReadIndexRequest(term: state.currentTerm, asker: state.me, id: Self.id)

@@ -86,7 +86,7 @@ struct DataCopies {
         configuration.voterSets.filter { !$0.allSatisfy(keepsData) }.map { set in
             let data = set.filter(keepsData)
             let holders = data.filter { id in
-                position(of: id).map { progress[$0].presence.storedIndex >= index } ?? (id == me)
+                position(of: id).map { progress[$0].presence.storedIndex >= index } ?? (held(by: id) >= index)
             }
             let others = data.filter { !holders.contains($0) }
             return CopyStatus(

@@ -1,0 +1,88 @@
+internal import Raft
+
+/// Which answers have really arrived at a leader in its term, and when. It is written by the network, not by the leader.
+struct AnswerLog {
+    private struct Peer {
+        /// The first and the last answer of a series without a long gap, in nanoseconds.
+        var answers: (first: Int64, last: Int64)
+        var hasAnswered = false
+        var stream: StreamID?
+        var stored: LogIndex = 0
+        var snapshot: (id: SnapshotID, offset: UInt64)?
+        /// When it last stored something new, had nothing to store, or returned.
+        var advancedAt: Int64
+        /// Whether it says that its disk is full, and until when it did.
+        var isFull = false
+        var fullAt: Int64?
+    }
+
+    let term: Term
+    private let since: Int64
+    private var peers = NodeTable<Peer>()
+    /// The leader's minimum election timeout in true time, if its clock is as fast as any run makes it, with a margin.
+    private var silence: Int64 = 0
+
+    /// How long an answer may wait in the leader's mailbox.
+    private static let handling: Int64 = 2_000_000
+    /// A member that answers but stores nothing is absent after ten seconds.
+    private static let stall: Int64 = 7_000_000_000
+
+    init(term: Term, since: Int64) {
+        self.term = term
+        self.since = since
+    }
+
+    private var unheard: Peer { Peer(answers: (since - Self.handling, since), advancedAt: since) }
+
+    /// Notes the leader's state after a step.
+    ///
+    /// - Parameter timeout: Its minimum election timeout.
+    mutating func look(last: LogIndex, among nodes: [NodeID], timeout: Duration, now: Int64) {
+        silence = timeout.nanoseconds / 10 * 7
+        for id in nodes where peers[id].map({ $0.stored >= last }) == true { peers[id]!.advancedAt = now }
+    }
+
+    mutating func arrived(_ reply: PeerReply, from id: NodeID, now: Int64) {
+        guard reply.term == term else { return }
+        var peer = peers[id] ?? unheard
+        defer { peers[id] = peer }
+        switch reply {
+        case .heartbeat(let heartbeat):
+            peer.stream = heartbeat.stream
+            if heartbeat.isFull || peer.isFull { peer.fullAt = now }
+            peer.isFull = heartbeat.isFull
+        case .append(let append):
+            peer.stream = append.stream
+            if case .accepted(let index) = append.outcome, index > peer.stored {
+                (peer.stored, peer.advancedAt) = (index, now)
+            }
+        case .snapshot(let snapshot):
+            // A snapshot has its own link, which may outlast the stream.
+            if snapshot.stream == peer.stream, case .received(let offset) = snapshot.outcome,
+                peer.snapshot.map({ $0.id != snapshot.snapshot || $0.offset < offset }) ?? true
+            {
+                (peer.snapshot, peer.advancedAt) = ((snapshot.snapshot, offset), now)
+            }
+            return
+        case .vote, .readIndex, .forward: return
+        }
+        if now - peer.answers.last > silence { peer.answers.first = now }
+        if now - peer.answers.last > silence * 3 { peer.advancedAt = now }
+        (peer.answers.last, peer.hasAnswered) = (now, true)
+    }
+
+    /// Whether the leader must know that this member has answered within its election timeout.
+    func answers(_ id: NodeID, now: Int64) -> Bool { peers[id]?.hasAnswered == true && !isSilent(id, now: now) }
+
+    /// Whether the leader has no right to take this member for absent.
+    func isPresent(_ id: NodeID, now: Int64) -> Bool {
+        let peer = peers[id] ?? unheard
+        let isFull = peer.isFull || peer.fullAt.map { now - $0 < Self.handling } == true
+        return !isSilent(id, now: now) && !isFull && now - peer.advancedAt < Self.stall
+    }
+
+    private func isSilent(_ id: NodeID, now: Int64) -> Bool {
+        let answers = (peers[id] ?? unheard).answers
+        return now - answers.last > silence || now - answers.first < Self.handling
+    }
+}

@@ -1,0 +1,68 @@
+extension DeclaredMutant {
+    /// Those of the rules that this library adds to Raft: witnesses, copies in zones, timers, versions and relays.
+    static let ofAddedRules: [DeclaredMutant] = [
+        .init(
+            "52.1", "probed-is-absent", "A witness stands in for a voter that is being probed",
+            from: "an earlier release", in: "Raft/Roles/Leader/DataCopies", with: [.witness]),
+        .init(
+            "52.2", "behind-is-absent", "A witness stands in for a voter that answers but is behind",
+            from: "an earlier release", in: "Raft/Roles/Leader/DataCopies", with: [.witness]),
+        .init(
+            "52.3", "unheard-is-absent", "A witness stands in for a voter that has not answered a new leader yet",
+            from: "an earlier release", in: "Raft/Roles/Leader/DataCopies", with: [.witness]),
+        .init(
+            "52.4", "nobody-is-absent", "A witness never stands in",
+            from: "the witness's purpose", in: "Raft/Roles/Leader/DataCopies", with: [.witness]),
+        .init(
+            "52.5", "told-witness-counts", "A witness counts for what it was told before a voter with data returned",
+            from: "the rule for witnesses", in: "Raft/Roles/Leader/Commitment", with: [.witness]),
+        .init(
+            "52.6", "witness-known-late", "A witness counts as a voter with data until it has answered a heartbeat",
+            from: "an earlier release", in: "Raft/Roles/Leader/LeaderRules", with: [.witness]),
+        .init(
+            "52.7", "tolerance-without-copies", "A voter may fail, says the status, while writes are on one disk",
+            from: "an earlier release", in: "Raft/Roles/Leader/LeaderRules+Health", with: [.witness]),
+        .init(
+            "52.8", "witness-told-without-zones", "A witness learns of entries that lack their second zone",
+            from: "an earlier release", in: "Raft/Roles/Leader/DataCopies", with: [.witness, .copies]),
+        .init(
+            "52.9", "witness-needs-version", "A new witness gets no entries because its program has older commands",
+            from: "an earlier release", in: "Raft/Roles/Leader/LeaderRules+Versions", profile: .churn, with: [.witness]),
+        .init(
+            "53.1", "no-zone-is-a-zone", "Members without a recorded zone count as one more zone",
+            from: "an earlier release", in: "Raft/Roles/Leader/DataCopies", profile: .churn, with: [.copies]),
+        .init(
+            "53.2", "witness-is-a-zone", "A witness counts as a copy in its zone",
+            from: "the rule for copies", in: "Raft/Roles/Leader/DataCopies", with: [.witness, .copies]),
+        .init(
+            "53.3", "commit-without-zones", "A commit does not wait for the other zones",
+            from: "the rule for copies", in: "Raft/Roles/Leader/Commitment", with: [.copies]),
+        .init(
+            "53.4", "leader-without-zones-stays", "A leader that reaches too few zones keeps leading",
+            from: "an earlier release", in: "Raft/Roles/Leader/LeaderRules+Zones", with: [.copies]),
+        .init(
+            "53.5", "change-loses-zone", "A change is accepted after which too few zones answer",
+            from: "an earlier release", in: "Raft/Roles/Leader/LeaderRules+Zones", profile: .churn, with: [.copies]),
+        .init(
+            "54.1", "rounds-never-longer", "Elections keep their length when answers come too late",
+            from: "an earlier release", in: "Raft/State/ElectionPace", with: [.slowdown]),
+        .init(
+            "54.2", "slow-disks-never-lead", "Every leader steps down when all disks have become slow",
+            from: "an earlier release", in: "Raft/State/ElectionPace", with: [.slowdown]),
+        .init(
+            "54.3", "timers-never-longer", "Derived timers do not follow a network that has become slower",
+            from: "the rule for timers", in: "Raft/Membership/ClusterTiming", with: [.slowdown, .zones]),
+        .init(
+            "54.4", "timers-never-derived", "The leader records no timers",
+            from: "the rule for timers", in: "Raft/Roles/Leader/LeaderRules+Places", with: [.zones]),
+        .init(
+            "55.1", "older-release-gets-entries", "A member of an older release is sent entries that it cannot read",
+            from: "the rule for versions", in: "Raft/Roles/Leader/LeaderRules+Versions", profile: .churn),
+        .init(
+            "56.1", "relayed-counts-as-stored", "Entries count as stored when a neighbour is asked to pass them on",
+            from: "the rule for relays", in: "Raft/Roles/Leader/LeaderRules+Peers", with: [.zones]),
+        .init(
+            "56.2", "lost-relay-not-repeated", "Entries that a neighbour has lost are not sent again",
+            from: "the rule for relays", in: "Raft/Roles/Leader/Progress", with: [.zones]),
+    ]
+}
