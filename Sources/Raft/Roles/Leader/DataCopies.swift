@@ -28,9 +28,13 @@ struct DataCopies {
 
     /// The last entry that enough voters with data hold, in each set of voters: as many as make a majority of the set, or
     /// all that are not absent if those are fewer.
+    ///
+    /// New voters may turn out to be witnesses only. They are left out, because the leader takes that change back only
+    /// after a commit.
     var onVoters: LogIndex {
-        configuration.voterSets.map { set in
+        configuration.voterSets.compactMap { set -> LogIndex? in
             let data = set.filter(keepsData)
+            guard !data.isEmpty else { return nil }
             let needed = max(1, min(VoterQuorum.majority(of: set.count), data.count { !isAbsent($0) }))
             return Self.highest(data.map(held), reachedBy: needed)
         }.min() ?? 0
