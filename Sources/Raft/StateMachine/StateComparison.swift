@@ -60,8 +60,8 @@ struct StateComparison: Sendable {
         groups.sort { $0.count > $1.count }
         var agreeing = groups.count == 1 || groups[0].count > groups[1].count ? groups[0] : []
         if agreeing.isEmpty {
-            // A member that differed earlier does not cast doubt on the others.
-            let trusted = groups.filter { !$0.allSatisfy(differing.contains) }
+            // A member that was outvoted earlier does not cast doubt on the others. An earlier tie proves nothing.
+            let trusted = groups.filter { group in group.contains { outvoted[$0] == nil } }
             if trusted.count == 1 { agreeing = trusted[0] }
         }
         let others = row.digests.map(\.member).filter { !agreeing.contains($0) }.sorted()
