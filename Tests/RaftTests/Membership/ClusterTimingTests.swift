@@ -59,6 +59,32 @@ struct ClusterTimingTests {
         #expect(needed(.milliseconds(1), lease: .milliseconds(100)).electionTimeout.lowerBound == .milliseconds(400))
     }
 
+    private static let recorded = ClusterTiming(heartbeatInterval: .ms(50), electionTimeout: .ms(400)...(.ms(700)))
+
+    @Test("Recorded timers apply to a node without its own, unless they are below its bounds or it has no bounds")
+    func recordedTimers() {
+        var settings = Configuration(id: 1)
+        #expect(settings.timing(recorded: nil).electionTimeout == settings.electionTimeout)
+        #expect(settings.timing(recorded: Self.recorded) == Self.recorded)
+        settings.timingBounds = .seconds(2)...(.seconds(10))
+        #expect(settings.timing(recorded: Self.recorded).electionTimeout.lowerBound == .seconds(2))
+        settings.timingBounds = nil
+        #expect(settings.timing(recorded: Self.recorded).electionTimeout == settings.electionTimeout)
+    }
+
+    @Test("An operator's timers win, but a leader sends heartbeats at least as often as the others expect")
+    func ownTimers() {
+        var settings = Configuration(id: 1)
+        settings.electionTimeout = .seconds(5)...(.seconds(9))
+        settings.heartbeatInterval = .ms(500)
+        let (following, leading) = (
+            settings.timing(recorded: Self.recorded), settings.timing(recorded: Self.recorded, isLeader: true)
+        )
+        #expect(following == ClusterTiming(heartbeatInterval: .ms(500), electionTimeout: settings.electionTimeout))
+        #expect(leading == ClusterTiming(heartbeatInterval: .ms(50), electionTimeout: settings.electionTimeout))
+        #expect(settings.timing(recorded: nil, isLeader: true).heartbeatInterval == .ms(500))
+    }
+
     @Test("Longer timers replace shorter ones at once; shorter ones only if they save a third, and not always")
     func replacing() {
         let (short, middle, long) = (

@@ -30,7 +30,7 @@ struct ReplicationManagerTests {
             mailbox.takeAll(into: &messages)
             return messages.compactMap {
                 switch $0 {
-                case .streamStarted(let peer, let id, _, _): (true, peer, id)
+                case .streamStarted(let peer, let id, _, _, _): (true, peer, id)
                 case .streamEnded(let peer, let id, _): (false, peer, id)
                 default: nil
                 }

@@ -149,7 +149,7 @@ struct FollowingTests {
     // MARK: What it reports
 
     @Test(
-        "It reports its zone and whether it is a witness until the configuration says so")
+        "It reports its zone until the configuration has one, and always whether it is a witness")
     func reports() throws {
         func reply(_ desk: FollowerDesk) throws -> HeartbeatReply {
             desk.step([.request(.heartbeat(Self.beat()), reply: LinkPath())])
@@ -172,7 +172,7 @@ struct FollowingTests {
             $0.isWitness = true
         }
         let later = try reply(known)
-        #expect(later.zone == nil && !later.isWitness)
+        #expect(later.zone == nil && later.isWitness)
         let desk = Self.follower()
         desk.step([desk.request(.heartbeat(Self.beat()))])
         #expect(desk.effects.count == 1)

@@ -70,12 +70,12 @@ struct CommitmentTests {
         #expect(try index(in: 3, [("b", 4), ("b", 4), ("c", 2)]) == 2)
     }
 
-    @Test("Learners count for their zone, witnesses do not, and members without a zone share one")
+    @Test("Learners count for their zone; witnesses and members without a zone count for none")
     func zonesOfOthers() throws {
         #expect(try index(in: 2, [("a", 4), ("a", 4), ("b", 3)], learners: 1) == 3)
         #expect(try index(in: 2, [("b", 1), ("c", 4)], witness: 3) == 1)
-        #expect(try index(in: 2, [(nil, 4), (nil, 4)]) == 4)
-        #expect(try index(in: 2, [("a", 4), (nil, 0), (nil, 2)]) == 2)
+        #expect(try index(in: 2, [(nil, 4), (nil, 4)]) == nil)
+        #expect(try index(in: 2, [("a", 4), (nil, 4), ("b", 2)]) == 2)
     }
 
     @Test("An older entry is not committed because another zone lags: it waits for one of this term (Figure 8)")

@@ -74,6 +74,44 @@ enum Places {
         }
         return acts
     }
+
+    /// Lets time pass in steps of 100 ms. These peers answer heartbeats, but store nothing.
+    @discardableResult
+    static func stall(_ duration: Duration, _ desk: Desk<LeaderRules>, beating: [NodeID]) -> [Act] {
+        var acts: [Act] = []
+        let end = desk.now + duration
+        while desk.now < end {
+            desk.now += .ms(100)
+            acts += desk.step(beating.map { beats($0, desk) } + [.tick]).acts
+        }
+        return acts
+    }
+
+    /// A peer's answer to the latest heartbeat, with further fields.
+    static func beats(_ peer: NodeID, _ desk: Desk<LeaderRules>, saying change: (inout HeartbeatReply) -> Void)
+        -> Message
+    {
+        var reply = HeartbeatReply(
+            term: 3, stream: progress(peer, desk).stream ?? StreamID(0), round: desk.rules.reads.round,
+            isRejected: false, takesPassedOn: true)
+        change(&reply)
+        return .reply(.heartbeat(reply), from: peer)
+    }
+
+    static func status(_ desk: Desk<LeaderRules>) -> NodeStatus {
+        var status = NodeStatus(desk.state, role: .leader, cluster: "test", incarnation: Incarnation(rawValue: 1))
+        desk.rules.report(into: &status, withPeers: true, desk.state)
+        return status
+    }
+
+    static func ask(_ request: ConfigurationRequest, _ desk: Desk<LeaderRules>, isForced: Bool = false) -> Caller {
+        let caller = Caller()
+        desk.step([
+            .changeMembership(
+                PendingMembershipChange(request: request, isForced: isForced, call: caller.completion))
+        ])
+        return caller
+    }
 }
 
 @Suite("A leader records where the members are")
@@ -117,7 +155,7 @@ struct LeaderRulesPlacesTests {
     func ownTimers() {
         for desk in [plain { $0.heartbeatInterval = .ms(100) }, plain { $0.timingBounds = nil }] {
             Places.pass(.seconds(3), desk, answering: [2: .ms(1), 3: .ms(1)])
-            #expect(timing(desk) == nil && desk.state.timing == desk.state.settings.timing)
+            #expect(timing(desk) == nil && desk.state.timing == desk.state.settings.timing(recorded: nil))
         }
     }
 
@@ -216,15 +254,6 @@ struct LeaderRulesPlacesTests {
 
     // MARK: Copies in several zones
 
-    private func ask(_ request: ConfigurationRequest, _ desk: Desk<LeaderRules>, isForced: Bool = false) -> Caller {
-        let caller = Caller()
-        desk.step([
-            .changeMembership(
-                PendingMembershipChange(request: request, isForced: isForced, call: caller.completion))
-        ])
-        return caller
-    }
-
     @Test("A caller can wait until everything committed so far is on disk in several zones, whatever the policy says")
     func awaitedCopies() throws {
         let desk = try Places.leader([2: "a", 3: "a", 4: "b"])
@@ -252,10 +281,10 @@ struct LeaderRulesPlacesTests {
     func tooFewZones() throws {
         let desk = try Places.leader([2: "b", 3: "b"], voters: [1, 2, 3])
         Places.pass(.ms(1200), desk, answering: [:])
-        let refused = ask(.durableZones(2), desk)
+        let refused = Places.ask(.durableZones(2), desk)
         #expect(refused.error?.code == .quorumAtRisk && refused.error?.outcome == .nothingHappened)
         desk.step([Places.beats(3, desk)])
-        #expect(ask(.durableZones(2), desk).answerCount == 0)
+        #expect(Places.ask(.durableZones(2), desk).answerCount == 0)
         #expect(desk.state.membership.current?.policy.durableZones == 2)
     }
 
@@ -267,9 +296,7 @@ struct LeaderRulesPlacesTests {
                 $0.timingBounds = nil
             }
             Places.pass(.ms(1200), desk, answering: Dictionary(uniqueKeysWithValues: answering.map { ($0, .ms(1)) }))
-            var status = NodeStatus(desk.state, role: .leader, cluster: "test", incarnation: Incarnation(rawValue: 1))
-            desk.rules.report(into: &status, withPeers: true, desk.state)
-            return status.failureTolerance
+            return Places.status(desk).failureTolerance
         }
         let zones: [NodeID: String] = [2: "a", 3: "b", 4: "c"]
         #expect(try tolerance(zones, 1, answering: [2, 3, 4]) == 1)
@@ -286,8 +313,8 @@ struct LeaderRulesPlacesTests {
             [2: "a", 3: "a", 4: "b"], policy: .init(durableZones: 2), isSettled: false)
         for peer in [2, 3] as [NodeID] { desk.step([Places.beats(peer, desk), Places.acknowledges(peer, desk)]) }
         #expect(desk.commitIndex == 0, "three of four voters have everything, but all in one zone")
-        #expect(ask(.zone(2, "x"), desk).error?.code == .notCommittedInTerm)
-        let caller = ask(.durableZones(1), desk)
+        #expect(Places.ask(.zone(2, "x"), desk).error?.code == .notCommittedInTerm)
+        let caller = Places.ask(.durableZones(1), desk)
         #expect(caller.answerCount == 0 && desk.state.membership.current?.policy.durableZones == 1)
         desk.step([.durable(desk.lastWrite!)])
         for peer in [2, 3] as [NodeID] { desk.step([Places.acknowledges(peer, desk)]) }

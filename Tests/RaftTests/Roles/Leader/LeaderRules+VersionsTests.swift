@@ -136,6 +136,34 @@ struct LeaderRulesVersionsTests {
         }
     }
 
+    @Test("A witness gets entries whatever its application version, whether its hello or a heartbeat says what it is")
+    func witness() {
+        let versions = SupportedVersions(cluster: .newest, application: 0)
+        for isInHello in [true, false] {
+            let desk = leader([2: Self.new, 3: Self.new])
+            desk.step([.streamEnded(3, StreamID(23), reason: "it restarts")])
+            desk.step([.streamStarted(3, StreamID(99), versions: versions, isWitness: isInHello)])
+            #expect(Places.progress(3, desk).isIncompatible == !isInHello)
+            desk.step([Places.beats(3, desk, isWitness: true)])
+            #expect(!Places.progress(3, desk).isIncompatible)
+        }
+    }
+
+    @Test("Members that cannot read a raise of the version keep its leader in office only once it is committed")
+    func raceWithDowngrade() {
+        for isCommitted in [false, true] {
+            let desk = leader([2: Self.new, 3: Self.new]) { $0.raisesClusterVersion = false }
+            _ = ask(.version(.newest), desk)
+            if isCommitted { Places.pass(.ms(100), desk, answering: [2: .ms(1)]) }
+            for peer in [2, 3] as [NodeID] {
+                desk.step([.streamStarted(peer, StreamID(90 + peer.rawValue), versions: Self.old)])
+                desk.step([Places.beats(peer, desk)])
+            }
+            desk.now += .ms(100)
+            #expect(desk.step([.tick]).transition == (isCommitted ? .stay : .become(.follower)))
+        }
+    }
+
     @Test("Whoever adds a node that is too old is told so at once; it never gets a vote")
     func tooOldLearner() {
         let desk = leader([2: Self.new, 3: Self.new])

@@ -99,6 +99,25 @@ struct SnapshotHelperTests {
         #expect(Places.progress(4, desk).helper == nil)
     }
 
+    @Test("A member whose state differs sends no snapshot, neither as a neighbour nor as the leader")
+    func differingState() throws {
+        let desk = try leader()
+        DifferingStateTests.compare([1: 7, 2: 9, 3: 7], desk)
+        _ = comesBackEmpty(4, desk)
+        #expect(Places.progress(4, desk).helper == 3)
+
+        let outvoted = try leader(isSteady: false)
+        DifferingStateTests.compare([1: 9, 2: 7, 3: 7], outvoted)
+        #expect(!comesBackEmpty(4, outvoted).contains { $0.kind == "send snapshot" })
+        let caller = Caller()
+        outvoted.step([.pushSnapshot(to: 2, PendingSnapshot { caller.note($0) })])
+        #expect(caller.error?.message.contains("differs") == true)
+
+        let tied = try leader(isSteady: false)
+        DifferingStateTests.compare([1: 9, 2: 7], tied)
+        #expect(comesBackEmpty(4, tied).contains { $0.kind == "send snapshot" }, "nobody knows which state is right")
+    }
+
     @Test("Only members of the same zone and a release that knows it help, each one member at a time")
     func whoHelps() throws {
         let old = try leader(takesPassedOn: false)

@@ -65,22 +65,19 @@ struct WitnessTests {
         #expect(told.flatMap(\.entries).last?.last.index == desk.state.log.last.index)
     }
 
-    @Test("A member with data whose disk hangs counts as down, although it answers heartbeats")
+    @Test("A member with data whose disk hangs counts as down after ten seconds, although it answers heartbeats")
     func hungDisk() throws {
         let desk = try leader { $0.timingBounds = nil }
         desk.step([.command("a")])
         desk.step([.durable(desk.lastWrite!)])
-        var acts: [Act] = []
-        for _ in 0..<11 {
-            desk.now += .ms(100)
-            acts += desk.step([2, 3].map { Places.beats($0, desk) } + [.tick]).acts
-        }
+        #expect(appends(3, Places.stall(.ms(9900), desk, beating: [2, 3])).isEmpty)
+        let acts = Places.stall(.ms(100), desk, beating: [2, 3])
         #expect(appends(3, acts).flatMap(\.entries).map(\.last.index) == [4])
         desk.step([Places.acknowledges(3, desk)])
         #expect(desk.commitIndex == 4)
     }
 
-    @Test("Once the other member has caught up, the witness waits for it again")
+    @Test("As soon as the other member answers again, writes and the witness wait for it")
     func returns() throws {
         let desk = try leader { $0.timingBounds = nil }
         Places.pass(.ms(1100), desk, answering: [3: .ms(1)])
@@ -92,10 +89,10 @@ struct WitnessTests {
         desk.step([Places.beats(2, desk)])
         desk.step([.command("b")])
         let behind = desk.step([.durable(desk.lastWrite!)]).acts
-        #expect(appends(3, behind).count == 1, "node 2 has come back, but its log is still being compared")
-        desk.step([Places.acknowledges(3, desk)])
+        #expect(appends(3, behind).isEmpty, "node 2 has come back, although its log is still being compared")
+        #expect(desk.commitIndex == 4)
         for _ in 0..<3 { desk.step([Places.acknowledges(2, desk)]) }
-        #expect(Places.progress(2, desk).matchIndex == 5)
+        #expect(Places.progress(2, desk).matchIndex == 5 && desk.commitIndex == 5)
         let again = desk.step([.command("c")]).acts
         #expect(appends(2, again).count == 1 && appends(3, again).isEmpty)
     }
