@@ -32,6 +32,10 @@ struct LanguageTests {
             ("disk of 1 takes 1..3333333333333300 ms", "a time must be between"),
             ("disk of 1 takes -1..3 ms", "a time must be between"),
             ("nodes 1 2 begin term 1, log 0..18446744073709551615@1", "more than 100000 entries"),
+            ("node 1 is in zone a", "the name of a zone"), ("start 1 with wings", "election timeout, heartbeat"),
+            ("node 1 runs with release 9", "cluster versions are"), ("zones east are 1 ms apart", "\"and\""),
+            ("from now on it rains", "network takes"), ("ask 1 to keep 2 copies warm", "unexpected \"warm\""),
+            ("expect A is on 1", "disks of"), ("put 1 values of 99999999999 bytes at 1", "at most"),
         ])
     func unreadable(line: String, reason: String) {
         let failure = failure("\(line)")
@@ -96,6 +100,24 @@ struct LanguageTests {
         ("start all\nwait 1 s\nat 1500 ms: start 1", "that time has passed"),
         ("start all\nat 2 s: pause 1 for 1 s\nat 2001 ms: crash 2\nexpect node 2: follower", "is down"),
         ("expect node Old is down", "no node is called Old"),
+        ("start all\nstart 1 with release 1", "node 1 is running"),
+        ("zones east and west are 1 ms apart", "no node is in zone east"),
+        ("node 3 is a witness\nstart all\nput x=1 at 3", "is a witness"),
+        ("start 1 2\nwait 1 s\nexpect entry 2@1 is on the disks of 1 3", "on the disks of [1, 2]"),
+        ("start all\nwait 1 s\nexpect entry 2@1 is only on the disks of 1 2", "on the disks of [1, 2, 3]"),
+        ("node 3 is a witness\nstart all\nwait 1 s\nexpect entry 2@1 is on the disk of 3", "on the disks of [1, 2]"),
+        (
+            "nodes 1 2 3 are in zone east, unnamed\nstart all\nwait 1 s\nput x=1 at the leader as A\nexpect A ok\nexpect A is in 2 zones",
+            "in the zones [\"east\"]"
+        ),
+        ("start all\nexpect A is in 1 zones", "write A does not exist"),
+        ("node 2 is in zone east, unnamed\nstart all\nwait 1 s\nexpect node 1: zone of 2 east", "zone of 2 none"),
+        ("start all\nwait 1 s\nexpect node 1: witnesses 3", "witnesses []"),
+        ("start all\nwait 1 s\nexpect node 1: copies 2", "copies 1"),
+        ("start all\nwait 1 s\nexpect node 1: recorded timeout at least 1 ms", "recorded timeout none"),
+        ("start all\nwait 1 s\nexpect node 1: cluster version 2", "cluster version 1"),
+        ("start all\nwait 1 s\nexpect node 1: application version 2", "application version 0"),
+        ("start all\nwait 1 s\nexpect node 1: holders none", "holders unknown"),
         ("start 9", "there is no node 9"),
         ("release held", "no messages are held"),
         ("ghost 2 follows", "not a ghost"),

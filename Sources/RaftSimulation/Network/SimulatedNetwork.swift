@@ -28,6 +28,8 @@ final class SimulatedNetwork: @unchecked Sendable {
     var profile: NetworkProfile
     /// Where the nodes are.
     var layout = ClusterLayout()
+    /// The additional time of a message in each direction, in nanoseconds. Scenarios set it in place of a layout.
+    @exclusivity(unchecked) var distances: [Pair: Int64] = [:]
     /// For each connection between two zones, when everything that was sent on it has left a link of limited speed.
     @exclusivity(unchecked) private var busyUntil: [Pair: Int64] = [:]
     @exclusivity(unchecked) private var random: RandomSource
@@ -156,7 +158,7 @@ final class SimulatedNetwork: @unchecked Sendable {
     /// Tells a process that a connection from `peer` has ended, if that is visible to it.
     private func tellBreak(of peer: NodeID, to lifetime: ProcessLifetime) {
         guard cutsRefuse || !isCut(peer, lifetime.node) else { return }
-        let pause = draw(profile.delay, &breaks) + layout.delay(peer, lifetime.node)
+        let pause = draw(profile.delay, &breaks) + distance(peer, lifetime.node)
         scheduler.schedule(after: pause, lifetime: lifetime) { [self] in
             guard let receiver = receivers[lifetime.node], receiver.lifetime === lifetime else { return }
             receiver.receiver.connectionBroke(from: peer)
@@ -177,7 +179,7 @@ final class SimulatedNetwork: @unchecked Sendable {
 
     /// Simulates an attempt to connect. Calls `refused` if the connection is refused.
     func probe(_ peer: NodeID, from lifetime: ProcessLifetime, refused: @escaping @Sendable () -> Void) {
-        let pause = 2 * (draw(profile.delay, &breaks) + layout.delay(lifetime.node, peer))
+        let pause = 2 * (draw(profile.delay, &breaks) + distance(lifetime.node, peer))
         let isDenied = denied[peer].map { $0 > scheduler.nanoseconds } ?? false
         scheduler.schedule(after: pause, lifetime: lifetime) { [self] in
             guard !unreachable.contains(peer) else { return }
@@ -286,7 +288,7 @@ final class SimulatedNetwork: @unchecked Sendable {
     ) {
         let pair = Pair(from: from, to: to)
         let body = { [self] in if cut.contains(pair) { lost(link) } else { arrive() } }
-        let isDistant = layout.delay(from, to) > 0
+        let isDistant = distance(from, to) > 0
         let loss = isDistant ? max(profile.lossPerMille, layout.lossPerMille) : profile.lossPerMille
         let sending = isDistant ? sendingTime(of: bytes, pair) : 0
         guard let sending, !cut.contains(pair), !chance(loss) else {
@@ -323,8 +325,12 @@ final class SimulatedNetwork: @unchecked Sendable {
 
     private func chance(_ perMille: Int) -> Bool { perMille > 0 && random.next() % 1000 < UInt64(perMille) }
 
+    private func distance(_ a: NodeID, _ b: NodeID) -> Int64 {
+        distances.isEmpty ? layout.delay(a, b) : distances[Pair(from: a, to: b)] ?? 0
+    }
+
     private func delay(between a: NodeID, _ b: NodeID) -> Int64 {
-        let distance = layout.delay(a, b)
+        let distance = self.distance(a, b)
         return draw(profile.delay) + distance + (distance > 0 && layout.jitter > 0 ? draw(0...layout.jitter) : 0)
     }
 

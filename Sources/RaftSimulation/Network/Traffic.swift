@@ -15,6 +15,9 @@ struct Traffic {
         case timeoutNows = "timeout-nows"
         case snapshots
         case snapshotReplies = "snapshot replies"
+        /// What a member sends to a neighbour for a distant leader.
+        case relayedAppends = "relayed appends"
+        case relayedSnapshots = "relayed snapshots"
         case readIndexes = "read-index questions"
         case readIndexReplies = "read-index replies"
         case forwards = "forwarded writes"
@@ -31,10 +34,10 @@ struct Traffic {
         kind =
             switch request {
             case .vote(let vote): vote.phase == .preVote ? .preVotes : .votes
-            case .append: .appends
+            case .append(let append): append.carrier == nil ? .appends : .relayedAppends
             case .heartbeat: .heartbeats
             case .timeoutNow: .timeoutNows
-            case .snapshot: .snapshots
+            case .snapshot(let snapshot): snapshot.carrier == nil ? .snapshots : .relayedSnapshots
             case .readIndex: .readIndexes
             case .forward: .forwards
             }

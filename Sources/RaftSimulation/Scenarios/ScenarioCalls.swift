@@ -11,7 +11,8 @@ final class ScenarioCalls: @unchecked Sendable {
         fileprivate(set) var index: LogIndex?
         /// For a read, the value of its key.
         fileprivate(set) var value: String?
-        fileprivate var serial: UInt64?
+        /// For a write, the number of its command.
+        fileprivate(set) var serial: UInt64?
         /// For a write, whether it had the intended effect.
         fileprivate(set) var isDone = false
         /// For a write in a session, its id.
@@ -61,12 +62,14 @@ final class ScenarioCalls: @unchecked Sendable {
     }
 
     @discardableResult
-    func put(_ key: String, _ value: String, at node: RaftNode<SimulatedStore>, name: String?) -> Call {
+    func put(
+        _ key: String, _ value: String, padding: Int = 0, at node: RaftNode<SimulatedStore>, name: String?
+    ) -> Call {
         let call = add(name)
         let serial = nextSerial
         nextSerial += 1
         call.serial = serial
-        node.propose(.init(serial: serial, key: key, .put(value))) { [self] result in
+        node.propose(.init(serial: serial, key: key, .put(value), padding: padding)) { [self] result in
             switch result {
             case .success(let output):
                 let index = output.index
@@ -206,13 +209,12 @@ final class ScenarioCalls: @unchecked Sendable {
         return call
     }
 
-    func ask(
-        _ request: MembershipRequest, at node: RaftNode<SimulatedStore>, isGuarded: Bool, isForced: Bool, name: String?
-    ) {
+    func ask(_ change: RequestedChange, at node: RaftNode<SimulatedStore>, name: String?) {
         let call = add(name)
         node.membership.perform(
-            request, forced: isForced, ifUnchangedSince: isGuarded ? node.status.configurationID : nil,
-            timeout: .seconds(30), completion: settle(call))
+            change.request, forced: change.isForced,
+            ifUnchangedSince: change.isGuarded ? node.status.configurationID : nil, timeout: change.timeout,
+            completion: settle(call))
     }
 
     func snapshot(at node: RaftNode<SimulatedStore>, name: String?) {

@@ -34,6 +34,8 @@ extension ScenarioRun {
             let committed = world.checker.committed
             let isCommitted = committed.contains { $0.id == id }
             return isCommitted == isWanted ? nil : "committed: \(committed.suffix(5).map(\.id))"
+        case .entryStored(let id, let whereabouts): return try misplacement(of: id, whereabouts)
+        case .writesStored(let name, let whereabouts): return try misplacement(ofWrites: name, whereabouts)
         case .count, .term, .sameLeader: return try changed(condition)
         case .call, .refused, .sees, .reads, .answersAs, .fails: return try call(condition)
         }
@@ -84,6 +86,7 @@ extension ScenarioRun {
         case .tolerance(let count):
             let tolerance = status.failureTolerance
             return tolerance == count ? nil : "failure tolerance \(tolerance.map(String.init) ?? "unknown")"
+        case .place(let attribute): return attribute.mismatch(in: status)
         case .isDown, .log, .vote: return nil
         }
     }

@@ -54,6 +54,8 @@ final class ScenarioRun: @unchecked Sendable {
         case .setting, .repeatBlock, .endRepeat: break  // Done before anything runs.
         case .start, .crash, .stop, .pause, .resume, .disk, .recover, .campaign, .onlyCampaigns, .allCampaign:
             try process(statement)
+        case .startWith(let set, let options): try start(set, with: options)
+        case .lasting(let change): try make(change)
         case .cut, .split, .heal, .filter, .letPass, .letAllPass, .release: try network(statement)
         case .session, .close, .retry, .acknowledge: try sessions(statement)
         case .put(.one(let key, let value), let at, let session?, let name):
@@ -64,8 +66,8 @@ final class ScenarioRun: @unchecked Sendable {
             let node = try running(at)
             switch spec {
             case .one(let key, let value): world.calls.put(key, value, at: node, name: name)
-            case .many(let count):
-                for number in 0..<count { world.calls.put("many", "\(number)", at: node, name: name) }
+            case .many(let count, let padding):
+                for number in 0..<count { world.calls.put("many", "\(number)", padding: padding, at: node, name: name) }
             }
         case .read(let key, let at, let consistency, let name):
             world.calls.read(key, at: try running(at), consistency, name: name)
@@ -79,8 +81,7 @@ final class ScenarioRun: @unchecked Sendable {
         case .transfer(let from, let to, let name):
             world.calls.transfer(at: try running(from), to: try to.map(resolve), name: name)
         case .now(let fault): fault.happen(to: world.realNodes, on: world.network)
-        case .ask(let at, let request, let isGuarded, let isForced, let name):
-            world.calls.ask(request, at: try running(at), isGuarded: isGuarded, isForced: isForced, name: name)
+        case .ask(let at, let change, let name): world.calls.ask(change, at: try running(at), name: name)
         case .snapshot(let at, let name): world.calls.snapshot(at: try running(at), name: name)
         case .push(let to, let at, let name):
             world.calls.push(to: try to.map(resolve), at: try running(at), name: name)
@@ -136,6 +137,7 @@ final class ScenarioRun: @unchecked Sendable {
 
     private func running(_ name: NodeName) throws -> RaftNode<SimulatedStore> {
         let id = try resolve(name)
+        if world.settings.witnesses.contains(id) { throw Untrue(reason: "node \(id) is a witness and takes no calls") }
         guard let node = world.node(id).storeNode else { throw Untrue(reason: "node \(id) is down") }
         return node
     }
@@ -420,7 +422,7 @@ final class ScenarioRun: @unchecked Sendable {
     private func converge(without: Set<NodeID>) throws {
         try world.endFaults(without: without)
         let present = world.nodes.filter { !without.contains($0.id) }
-        let end = world.scheduler.now + world.settings.configuration.electionTimeout.upperBound * 60 + .seconds(10)
+        let end = world.scheduler.now + world.settings.common.electionTimeout.upperBound * 60 + .seconds(10)
         for _ in 0..<3 { try write(until: end) }
         let left = max(end - world.scheduler.now, .zero)
         guard try world.run(for: left, until: { world.haveConverged(world.members(among: present)) }) else {

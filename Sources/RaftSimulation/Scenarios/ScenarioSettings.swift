@@ -9,6 +9,15 @@ struct ScenarioSettings {
         var log: [LogID] = []
     }
 
+    /// Where a node really is, and who knows it.
+    struct Place {
+        var zone: String
+        /// Whether the node is started with the name of its zone.
+        var isNamed = true
+        /// Whether the first configuration records the zone.
+        var isRecorded = true
+    }
+
     enum Change {
         case nodes(Int)
         case real([NodeID])
@@ -39,6 +48,13 @@ struct ScenarioSettings {
         case preferenceInterval(Duration)
         case leases(Duration)
         case drift(partsPerMillion: Int)
+        case place([NodeID], Place)
+        case witnesses([NodeID], isRecorded: Bool)
+        case copies(Int)
+        case preferredZone(String)
+        case derivedTimers
+        case heldVersion
+        case runs([NodeID], [StartOption])
     }
 
     var nodeCount = 3
@@ -48,8 +64,17 @@ struct ScenarioSettings {
     var leaseWindow: Duration?
     var real: [NodeID]?
     var seed: UInt64 = 1
-    var configuration = Configuration(id: 1, cluster: "scenario")
-    var ownTimeouts: [NodeID: ClosedRange<Duration>] = [:]
+    /// Without timers, because a timer that was set once counts as chosen by the operator.
+    private var configuration = Configuration(id: 1, cluster: "scenario")
+    /// The timers of all nodes; empty if the leader derives them.
+    private var timers: [StartOption] = [
+        .electionTimeout(.milliseconds(150)...(.milliseconds(300))), .heartbeat(.milliseconds(50)),
+    ]
+    private var options: [NodeID: [StartOption]] = [:]
+    private(set) var places: [NodeID: Place] = [:]
+    private(set) var witnesses: Set<NodeID> = []
+    private var recordedWitnesses: Set<NodeID> = []
+    private var policy = ClusterConfiguration.Policy()
     var network = NetworkProfile()
     var diskLatency: ClosedRange<Int64> = 50_000...200_000
     /// Whether logs create their next segment before it is needed.
@@ -60,8 +85,6 @@ struct ScenarioSettings {
     var joining: [NodeID] = []
 
     init() {
-        configuration.electionTimeout = .milliseconds(150)...(.milliseconds(300))
-        configuration.heartbeatInterval = .milliseconds(50)
         configuration.maximumBackoff = .milliseconds(200)
         configuration.snapshotPolicy = .manual
         network.delay = 500_000...1_000_000
@@ -70,14 +93,39 @@ struct ScenarioSettings {
     var ids: [NodeID] { (1...nodeCount).map { NodeID(UInt64($0)) } }
     func isReal(_ id: NodeID) -> Bool { real?.contains(id) ?? true }
 
+    var founders: [NodeID] { ids.filter { !joining.contains($0) } }
+
+    /// The settings that all nodes share.
+    var common: Configuration { configuration.with(timers) }
+
+    /// The settings with which a node starts at first.
+    func configuration(of id: NodeID) -> Configuration {
+        var own = common.with(options[id] ?? [])
+        own.id = id
+        own.zone = places[id].flatMap { $0.isNamed ? $0.zone : nil }
+        own.isWitness = witnesses.contains(id)
+        return own
+    }
+
+    /// The first configuration of the cluster.
+    func members() throws -> ClusterConfiguration {
+        let members = founders.map { id in
+            ClusterConfiguration.Member(
+                id: id, address: "simulated:\(id)", preference: preferences[id] ?? .ordinary,
+                zone: places[id].flatMap { $0.isRecorded ? $0.zone : nil }, isWitness: recordedWitnesses.contains(id))
+        }
+        return try ClusterConfiguration(
+            voterSets: [founders], members: members, leaseWindow: leaseWindow, policy: policy)
+    }
+
     mutating func make(_ change: Change) {
         switch change {
         case .nodes(let count): nodeCount = count
         case .real(let ids): real = ids
         case .seed(let value): seed = value
-        case .electionTimeout(let range, nil): configuration.electionTimeout = range
-        case .electionTimeout(let range, let ids?): for id in ids { ownTimeouts[id] = range }
-        case .heartbeat(let interval): configuration.heartbeatInterval = interval
+        case .electionTimeout(let range, nil): timers.append(.electionTimeout(range))
+        case .electionTimeout(let range, let ids?): make(.runs(ids, [.electionTimeout(range)]))
+        case .heartbeat(let interval): timers.append(.heartbeat(interval))
         case .delay(let range): network.delay = range
         case .disk(let range): diskLatency = range
         case .duplicates(let count): network.duplicatePerMille = count
@@ -104,6 +152,15 @@ struct ScenarioSettings {
         case .preferenceInterval(let interval): configuration.preferenceInterval = interval
         case .leases(let window): leaseWindow = window
         case .drift(let bound): configuration.maximumClockDrift = bound
+        case .place(let ids, let place): for id in ids { places[id] = place }
+        case .witnesses(let ids, let isRecorded):
+            witnesses.formUnion(ids)
+            if isRecorded { recordedWitnesses.formUnion(ids) }
+        case .copies(let count): policy.durableZones = count
+        case .preferredZone(let zone): policy.preferredZone = zone
+        case .derivedTimers: timers = []
+        case .heldVersion: configuration.raisesClusterVersion = false
+        case .runs(let ids, let given): for id in ids { options[id, default: []] += given }
         }
     }
 }

@@ -18,6 +18,8 @@ final class ScenarioWorld: @unchecked Sendable {
     private(set) var ghosts: [NodeID: Ghost] = [:]
     private let members: ClusterConfiguration
     private var cuts: Set<SimulatedNetwork.Pair> = []
+    /// The time of a sync, if the disks have changed for good.
+    private var lastingDiskLatency: ClosedRange<Int64>?
 
     init(_ settings: ScenarioSettings) throws {
         self.settings = settings
@@ -28,22 +30,16 @@ final class ScenarioWorld: @unchecked Sendable {
         // a new member gets no vote before its incarnation is known.
         network.revealsIncarnations = !settings.joining.isEmpty
         let ids = settings.ids
-        let founders = ids.filter { !settings.joining.contains($0) }
-        members = try ClusterConfiguration(
-            voters: founders.map {
-                .init(id: $0, address: "simulated:\($0)", preference: settings.preferences[$0] ?? .ordinary)
-            }, leaseWindow: settings.leaseWindow)
+        members = try settings.members()
         checker = SafetyChecker(
-            voters: founders, spares: settings.joining, limits: settings.configuration,
+            voters: settings.founders, spares: settings.joining, limits: settings.common,
             tally: MarkTally(seed: settings.seed, isArmed: false))
         traffic = TrafficControl(network)
         calls = ScenarioCalls(checker: checker)
         checker.tally.sessions = SessionChecker { [unowned checker] in checker.fail($0, $1) }
         nodes = ids.map { [scheduler, network, checker, members] id in
-            var own = settings.configuration
-            own.id = id
+            var own = settings.configuration(of: id)
             own.hooks = checker.tally
-            if let range = settings.ownTimeouts[id] { own.electionTimeout = range }
             let setting = SimulatedNode.Setting(
                 configuration: own, members: settings.joining.contains(id) ? nil : members, segmentBytes: 16 << 10,
                 diskLatency: settings.diskLatency, preparesSegments: settings.preparesSegments,
@@ -51,13 +47,15 @@ final class ScenarioWorld: @unchecked Sendable {
                 log: { _ in })
             return SimulatedNode(setting, scheduler: scheduler, network: network, checker: checker)
         }
+        checker.witnesses = settings.witnesses
         for node in nodes {
+            tellChecker(about: node)
             let beginning = settings.beginnings[node.id]
             if settings.isReal(node.id) {
                 if let beginning { try node.prepare(beginning.state, entries(beginning.log), isKnown: false) }
             } else {
                 let hello = Hello(
-                    cluster: settings.configuration.cluster, node: node.id, incarnation: try node.incarnation(),
+                    cluster: settings.common.cluster, node: node.id, incarnation: try node.incarnation(),
                     bootstrap: nil, configuration: .zero)
                 ghosts[node.id] = try Ghost(
                     hello: hello, state: beginning?.state ?? HardState(), log: entries(beginning?.log ?? []),
@@ -82,6 +80,13 @@ final class ScenarioWorld: @unchecked Sendable {
                 )
             }
         }
+    }
+
+    /// Gives the checker the node's settings, with its true zone.
+    private func tellChecker(about node: SimulatedNode) {
+        var truth = node.settings
+        truth.zone = settings.places[node.id]?.zone
+        node.checker.ownLimits[node.id] = truth
     }
 
     /// Returns entry 1, the cluster's configuration, followed by generated commands with these ids.
@@ -135,6 +140,13 @@ final class ScenarioWorld: @unchecked Sendable {
     // MARK: Processes
 
     func start(_ id: NodeID) { if ghosts[id] == nil { node(id).start() } }
+
+    /// Starts a stopped node with other settings. Later starts keep them.
+    func start(_ id: NodeID, with options: [StartOption]) {
+        node(id).settings = node(id).settings.with(options)
+        tellChecker(about: node(id))
+        start(id)
+    }
 
     func stop(_ id: NodeID) {
         guard let node = node(id).node else { return }
@@ -200,6 +212,25 @@ final class ScenarioWorld: @unchecked Sendable {
         network.setCut([])
     }
 
+    // MARK: Distances and speeds
+
+    func make(_ change: LastingChange) {
+        switch change {
+        case .distance(let time, let zones):
+            for (from, here) in settings.places {
+                for (to, there) in settings.places where here.zone != there.zone {
+                    guard zones.map({ Set([$0, $1]) == [here.zone, there.zone] }) ?? true else { continue }
+                    network.distances[.init(from: from, to: to)] = time.nanoseconds
+                }
+            }
+        case .bandwidth(let bytesPerSecond): network.layout.bytesPerSecond = bytesPerSecond
+        case .network(let delay): network.profile.delay = delay
+        case .disks(let latency):
+            lastingDiskLatency = latency
+            for node in nodes { node.slowDisk(latency) }
+        }
+    }
+
     // MARK: The end
 
     /// Ends all faults. Ghosts become real nodes with the state that they have claimed.
@@ -210,6 +241,7 @@ final class ScenarioWorld: @unchecked Sendable {
         for node in nodes where !without.contains(node.id) {
             for loop in node.loops { loop.release() }
             node.heal()
+            if let lastingDiskLatency { node.slowDisk(lastingDiskLatency) }
             if let ghost = ghosts.removeValue(forKey: node.id) {
                 ghost.end()
                 try node.prepare(ghost.state, ghost.log, isKnown: true)

@@ -7,6 +7,7 @@ indirect enum Statement: Sendable {
 
     // Processes and disks.
     case start(NodeSet)
+    case startWith(NodeSet, [StartOption])
     case crash(NodeSet, losingPower: Bool, afterChanges: Int?)
     case stop(NodeSet)
     case pause(NodeSet)
@@ -26,11 +27,14 @@ indirect enum Statement: Sendable {
     case letAllPass
     case release(TrafficControl.Order)
 
+    // Distances and speeds.
+    case lasting(LastingChange)
+
     // Callers.
     case put(PutSpec, at: NodeName, session: String?, name: String?)
     case read(key: String, at: NodeName, ReadConsistency, name: String)
     case transfer(from: NodeName, to: NodeName?, name: String?)
-    case ask(NodeName, MembershipRequest, isGuarded: Bool, isForced: Bool, name: String?)
+    case ask(NodeName, RequestedChange, name: String?)
     case snapshot(at: NodeName, name: String?)
     case push(to: NodeName?, at: NodeName, name: String?)
     case session(String, at: NodeName)
@@ -91,9 +95,26 @@ enum DiskFault {
     case isLost
 }
 
+/// A change of the network or the disks that is no fault: the end of the scenario does not undo it.
+enum LastingChange {
+    /// The additional time of a message between two zones, or between any two if nil.
+    case distance(Duration, between: (String, String)?)
+    case bandwidth(bytesPerSecond: Int)
+    case network(ClosedRange<Int64>)
+    case disks(ClosedRange<Int64>)
+}
+
+/// What an operator asks of a leader.
+struct RequestedChange {
+    var request: ConfigurationRequest
+    var isGuarded: Bool
+    var isForced: Bool
+    var timeout: Duration
+}
+
 enum PutSpec {
     case one(key: String, value: String)
-    case many(Int)
+    case many(Int, padding: Int)
 }
 
 enum GhostAction {
@@ -155,6 +176,27 @@ enum Attribute {
     case snapshot(Comparison, LogIndex)
     case purged(Comparison, LogIndex)
     case tolerance(Int)
+    case place(PlaceAttribute)
+}
+
+/// What a node's configuration records about places, and what a leader reports about copies.
+enum PlaceAttribute {
+    case zone(of: NodeID, String?)
+    case witnesses([NodeID])
+    case copies(Int)
+    /// The minimum election timeout; zero if none is recorded.
+    case recordedTimeout(Comparison, Duration)
+    case clusterVersion(UInt64)
+    case applicationVersion(UInt64)
+    case holders([NodeID])
+    case absent([NodeID])
+    case catchingUp([NodeID])
+}
+
+/// Where an entry must be, by the simulated disks and the true zones. The disk of a witness does not count.
+enum Whereabouts {
+    case disks(NodeSet, isExact: Bool)
+    case zones(atLeast: Int)
 }
 
 enum CallState: String {
@@ -171,6 +213,9 @@ indirect enum Condition {
     case node(NodeSet, [Attribute])
     case agree(NodeSet)
     case committed(LogID, Bool)
+    case entryStored(LogID, Whereabouts)
+    /// About every acknowledged write of this name.
+    case writesStored(String, Whereabouts)
     case count(Comparison, Int, Set<Traffic.Kind>, from: NodeSet, to: NodeSet, since: String)
     case term(NodeSet, Comparison, above: UInt64, since: String)
     case sameLeader(since: String)

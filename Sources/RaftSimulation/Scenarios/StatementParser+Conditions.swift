@@ -45,6 +45,7 @@ extension StatementParser {
             if takePhrase("answers as") { return .answersAs(name, try callName()) }
             if takePhrase("fails with") { return .fails(name, try word("the code of an error")) }
             _ = take("is")
+            if let whereabouts = try whereabouts() { return .writesStored(name, whereabouts) }
             guard let next, let state = CallState(rawValue: next) else {
                 throw expected("ok, refused, unknown, pending, settled, sees, reads, answers as or fails with")
             }
@@ -62,6 +63,8 @@ extension StatementParser {
         if takePhrase("all agree") { return .agree(.all) }
         if take("entry") {
             let id = try id()
+            _ = take("is")
+            if let whereabouts = try whereabouts() { return .entryStored(id, whereabouts) }
             let isCommitted = !take("not")
             try require("committed")
             return .committed(id, isCommitted)
@@ -150,9 +153,14 @@ extension StatementParser {
         }
         if take("vote") { return .vote(take("none") ? nil : NodeID(try number())) }
         if take("leader") { return .leader(take("none") ? nil : NodeID(try number())) }
-        if takePhrase("may lose") { return .tolerance(try count()) }
+        if takePhrase("may lose") {
+            guard let count = next.flatMap(Int.init) else { throw expected("a number") }
+            words.removeFirst()
+            return .tolerance(count)
+        }
+        if let attribute = try placeAttribute() { return .place(attribute) }
         throw expected(
-            "a role, down, term, log, last, durable, commit, applied, vote, leader, voters, learners, joint, removed, snapshot, purged or may lose"
+            "a role, down, term, log, last, durable, commit, applied, vote, leader, voters, learners, joint, removed, snapshot, purged, may lose, zone of, witnesses, copies, recorded timeout, cluster version, application version, holders, absent or catching up"
         )
     }
 }

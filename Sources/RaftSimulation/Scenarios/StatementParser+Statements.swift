@@ -25,7 +25,9 @@ extension StatementParser {
             words = []
             return .now(fault)
         }
+        if let change = try placeSetting() { return .setting(change) }
         if let change = try setting() { return .setting(change) }
+        if let change = try lastingChange() { return .lasting(change) }
         if let statement = try processes() { return statement }
         if let statement = try network() { return statement }
         if let statement = try callers() { return statement }
@@ -162,6 +164,7 @@ extension StatementParser {
         let node = try node()
         let isGuarded = take("guardedly")
         let isForced = take("forcibly")
+        let timeout = take("within") ? try duration() : .seconds(30)
         guard let to = text.firstRange(of: " to ") else { throw expected("\"to\"") }
         var rest = String(text[to.upperBound...])
         var name: String?
@@ -169,15 +172,25 @@ extension StatementParser {
             name = String(last)
             rest = String(rest.dropLast(" as \(last)".count))
         }
+        var parser = StatementParser(rest)
+        let request: ConfigurationRequest =
+            if let request = try parser.placeRequest() { request } else {
+                .membership(try Self.membershipRequest(rest))
+            }
+        words = []
+        let change = RequestedChange(request: request, isGuarded: isGuarded, isForced: isForced, timeout: timeout)
+        return .ask(node, change, name: name)
+    }
+
+    private static func membershipRequest(_ text: String) throws(Failure) -> MembershipRequest {
         // The address is optional, because it rarely matters.
-        let words = rest.split(separator: " ")
-        if words.count == 2, words[0] == "add" { rest += " at simulated:\(words[1])" }
-        guard case .changeMembers(_, let request, _) = Fault(parsing: "ask 1 to \(rest)") else {
+        let words = text.split(separator: " ")
+        let address = words.count == 2 && words[0] == "add" ? " at simulated:\(words[1])" : ""
+        guard case .changeMembers(_, let request, _) = Fault(parsing: "ask 1 to \(text)\(address)") else {
             throw Failure(
                 reason: "not a membership change; write it as raft-simulate --shrink prints it, for example: promote 4")
         }
-        self.words = []
-        return .ask(node, request, isGuarded: isGuarded, isForced: isForced, name: name)
+        return request
     }
 
     mutating func beginning() throws(Failure) -> ScenarioSettings.Beginning {
@@ -197,7 +210,10 @@ extension StatementParser {
     }
 
     mutating func processes() throws(Failure) -> Statement? {
-        if take("start") { return .start(try nodes()) }
+        if take("start") {
+            let set = try nodes()
+            return take("with") ? .startWith(set, try startOptions()) : .start(set)
+        }
         if take("crash") {
             let victims = try nodes()
             var changes: Int?
@@ -280,7 +296,7 @@ extension StatementParser {
             if let next, let count = Int(next) {
                 words.removeFirst()
                 try require("values")
-                spec = .many(count)
+                spec = .many(count, padding: take("of") ? try valueSize() : 0)
             } else {
                 let parts = try word("a value, such as x=5,").split(separator: "=").map(String.init)
                 guard parts.count == 2 else { throw Failure(reason: "write a key and a value, such as put x=5") }
