@@ -7,7 +7,8 @@ enum ScenarioList {
     }
 
     /// The numbers on the list in groups: elections, replication, snapshots, members, leadership, reads, storage.
-    static let places = Array(1...64).map(twoDigits) + ["73", "74", "C1"]
+    /// From 75 on: witnesses, copies in zones, timers, versions, relays.
+    static let places = (Array(1...64) + Array(73...79)).map(twoDigits) + ["C1"]
 
     /// The lines of the article KnownBugs.
     static let bugs = (1...64).map { "R" + twoDigits($0) } + (1...16).map { "D\($0)" }
