@@ -211,6 +211,7 @@ final class ScenarioCalls: @unchecked Sendable {
 
     func ask(_ change: RequestedChange, at node: RaftNode<SimulatedStore>, name: String?) {
         let call = add(name)
+        checker.asked(change.request)
         node.membership.perform(
             change.request, forced: change.isForced,
             ifUnchangedSince: change.isGuarded ? node.status.configurationID : nil, timeout: change.timeout,

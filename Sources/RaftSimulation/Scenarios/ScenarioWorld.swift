@@ -48,6 +48,8 @@ final class ScenarioWorld: @unchecked Sendable {
             return SimulatedNode(setting, scheduler: scheduler, network: network, checker: checker)
         }
         checker.witnesses = settings.witnesses
+        checker.fewestCopies = members.policy.durableZones
+        checker.watchTime { [unowned scheduler] in scheduler.nanoseconds }
         for node in nodes {
             tellChecker(about: node)
             let beginning = settings.beginnings[node.id]
@@ -72,6 +74,7 @@ final class ScenarioWorld: @unchecked Sendable {
                 checker.acknowledged($0, by: $1, to: $2)
             }
         }
+        network.onReplyArrival = { [unowned self] in node($2).checker.arrived($0, from: $1, at: $2, isOnOpenLink: $3) }
         network.onArrival = { [unowned self] from, to in
             let (theirs, ours) = (node(from.node).checker, node(to.node).checker)
             if theirs !== ours {
