@@ -18,6 +18,7 @@ enum Following {
         guard carrier == nil else { return true }
         state.lastLeaderContact = state.now
         state.removedBy = nil
+        state.standsBack = false
         state.restorePace()
         if state.electionTimer.deadline != nil { state.resetElectionTimer() }
         return true

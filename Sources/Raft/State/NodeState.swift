@@ -48,6 +48,9 @@ struct NodeState: ~Copyable, Sendable {
     var reach = ReachProbe()
     var electionTimer = ElectionTimer()
     var pace = ElectionPace()
+    /// Whether this node has stepped down for voters that reach more zones. It is nearer to the next vote than they are, and
+    /// would win again and again.
+    var standsBack = false
     /// How many further election rounds use a short timeout, because the leader is known to be gone.
     var shortRounds = 0
     static let maximumShortRounds = 4

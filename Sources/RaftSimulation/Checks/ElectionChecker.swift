@@ -57,6 +57,8 @@ final class ElectionChecker {
         func take(_ status: NodeStatus, now: Int64, isJoining: Bool) {
             if role != status.role || term != status.currentTerm {
                 if role == .leader, !knowsCommitInTerm { pace.ledInVain() }
+                // A leader may have stepped down for voters that reach more zones.
+                if role == .leader, configuration?.policy.durableZones != 1 { patience = 3 }
                 role = status.role
                 term = status.currentTerm
                 since = now

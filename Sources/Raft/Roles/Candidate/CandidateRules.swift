@@ -30,6 +30,7 @@ struct CandidateRules: RoleRules {
     mutating func begin(_ state: inout NodeState, _ effects: inout Effects) -> Transition {
         guard !state.isStopping else { return .become(.stopped(nil)) }
         state.leader = nil
+        state.standsBack = false
         state.stopHelping(&effects)
         state.unreachable.forget()
         if isTransfer { return startVote(&state, &effects) }

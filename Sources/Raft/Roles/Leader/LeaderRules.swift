@@ -340,7 +340,10 @@ struct LeaderRules: RoleRules {
         adaptToPlaces(&state, &effects)
         // Much shorter timers must not run out before the next heartbeat, which was planned with the old ones.
         nextHeartbeat = min(nextHeartbeat, state.now + state.timing.electionTimeout.lowerBound / 2)
-        if seekZones(state, &effects) { return .become(state.passiveRole) }
+        if seekZones(state, &effects) {
+            state.standsBack = true
+            return .become(state.passiveRole)
+        }
         transferToPreferred(state, &effects)
         state.compareState(&effects)
         return .stay
