@@ -91,7 +91,7 @@ extension SafetyChecker {
                     id == status.id || (log.isPresent(id, now: now()) && canRead(configuration, id))
                 }
                 let copies = data.filter(holders.contains)
-                guard copies.count < max(1, min(set.count / 2 + 1, present.count)) else { continue }
+                guard !data.isEmpty, copies.count < max(1, min(set.count / 2 + 1, present.count)) else { continue }
                 return "only on the disks of \(copies) among the voters with data \(data), although \(present) answer"
             }
             return nil

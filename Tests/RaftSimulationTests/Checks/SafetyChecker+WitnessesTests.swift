@@ -17,10 +17,16 @@ struct SafetyCheckerWitnessesTests {
     }
 
     /// Entry 1 is committed on all nodes. It holds these members.
-    private static func checker(_ members: ClusterConfiguration) -> SafetyChecker {
+    ///
+    /// - Parameter zones: Where the nodes really are.
+    private static func checker(_ members: ClusterConfiguration, zones: [String] = ["a", "b", "c"]) -> SafetyChecker {
         let checker = SafetyChecker(
             voters: [1, 2, 3], limits: Configuration(id: 1), tally: MarkTally(seed: 1, isArmed: false))
         checker.witnesses = [3]
+        for (id, zone) in zip([1, 2, 3] as [NodeID], zones) {
+            checker.ownLimits[id] = Configuration(id: id)
+            checker.ownLimits[id]?.zone = zone
+        }
         for node in [NodeID(3), 1, 2] { write(.configuration, members.encoded, at: 1, checker, on: node) }
         checker.committed = [(LogID(term: 1, index: 1), checker.mirrors[1]!.prefix(at: 1)!)]
         checker.committedBy = [1]
@@ -101,5 +107,45 @@ struct SafetyCheckerWitnessesTests {
         #expect(checker.violation == nil)
         checker.checkZones(of: 2, heldBy: [1, 3], by: status)
         #expect(checker.violation?.invariant == "I37")
+    }
+
+    private static func leader(copies: Int = 1) throws -> NodeStatus {
+        var status = NodeStatus(notStarted: 1, cluster: "c")
+        (status.role, status.currentTerm, status.configuration) = (.leader, 1, try members(copies: copies))
+        return status
+    }
+
+    @Test("Copies count for the zones in which they really are, unless an operator has named another one")
+    func trueZones() throws {
+        for isNamed in [true, false] {
+            let checker = Self.checker(try Self.members(copies: 2), zones: ["a", "a", "c"])
+            if isNamed { checker.asked(.zone(2, "b")) }
+            checker.checkZones(of: 2, heldBy: [1, 2], by: try Self.leader(copies: 2))
+            #expect(checker.violation?.invariant == (isNamed ? nil : "I37"))
+        }
+    }
+
+    @Test("A witness must not stand in before a voter with data has been silent for an election timeout")
+    func standIn() throws {
+        for (time, invariant) in [(100_000_000, "I36"), (1_000_000_000, nil)] as [(Int64, String?)] {
+            let (checker, status) = (Self.checker(try Self.members()), try Self.leader())
+            checker.watchAnswers(to: status, pausedUntil: 0)
+            checker.watchTime { time }
+            checker.checkDataCopies(of: 2, heldBy: [1, 3], by: status)
+            #expect(checker.violation?.invariant == invariant)
+        }
+    }
+
+    @Test("A leader must not report that a voter may fail while a committed entry is on one disk")
+    func report() throws {
+        for tolerance in [0, 1] {
+            let checker = Self.checker(try Self.members())
+            Self.write(.command, [7], at: 2, checker, on: 1)
+            checker.committed.append((LogID(term: 1, index: 2), checker.mirrors[1]!.prefix(at: 2)!))
+            var status = try Self.leader()
+            (status.commitIndex, status.failureTolerance) = (2, tolerance)
+            checker.checkReport(status)
+            #expect(checker.violation?.invariant == (tolerance == 0 ? nil : "I39"))
+        }
     }
 }
