@@ -36,8 +36,11 @@ struct PingWatch {
     /// After this long without an answer to a ping, the other side is in doubt.
     ///
     /// A busy machine may need a quarter of a second, and so does TCP to repeat a lost packet, beside its round trips.
+    /// It is always longer than a round trip, or a client on a slow network would abandon every call.
     var timeout: TimeAmount {
-        roundTrip.map { min($0 * 3 + .milliseconds(300), .milliseconds(750)) } ?? .milliseconds(750)
+        guard let roundTrip else { return .milliseconds(750) }
+        let usual = min(roundTrip * 3 + .milliseconds(300), .milliseconds(750))
+        return max(usual, .nanoseconds(roundTrip.nanoseconds / 2 * 3))
     }
 
     /// - Returns: the number of the ping.

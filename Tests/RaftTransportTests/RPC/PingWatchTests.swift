@@ -65,6 +65,11 @@ struct PingWatchTests {
         #expect(PingWatch().patience + PingWatch().timeout == .seconds(1))
     }
 
+    @Test("On a slow network, a server that answers as fast as before is not in doubt")
+    func slowNetwork() {
+        for roundTrip in [700, 900, 3000] as [Int64] { #expect(measured(roundTrip).timeout > .milliseconds(roundTrip)) }
+    }
+
     @Test("While bytes wait for the socket, a late answer means a full link and not a lost server")
     func backlog() {
         var watch = measured(10)
