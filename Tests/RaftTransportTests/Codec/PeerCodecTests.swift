@@ -131,6 +131,7 @@ struct PeerCodecTests {
         var heartbeat = HeartbeatRequest(
             term: 3, leader: 1, stream: StreamID(rawValue: 4), round: 5, commit: 6, leaderCommit: 7)
         heartbeat.snapshotFor = .init(node: 8, stream: StreamID(rawValue: 9), least: 0)
+        heartbeat.asksWhoIsReached = true
         #expect(try PeerCodec.decodeRequest(PeerCodec.encode(.heartbeat(heartbeat))) == .heartbeat(heartbeat))
     }
 
@@ -142,6 +143,7 @@ struct PeerCodecTests {
                     term: 3, stream: StreamID(rawValue: 4), round: 5, isRejected: false, zone: zone,
                     takesPassedOn: flag)
                 reply.isWitness = !flag
+                reply.reached = flag ? [1, 300, NodeID(.max)] : []
                 #expect(try PeerCodec.decodeReply(PeerCodec.encode(.heartbeat(reply))) == .heartbeat(reply))
             }
         }
@@ -149,6 +151,9 @@ struct PeerCodecTests {
             term: 3, stream: StreamID(rawValue: 4), round: 5, isRejected: false, zone: String(repeating: "x", count: 65)
         )
         #expect(throws: RPCStatus.self) { try PeerCodec.decodeReply(PeerCodec.encode(.heartbeat(long))) }
+        var crowded = HeartbeatReply(term: 3, stream: StreamID(rawValue: 4), round: 5, isRejected: false)
+        crowded.reached = (0...ClusterConfiguration.maximumMemberCount).map { NodeID(UInt64($0 + 1)) }
+        #expect(throws: RPCStatus.self) { try PeerCodec.decodeReply(PeerCodec.encode(.heartbeat(crowded))) }
     }
 
     @Test("A hello message survives encoding and decoding, also from a new node without a history")
@@ -160,6 +165,7 @@ struct PeerCodecTests {
                 cluster: "prod", node: 3, incarnation: Incarnation(rawValue: 7), bootstrap: bootstrap,
                 configuration: LogID(term: 4, index: 99), history: history)
             hello.versions = versions
+            hello.isWitness = bootstrap != nil
             #expect(try PeerCodec.decodeHello(PeerCodec.encode(hello)) == hello)
         }
     }
