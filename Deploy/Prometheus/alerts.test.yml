@@ -11,6 +11,8 @@ tests:
       - { series: 'raft_role{job="raft",instance="b",role="leader"}', values: "0x180" }
       - { series: 'raft_failure_tolerance{job="raft",instance="a"}', values: "1x180" }
       - { series: 'raft_peers{job="raft",instance="a"}', values: "2x180" }
+      - { series: 'raft_copies{job="raft",instance="a"}', values: "2x180" }
+      - { series: 'raft_copies_usual{job="raft",instance="a"}', values: "2x180" }
       - { series: 'raft_members_differing{job="raft",instance="a"}', values: "0x180" }
       - { series: 'raft_log_is_full{job="raft",instance="a"}', values: "0x180" }
       - { series: 'raft_disk_bytes{job="raft",instance="a"}', values: "100x180" }
@@ -68,6 +70,17 @@ tests:
         eval_time: 10m
         exp_samples:
           - { labels: 'ALERTS{alertname="RaftNextFailureStopsWrites",alertstate="firing",job="raft-three",severity="critical"}', value: 1 }
+
+  - name: A witness stands in for a voter with data
+    interval: 1m
+    input_series:
+      - { series: 'raft_copies{job="raft",instance="a"}', values: "1x10" }
+      - { series: 'raft_copies_usual{job="raft",instance="a"}', values: "2x10" }
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 5m
+        exp_samples:
+          - { labels: 'ALERTS{alertname="RaftWritesOnFewerDisks",alertstate="firing",job="raft",severity="critical"}', value: 1 }
 
   - name: A member differs, and disks are full, almost full and slow
     interval: 1m

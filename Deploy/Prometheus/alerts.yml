@@ -27,6 +27,14 @@ groups:
           summary: "{{ $labels.job }} stops writing when one more voter fails"
           description: "`raft member list` shows which members do not answer. Start or replace them before you stop any other one."
 
+      - alert: RaftWritesOnFewerDisks
+        expr: max by (job) (raft_copies_usual - raft_copies) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Acknowledged writes of {{ $labels.job }} are on fewer disks than usual"
+          description: "The witness has stood in for a voter with data. `raft status` names it: start it, and stop no other member until it has caught up. New writes wait while it does."
+
       - alert: RaftStatesDiffer
         expr: max by (job) (raft_members_differing) > 0
         for: 1m

@@ -18,11 +18,14 @@ public import Raft
 /// | `raft_peers`, `raft_peers_reachable` | on a leader: the number of other members, and of those with an open stream; NaN on other nodes |
 /// | `raft_failure_tolerance` | on a leader: how many more voters may fail; NaN on other nodes |
 /// | `raft_members_differing` | on a leader: how many members' states differ from the others'; NaN on other nodes |
+/// | `raft_copies`, `raft_copies_usual` | on the leader of a cluster with a witness: how many voters with data hold every acknowledged write, and how many do while none is absent; NaN otherwise |
+/// | `raft_voters_absent`, `raft_voters_catching_up` | likewise: the voters with data that are silent or store nothing, and those that answer but lack acknowledged writes |
 public struct NodeMetrics: Sendable {
     private static let roles: [NodeRole] = [.follower, .candidate, .leader, .learner, .stopped]
 
     private let term, leader, last, durable, commit, applied, purged, snapshotIndex, snapshotBytes: Meter
     private let isFull, sessions, peers, reachable, tolerance, differing: Meter
+    private let copies, usualCopies, absent, catchingUp: Meter
     private let roles: [(role: NodeRole, meter: Meter)]
 
     /// - Parameter factory: Creates the metrics. The default is the backend that the program has chosen.
@@ -45,6 +48,10 @@ public struct NodeMetrics: Sendable {
         reachable = meter("peers_reachable")
         tolerance = meter("failure_tolerance")
         differing = meter("members_differing")
+        copies = meter("copies")
+        usualCopies = meter("copies_usual")
+        absent = meter("voters_absent")
+        catchingUp = meter("voters_catching_up")
         roles = Self.roles.map { ($0, meter("role", [("role", $0.rawValue)])) }
     }
 
@@ -69,6 +76,10 @@ public struct NodeMetrics: Sendable {
         reachable.set(leads ? Double(status.peers.count { $0.isReachable }) : .nan)
         tolerance.set(status.failureTolerance.map(Double.init) ?? .nan)
         differing.set(leads ? Double(status.differingMembers.count) : .nan)
+        copies.set(status.copies.map { Double($0.holders.count) } ?? .nan)
+        usualCopies.set(status.copies.map { Double($0.usualCount) } ?? .nan)
+        absent.set(status.copies.map { Double($0.absent.count) } ?? .nan)
+        catchingUp.set(status.copies.map { Double($0.catchingUp.count) } ?? .nan)
     }
 
     /// Reports the status whenever it may have changed, until the node ends or the task is cancelled.

@@ -23,7 +23,9 @@ struct NodeMetricsTests {
         #expect(try value("leader") == 0 && value("snapshot_bytes") == 0)
         #expect(try value("peers")?.isNaN == true && value("peers_reachable")?.isNaN == true)
         #expect(try value("failure_tolerance")?.isNaN == true)
+        #expect(try value("copies")?.isNaN == true && value("voters_absent")?.isNaN == true)
         status.role = .leader
+        status.copies = CopyStatus(holders: [1], usualCount: 3, absent: [2, 3], catchingUp: [4])
         status.currentTerm = 9
         status.last = LogID(term: 9, index: 21)
         (status.durableIndex, status.commitIndex, status.lastApplied, status.purged) = (20, 19, 18, 7)
@@ -35,7 +37,7 @@ struct NodeMetricsTests {
         let expected: [(String, Double)] = [
             ("term", 9), ("last_index", 21), ("durable_index", 20), ("commit_index", 19), ("applied_index", 18),
             ("purged_index", 7), ("failure_tolerance", -1), ("log_is_full", 1), ("sessions", 4), ("peers", 0),
-            ("peers_reachable", 0),
+            ("peers_reachable", 0), ("copies", 1), ("copies_usual", 3), ("voters_absent", 2), ("voters_catching_up", 1),
         ]
         for (name, number) in expected { #expect(try value(name) == number, "\(name)") }
     }
