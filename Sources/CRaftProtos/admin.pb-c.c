@@ -322,6 +322,51 @@ void   raft__admin__v1__backups__free_unpacked
   assert(message->base.descriptor == &raft__admin__v1__backups__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
+void   raft__admin__v1__copies__init
+                     (Raft__Admin__V1__Copies         *message)
+{
+  static const Raft__Admin__V1__Copies init_value = RAFT__ADMIN__V1__COPIES__INIT;
+  *message = init_value;
+}
+size_t raft__admin__v1__copies__get_packed_size
+                     (const Raft__Admin__V1__Copies *message)
+{
+  assert(message->base.descriptor == &raft__admin__v1__copies__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t raft__admin__v1__copies__pack
+                     (const Raft__Admin__V1__Copies *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &raft__admin__v1__copies__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t raft__admin__v1__copies__pack_to_buffer
+                     (const Raft__Admin__V1__Copies *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &raft__admin__v1__copies__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Raft__Admin__V1__Copies *
+       raft__admin__v1__copies__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Raft__Admin__V1__Copies *)
+     protobuf_c_message_unpack (&raft__admin__v1__copies__descriptor,
+                                allocator, len, data);
+}
+void   raft__admin__v1__copies__free_unpacked
+                     (Raft__Admin__V1__Copies *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &raft__admin__v1__copies__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
 void   raft__admin__v1__status_response__init
                      (Raft__Admin__V1__StatusResponse         *message)
 {
@@ -2246,7 +2291,84 @@ const ProtobufCMessageDescriptor raft__admin__v1__backups__descriptor =
   (ProtobufCMessageInit) raft__admin__v1__backups__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__status_response__field_descriptors[32] =
+static const ProtobufCFieldDescriptor raft__admin__v1__copies__field_descriptors[4] =
+{
+  {
+    "holders",
+    1,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_UINT64,
+    offsetof(Raft__Admin__V1__Copies, n_holders),
+    offsetof(Raft__Admin__V1__Copies, holders),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_PACKED,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "usual_count",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__Copies, usual_count),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "absent",
+    3,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_UINT64,
+    offsetof(Raft__Admin__V1__Copies, n_absent),
+    offsetof(Raft__Admin__V1__Copies, absent),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_PACKED,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "catching_up",
+    4,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_UINT64,
+    offsetof(Raft__Admin__V1__Copies, n_catching_up),
+    offsetof(Raft__Admin__V1__Copies, catching_up),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_PACKED,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned raft__admin__v1__copies__field_indices_by_name[] = {
+  2,   /* field[2] = absent */
+  3,   /* field[3] = catching_up */
+  0,   /* field[0] = holders */
+  1,   /* field[1] = usual_count */
+};
+static const ProtobufCIntRange raft__admin__v1__copies__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 4 }
+};
+const ProtobufCMessageDescriptor raft__admin__v1__copies__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "raft.admin.v1.Copies",
+  "Copies",
+  "Raft__Admin__V1__Copies",
+  "raft.admin.v1",
+  sizeof(Raft__Admin__V1__Copies),
+  4,
+  raft__admin__v1__copies__field_descriptors,
+  raft__admin__v1__copies__field_indices_by_name,
+  1,  raft__admin__v1__copies__number_ranges,
+  (ProtobufCMessageInit) raft__admin__v1__copies__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor raft__admin__v1__status_response__field_descriptors[33] =
 {
   {
     "id",
@@ -2632,6 +2754,18 @@ static const ProtobufCFieldDescriptor raft__admin__v1__status_response__field_de
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "copies",
+    50,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__StatusResponse, copies),
+    &raft__admin__v1__copies__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__admin__v1__status_response__field_indices_by_name[] = {
   30,   /* field[30] = activity */
@@ -2643,6 +2777,7 @@ static const unsigned raft__admin__v1__status_response__field_indices_by_name[] 
   26,   /* field[26] = compared_index */
   15,   /* field[15] = configuration_index */
   14,   /* field[14] = configuration_term */
+  32,   /* field[32] = copies */
   25,   /* field[25] = differing_members */
   18,   /* field[18] = failure_tolerance */
   19,   /* field[19] = has_failure_tolerance */
@@ -2672,7 +2807,7 @@ static const ProtobufCIntRange raft__admin__v1__status_response__number_ranges[3
   { 1, 0 },
   { 40, 25 },
   { 48, 30 },
-  { 0, 32 }
+  { 0, 33 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__status_response__descriptor =
 {
@@ -2682,7 +2817,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__status_response__descriptor =
   "Raft__Admin__V1__StatusResponse",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__StatusResponse),
-  32,
+  33,
   raft__admin__v1__status_response__field_descriptors,
   raft__admin__v1__status_response__field_indices_by_name,
   3,  raft__admin__v1__status_response__number_ranges,
@@ -3413,9 +3548,29 @@ const ProtobufCMessageDescriptor raft__admin__v1__change_membership_request__des
   (ProtobufCMessageInit) raft__admin__v1__change_membership_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-#define raft__admin__v1__change_membership_response__field_descriptors NULL
-#define raft__admin__v1__change_membership_response__field_indices_by_name NULL
-#define raft__admin__v1__change_membership_response__number_ranges NULL
+static const ProtobufCFieldDescriptor raft__admin__v1__change_membership_response__field_descriptors[1] =
+{
+  {
+    "has_recorded_place",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__ChangeMembershipResponse, has_recorded_place),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned raft__admin__v1__change_membership_response__field_indices_by_name[] = {
+  0,   /* field[0] = has_recorded_place */
+};
+static const ProtobufCIntRange raft__admin__v1__change_membership_response__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 1 }
+};
 const ProtobufCMessageDescriptor raft__admin__v1__change_membership_response__descriptor =
 {
   PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
@@ -3424,10 +3579,10 @@ const ProtobufCMessageDescriptor raft__admin__v1__change_membership_response__de
   "Raft__Admin__V1__ChangeMembershipResponse",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__ChangeMembershipResponse),
-  0,
+  1,
   raft__admin__v1__change_membership_response__field_descriptors,
   raft__admin__v1__change_membership_response__field_indices_by_name,
-  0,  raft__admin__v1__change_membership_response__number_ranges,
+  1,  raft__admin__v1__change_membership_response__number_ranges,
   (ProtobufCMessageInit) raft__admin__v1__change_membership_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };

@@ -222,7 +222,7 @@ public final class KeyValueClient: Sendable {
 
     /// Reads one piece of a snapshot from one node. To read a whole snapshot, use ``SnapshotDownload``.
     ///
-    /// Needs a certificate of role `admin`.
+    /// Needs a certificate of role `admin`. A witness refuses, because it holds no data.
     ///
     /// - Parameter offset: the position in the snapshot at which the piece begins.
     public func readSnapshot(
@@ -264,7 +264,8 @@ public final class KeyValueClient: Sendable {
     ///
     /// - Parameters:
     ///   - waiting: for an added learner, whether to wait until it has caught up and can be promoted.
-    ///   - forced: whether to make the change even if no majority of the new voters answers. Otherwise it is refused.
+    ///   - forced: whether to make the change even if no majority of the new voters answers, or too few zones for the
+    ///     copies of each write. Otherwise it is refused.
     ///   - seen: makes the change only if the members are still those of this entry: see
     ///     ``MemberStatus/configuration``.
     public func changeMembership(
@@ -275,14 +276,15 @@ public final class KeyValueClient: Sendable {
             .membership(request), waiting: waiting, forced: forced, ifUnchangedSince: seen, timeout: timeout)
     }
 
+    @discardableResult
     package func change(
         _ request: ConfigurationRequest, waiting: Bool = false, forced: Bool = false,
         ifUnchangedSince seen: LogID? = nil,
         timeout: Duration? = nil
-    ) async throws(RaftClientError) {
+    ) async throws(RaftClientError) -> ChangeMembershipResponse {
         let request = ChangeMembershipRequest(request, waiting: waiting, forced: forced, ifUnchangedSince: seen)
-        try await call(ClientMethods.changeMembership, request.encoded(), isRead: false, timeout) {
-            bytes throws(RPCStatus) in _ = try ChangeMembershipResponse(decoding: bytes)
+        return try await call(ClientMethods.changeMembership, request.encoded(), isRead: false, timeout) {
+            bytes throws(RPCStatus) in try ChangeMembershipResponse(decoding: bytes)
         }
     }
 

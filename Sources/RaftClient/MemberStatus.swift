@@ -147,6 +147,8 @@ public struct MemberStatus: Hashable, Sendable {
     /// The number of further voters that may fail before nothing can be committed; negative if too few answer. Set only
     /// by a leader.
     public var failureTolerance: Int?
+    /// On which disks the acknowledged writes are. Set only by the leader of a cluster in which a witness votes.
+    public var copies: CopyStatus?
     /// The leadership transfer in progress; nil if there is none. Set only by a leader.
     public var transfer: Transfer?
     /// The members whose state differs from that of most others, although they have applied the same entries. Set only

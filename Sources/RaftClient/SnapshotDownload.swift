@@ -26,9 +26,9 @@ public struct SnapshotDownload {
 
     /// Reads the next piece. Returns nil at the end. A piece is empty only if the whole snapshot is.
     ///
-    /// - Throws: ``RaftClientError/Code/refused`` if the node no longer has the snapshot or cannot read it: start again
-    ///   with another one. ``RaftClientError/Code/unavailable`` if the node did not answer within the timeout: this
-    ///   method may be called again.
+    /// - Throws: ``RaftClientError/Code/refused`` if the node is a witness, no longer has the snapshot or cannot read
+    ///   it: start again with another one. ``RaftClientError/Code/unavailable`` if the node did not answer within the
+    ///   timeout: this method may be called again.
     public mutating func next() async throws(RaftClientError) -> SnapshotPiece? {
         if let manifest, offset == manifest.byteCount { return nil }
         let deadline = client.clock.now + timeout
@@ -55,6 +55,8 @@ public struct SnapshotDownload {
         guard piece.manifest.id == id, manifest == nil || manifest == piece.manifest else {
             throw RaftClientError(.refused, "\(endpoint): requested snapshot \(id), but received \(piece.manifest)")
         }
+        // A witness of an earlier release sends its snapshot.
+        if let reason = piece.manifest.unfitnessAsBackup { throw RaftClientError(.refused, "\(endpoint): \(reason)") }
         let left = piece.manifest.byteCount - offset
         guard piece.bytes.count <= left, !piece.bytes.isEmpty || left == 0 else {
             throw RaftClientError(

@@ -8,7 +8,7 @@ struct CatchUp {
 
     /// Returns nil unless the request adds a member.
     init?(_ request: ConfigurationRequest) {
-        guard case .membership(.add(let node, _, _)) = request else { return nil }
+        guard case .add(let node, _, _)? = request.membership else { return nil }
         self.node = node
         self.request = request
     }
@@ -35,7 +35,8 @@ struct CatchUp {
             guard left > .zero else { throw timeout(row) }
             do throws(RaftClientError) {
                 // Without the condition, the request would add a node again that somebody has just removed.
-                return try await client.change(request, waiting: true, ifUnchangedSince: members.entry, timeout: left)
+                try await client.change(request, waiting: true, ifUnchangedSince: members.entry, timeout: left)
+                return
             } catch {
                 failure = RaftClientError(.outcomeUnknown, error.message)
             }

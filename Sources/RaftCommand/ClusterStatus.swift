@@ -116,6 +116,7 @@ struct ClusterStatus: Hashable {
                             .init("noLeaderReason", .string(node.status?.noLeaderReason)),
                         ])
                     })),
+            .init("copies", leading?.copies?.json ?? .null),
         ])
     }
 
@@ -193,6 +194,7 @@ struct ClusterStatus: Hashable {
         if let leading, let count = leading.failureTolerance {
             notes.append(Self.note(ofTolerance: count, zones: leading.policy.durableZones))
         }
+        if let warning = leading?.copies?.warning { notes.append(warning) }
         if !differing.isEmpty {
             let list = differing.map { "node \($0)" }.joined(separator: ", ")
             notes.append("\(list): the state differs from that of the other members; see the leader's log")

@@ -51,8 +51,11 @@ struct MemberView: Hashable {
     var policy: ClusterConfiguration.Policy
     /// The time for which a leader gets its lease; nil if leases are forbidden.
     var leaseWindow: Duration?
-    /// The failure tolerance that the leader reports; nil if it reports none.
-    private var reportedTolerance: Int?
+    /// How many more voters may fail before writes stop; nil until a leader reports it. Only the leader knows which
+    /// members hold the writes.
+    var failureTolerance: Int?
+    /// On which disks the acknowledged writes are; nil without a leader or a witness.
+    var copies: CopyStatus?
 
     init(_ status: ClusterStatus) {
         cluster = status.cluster
@@ -65,7 +68,8 @@ struct MemberView: Hashable {
         isJoint = source?.isJoint ?? false
         policy = source?.policy ?? .init()
         leaseWindow = source?.leaseWindow
-        reportedTolerance = leading?.failureTolerance
+        failureTolerance = leading?.failureTolerance
+        copies = leading?.copies
         rows = (source?.members ?? []).map { member in
             let peer = leading?.peers.first { $0.id == member.id }
             let isLeader = member.id == leading?.id
@@ -86,14 +90,6 @@ struct MemberView: Hashable {
                 incompatibility: peer?.incompatibility, zone: member.zone, roundTrip: peer?.roundTrip,
                 isWitness: member.isWitness)
         }
-    }
-
-    /// How many more voters may fail before writes stop; nil without a leader.
-    var failureTolerance: Int? {
-        if let reportedTolerance { return reportedTolerance }
-        guard leader != nil, !isJoint else { return nil }
-        let voters = rows.filter(\.isVoter)
-        return voters.count { $0.isReachable == true } - VoterQuorum.majority(of: voters.count)
     }
 
     var table: Table {
@@ -137,7 +133,9 @@ struct MemberView: Hashable {
         if leader == nil { notes.append("no leader") }
         notes += policyNotes
         if let timeout = policy.timing?.electionTimeout.lowerBound {
-            notes.append("the election timeout is \(timeout.formatted), derived from the round trips")
+            notes.append(
+                "the election timeout is \(timeout.formatted), derived from the round trips; timers that a node is started with win"
+            )
         }
         if let failureTolerance {
             notes.append(ClusterStatus.note(ofTolerance: failureTolerance, zones: policy.durableZones))
@@ -145,22 +143,24 @@ struct MemberView: Hashable {
         return notes + problems()
     }
 
-    /// The members that the leader cannot reach or send entries to, and why; those that share an address; and the
-    /// ``zoneProblems``.
+    /// Writes that are on too few disks; the members that the leader cannot reach or send entries to, and why; those that
+    /// share an address; and the ``zoneProblems``.
     ///
     /// - Parameter moved: a member whose address has just changed, so that the reason is still about the old one.
     func problems(besides moved: NodeID? = nil) -> [String] {
-        rows.filter { $0.id != moved?.rawValue }.flatMap { row in
+        let disks: [String] = copies?.warning.map { [$0] } ?? []
+        let unreached: [String] = rows.filter { $0.id != moved?.rawValue }.flatMap { row in
             [
                 row.failure.map { "node \(row.id) cannot be reached: \($0)" },
                 row.incompatibility.map { "node \(row.id) gets no entries: it \($0)" },
             ].compactMap(\.self)
         }
-            + rows.compactMap { row in
-                rows.first { $0.id < row.id && $0.address == row.address }.map {
-                    "nodes \($0.id) and \(row.id) both have the address \(row.address); move or remove one of them"
-                }
-            } + zoneProblems
+        let shared: [String] = rows.compactMap { row in
+            rows.first { $0.id < row.id && $0.address == row.address }.map {
+                "nodes \($0.id) and \(row.id) both have the address \(row.address); move or remove one of them"
+            }
+        }
+        return disks + unreached + shared + zoneProblems
     }
 
     /// Zones that are probably not what the operator meant.
@@ -174,7 +174,24 @@ struct MemberView: Hashable {
         if let zone = policy.preferredZone, let problem = Self.problem(ofPreferredZone: zone, among: rows) {
             problems.append(problem)
         }
+        if let problemOfUnplaced { problems.append(problemOfUnplaced) }
         return problems
+    }
+
+    /// Names the members that count for no zone while writes need several. Earlier releases counted them as one more zone.
+    private var problemOfUnplaced: String? {
+        let wanted = policy.durableZones
+        let data = rows.filter { !$0.isWitness }
+        let unplaced = data.filter { $0.zone == nil }.map { NodeID($0.id) }
+        guard wanted > 1, !unplaced.isEmpty else { return nil }
+        let fact =
+            unplaced.named
+            + (unplaced.count == 1 ? " has no recorded zone and counts" : " have no recorded zone and count")
+            + " for none"
+        let count = Set(data.compactMap(\.zone)).count
+        guard count < wanted else { return "\(fact); record it with `raft member zone`" }
+        return
+            "writes stop: each needs copies in \(wanted) zones, but the members with data are in \(count); \(fact). Run `raft member copies 1`, then `raft member zone` for each, then `raft member copies \(wanted)`"
     }
 
     /// Why the leader cannot be in its preferred zone; nil if it can.
@@ -214,6 +231,7 @@ struct MemberView: Hashable {
                                 "roundTripMicroseconds", .number(row.roundTrip.map { UInt64($0 / .microseconds(1)) })),
                         ])
                     })),
+            .init("copies", copies?.json ?? .null),
         ])
     }
 }

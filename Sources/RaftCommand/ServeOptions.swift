@@ -88,17 +88,17 @@ struct ServeOptions: ParsableArguments {
     var join = false
     @Option(
         help: ArgumentHelp(
-            "Start an election after hearing no leader for this long, such as 1500ms; the node waits a random time between this and twice this. Default: the leader derives it from the round trips between the members.  [RAFT_ELECTION_TIMEOUT]",
+            "Start an election after hearing no leader for this long, such as 1500ms; the node waits a random time between this and twice this. It wins over the timers that the cluster has recorded. Default: the leader derives it from the round trips between the members.  [RAFT_ELECTION_TIMEOUT]",
             valueName: "time"))
     var electionTimeout: String?
     @Option(
         help: ArgumentHelp(
-            "The interval between a leader's heartbeats; less than half the election timeout. Default: derived, like the election timeout; 100ms if that is given.  [RAFT_HEARTBEAT]",
+            "The interval between a leader's heartbeats; less than half the election timeout. Giving it also fixes the election timeout, at 1s unless that is given. Default: derived, like the election timeout; 100ms if that is given.  [RAFT_HEARTBEAT]",
             valueName: "time"))
     var heartbeat: String?
     @Option(
         help: ArgumentHelp(
-            "The shortest election timeout that the leader may derive from the round trips. Raise it if nodes often stall for longer. Default: 400ms.  [RAFT_MIN_ELECTION_TIMEOUT]",
+            "The shortest election timeout that the leader may derive from the round trips. This node never waits less, whatever the cluster has recorded. Raise it if nodes often stall for longer. Default: 400ms.  [RAFT_MIN_ELECTION_TIMEOUT]",
             valueName: "time"))
     var minElectionTimeout: String?
     @Option(

@@ -17,6 +17,16 @@ extension RPCServer {
             try HTTP1Pipeline.add(to: channel, connection, services)
         }
     }
+
+    /// Closes the connections of etcd's clients before their first call, so that they use the other members.
+    ///
+    /// An error in the answers would not be enough: clients do not repeat a write that has reached a server. A refused
+    /// handshake would count against the client's address, from which members may connect, too.
+    package func refuseEtcd() {
+        for name in ["h2", "http/1.1"] {
+            serve(protocol: name, to: Callers.all) { _, channel in channel.close(promise: nil) }
+        }
+    }
 }
 
 enum HTTP2Pipeline {

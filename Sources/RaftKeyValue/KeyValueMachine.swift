@@ -45,6 +45,9 @@ public final class KeyValueMachine: StateMachine {
     package var observer: (@Sendable (StateEvent) -> Void)?
     /// Set if a new cluster will begin with the snapshots of this state.
     package var takeover: StateTakeover?
+    /// Whether this is the state of a witness, which accepts a snapshot without state. Until the cluster has recorded the
+    /// witness, it gets commands and snapshots like any member, and may still be started as one.
+    package var isWitness = false
 
     /// Opens the state in `directory`, which is created if it does not exist. The caller must ensure that no other
     /// process uses it.
@@ -263,6 +266,16 @@ public final class KeyValueMachine: StateMachine {
     public func restore(
         _ contents: inout SnapshotContents, through last: LogID, sessions: [SessionRecord]
     ) throws {
+        // The pieces may have any length, so the header may span several.
+        var bytes: [UInt8] = []
+        while bytes.count < KeyValueRecord.header.count, let piece = try contents.next() { bytes += piece }
+        var restored = RestoredState()
+        if bytes.isEmpty {
+            guard isWitness else { throw KeyValueRecord.missingState }
+            restored.note(.compacted(0))
+        } else {
+            try KeyValueRecord.takeHeader(from: &bytes)
+        }
         lastApplied = nil
         environment = nil
         try Self.removeFiles(in: directory)
@@ -270,12 +283,6 @@ public final class KeyValueMachine: StateMachine {
         let fresh = try Environment(
             marker: marker, initialMapBytes: initialMapBytes, maximumMapBytes: maximumMapBytes,
             background: background)
-        // The pieces may have any length, so the header may span several.
-        var bytes: [UInt8] = []
-        while bytes.count < KeyValueRecord.header.count, let piece = try contents.next() { bytes += piece }
-        // A witness gets snapshots without state.
-        if !bytes.isEmpty { try KeyValueRecord.takeHeader(from: &bytes) }
-        var restored = RestoredState()
         while true {
             // Decode first and write later, because a write may be repeated with a larger map.
             var records: [KeyValueRecord] = []

@@ -133,6 +133,11 @@ enum KeyValueRecord {
         bytes += key
     }
 
+    /// The error for a snapshot without any bytes. Even a state without keys has a header.
+    static var missingState: RaftError {
+        RaftError(.corrupt, "the snapshot has no state: it is that of a witness; use one from another member")
+    }
+
     /// Removes the header from the front of `bytes`.
     ///
     /// - Throws: ``RaftError/Code/corrupt`` if it is not the header of this version.

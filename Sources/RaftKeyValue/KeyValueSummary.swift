@@ -10,13 +10,15 @@ package struct KeyValueSummary: Hashable, Sendable {
     /// Reads a whole snapshot, and verifies the checksum of every byte.
     ///
     /// - Parameter progress: called with the number of bytes read so far.
-    /// - Throws: ``RaftError/Code/corrupt`` if the snapshot is damaged, or belongs to another state machine or version;
-    ///   ``RaftError/Code/storage``.
+    /// - Throws: ``RaftError/Code/corrupt`` if the snapshot is damaged, or belongs to a witness or to another state
+    ///   machine or version; ``RaftError/Code/storage``.
     package init(of snapshot: any SnapshotReader, progress: (Int) -> Void = { _ in }) throws(RaftError) {
         do { try read(snapshot, progress) } catch { throw RaftError(error, or: .storage) }
     }
 
     private mutating func read(_ snapshot: any SnapshotReader, _ progress: (Int) -> Void) throws {
+        if let reason = snapshot.manifest.unfitnessAsBackup { throw RaftError(.corrupt, reason) }
+        guard snapshot.manifest.byteCount > 0 else { throw KeyValueRecord.missingState }
         var contents = SnapshotContents(snapshot)
         // The clients' sessions come first.
         var skipped = Int(clamping: snapshot.manifest.sessionBytes)

@@ -14,6 +14,7 @@ struct AdminService: Sendable {
     let backups: BackupMaker?
     /// Gives the other members their turns to make a backup.
     let backupTurns: BackupTurns
+    let isWitness: Bool
     let now: @Sendable () -> Instant
 
     func offer(on server: RPCServer) {
@@ -34,12 +35,14 @@ struct AdminService: Sendable {
         table.registerForwardable(ClientMethods.changeMembership) { call in
             do throws(RPCStatus) {
                 let change = try ChangeMembershipRequest(decoding: call.request)
+                let request = Self.recordable(change.request, in: node.status.configuration)
+                let recordsPlace = if case .add = request { true } else { false }
                 node.membership.perform(
-                    change.request, blocking: change.waiting, forced: change.forced, ifUnchangedSince: change.seen,
+                    request, blocking: change.waiting, forced: change.forced, ifUnchangedSince: change.seen,
                     timeout: call.timeout
                 ) { result in
                     switch result {
-                    case .success: call.respond(ChangeMembershipResponse().encoded())
+                    case .success: call.respond(ChangeMembershipResponse(hasRecordedPlace: recordsPlace).encoded())
                     case .failure(let error): call.fail(RPCStatus(error))
                     }
                 }
@@ -66,6 +69,7 @@ struct AdminService: Sendable {
         table.register(ClientMethods.readSnapshot) { call in
             do throws(RPCStatus) {
                 let request = try ReadSnapshotRequest(decoding: call.request)
+                guard !isWitness else { throw Witness.refusalOfBackup(by: node.status.id) }
                 snapshots.read(request.id, at: request.offset) { result in
                     switch result {
                     case .success(let piece): call.respond(piece.encoded())
@@ -140,6 +144,14 @@ struct AdminService: Sendable {
 }
 
 extension AdminService {
+    /// A cluster of the first version can add a member, but cannot record its place. The answer says so.
+    private static func recordable(
+        _ request: ConfigurationRequest, in configuration: ClusterConfiguration?
+    ) -> ConfigurationRequest {
+        guard let configuration, configuration.policy.version < .places else { return request }
+        return request.membership.map { .membership($0) } ?? request
+    }
+
     private static func answer(_ call: ServerCall, _ result: Result<SnapshotManifest, RaftError>) {
         switch result {
         case .success(let manifest):
@@ -192,6 +204,7 @@ extension MemberStatus {
             failureTolerance: status.failureTolerance,
             transfer: status.transfer.map { Transfer(target: $0.target, isTold: $0.isTold, lag: $0.lag) },
             logShortage: status.logShortage?.message, stopReason: status.stopReason?.message)
+        copies = status.copies
         differingMembers = status.differingMembers
         comparedIndex = status.comparedIndex
         noLeaderReason = status.noLeaderReason

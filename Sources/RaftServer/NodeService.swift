@@ -172,6 +172,7 @@ public final class NodeService: Sendable {
             let machine: KeyValueMachine
             do {
                 recovered = try log.open()
+                if configuration.isWitness { try Witness.repair(configuration.data, recovered, logger) }
                 let snapshot = try SnapshotDirectory.inspect(configuration.data, verifies: false)
                     .lazy.compactMap { try? $0.manifest.get() }.first
                 (settings.addresses, settings.addressesAreOld) = try StartupChecks.newAddresses(
@@ -179,10 +180,15 @@ public final class NodeService: Sendable {
                 let newest = try ClusterConfiguration.newest(recovered.configurations, snapshot: snapshot)
                 let incarnation = directory.identity.incarnation
                 try StartupChecks.witness(configuration, incarnation, in: newest)
+                try StartupChecks.data(configuration, snapshot)
                 for warning in StartupChecks.warnings(configuration, incarnation, in: newest) {
                     logger.warning("\(warning)")
                 }
-                machine = try KeyValueMachine(directory: configuration.data + "/state", background: preparation)
+                let state = configuration.data + "/state"
+                // A witness may still have keys from before it was recorded.
+                if snapshot?.byteCount == 0 { try KeyValueMachine.erase(directory: state) }
+                machine = try KeyValueMachine(directory: state, background: preparation)
+                machine.isWitness = configuration.isWitness
                 try machine.discard(ifAbove: recovered.last)
             } catch {
                 log.close()
@@ -240,9 +246,10 @@ public final class NodeService: Sendable {
             }
             relay.set(front)
             let isWitness = configuration.isWitness
-            server.serve(
-                .client, isWitness ? front.table.refusing { [weak node] in Self.refusal(of: node) } : front.table)
-            if !isWitness {
+            server.serve(.client, isWitness ? Witness.refusing(front.table, of: node) : front.table)
+            if isWitness {
+                server.refuseEtcd()
+            } else {
                 let store = EtcdStore(
                     node: node, front, cluster: configuration.cluster,
                     maximumValueBytes: configuration.maximumValueBytes, on: loop.eventLoop
@@ -264,7 +271,7 @@ public final class NodeService: Sendable {
                 node: node, snapshots: SnapshotReads(snapshots, on: loops.reads), tls: tls,
                 certificates: certificates.watcher,
                 activity: { [weak server] in server.map { activity.report($0, directory) } },
-                backups: backups?.maker, backupTurns: turns, now: { loop.now }
+                backups: backups?.maker, backupTurns: turns, isWitness: isWitness, now: { loop.now }
             ).offer(on: server)
             try await node.start()
             let periodicTasks = PeriodicTasks(front, backups, placement, node, on: loop)
@@ -282,18 +289,6 @@ public final class NodeService: Sendable {
             directory.close()
             throw RaftError(error, or: .storage)
         }
-    }
-
-    /// The answer of a witness to every client: it has no data, but knows who leads.
-    private static func refusal(of witness: RaftNode<KeyValueMachine>?) -> RPCStatus {
-        let status = witness?.status
-        if let status, let reason = status.noLeaderReason {
-            return RPCStatus(RaftError(.notLeader, "node \(status.id), a witness, knows no leader: \(reason)"))
-        }
-        return RPCStatus(
-            RaftError(
-                .notLeader, "node \(status?.id ?? 0) is a witness and holds no data; ask another member",
-                leader: status?.leader))
     }
 
     /// Waits until the node has stopped, and closes everything that it used.

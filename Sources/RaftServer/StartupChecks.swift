@@ -62,6 +62,17 @@ enum StartupChecks {
         )
     }
 
+    /// Checks that the directory of a witness is not started as that of a member with data.
+    ///
+    /// - Parameter snapshot: the newest one. Only that of a witness has no bytes.
+    static func data(_ configuration: ServerConfiguration, _ snapshot: SnapshotManifest?) throws(RaftError) {
+        guard !configuration.isWitness, snapshot?.byteCount == 0 else { return }
+        throw RaftError(
+            .invalidConfiguration,
+            "node \(configuration.id) is a witness of this cluster and has no data; start it with --witness, or remove it and add it again with an empty data directory"
+        )
+    }
+
     /// What an operator should know when a node starts with these settings on the data of this cluster.
     static func warnings(
         _ configuration: ServerConfiguration, _ incarnation: Incarnation, in newest: ClusterConfiguration?

@@ -126,6 +126,7 @@ struct ClientProtocolTests {
         alone.peers[0].failure = "refused"
         alone.peers[0].incompatibility = "can read cluster version 1"
         alone.supportedVersion = .places
+        alone.copies = CopyStatus(holders: [1, NodeID(.max)], usualCount: 3, absent: [3], catchingUp: [4])
         alone.leaseWindow = .milliseconds(900)
         #expect(try MemberStatus(decoding: alone.encoded()) == alone)
         var stopped = Self.status
@@ -244,6 +245,8 @@ struct ClientProtocolTests {
         let waiting = ChangeMembershipRequest(.membership(all[0]), waiting: true)
         #expect(try ChangeMembershipRequest(decoding: waiting.encoded()) == waiting)
         #expect(try ChangeMembershipResponse(decoding: ChangeMembershipResponse().encoded()) == .init())
+        let placed = ChangeMembershipResponse(hasRecordedPlace: true)
+        #expect(try ChangeMembershipResponse(decoding: placed.encoded()) == placed)
         // The decoder refuses what no configuration can contain, and the encoder does not trap on it.
         #expect(throws: RPCStatus.self) {
             try ChangeMembershipRequest(decoding: ChangeMembershipRequest(.membership(all[1])).encoded())

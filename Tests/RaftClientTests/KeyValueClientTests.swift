@@ -545,6 +545,21 @@ struct KeyValueClientTests {
         #expect(cluster.connected == ["b", "c"])
     }
 
+    @Test(
+        "A member is added with its zone in one request, or in two if the leader ignores it", arguments: [true, false])
+    func addsMember(isRecorded: Bool) async throws {
+        let cluster = FakeCluster()
+        let requests = Locked<[ConfigurationRequest]>([])
+        cluster.node("a") { _, request, _ throws(RPCStatus) in
+            let change = try ChangeMembershipRequest(decoding: request)
+            requests.withLock { $0.append(change.request) }
+            return ChangeMembershipResponse(hasRecordedPlace: isRecorded).encoded()
+        }
+        try await cluster.client().addMember(4, at: "d:1", zone: "oslo", isWitness: true)
+        let add = ConfigurationRequest.add(4, address: "d:1", promotedWhenReady: nil, zone: "oslo", isWitness: true)
+        #expect(requests.withLock { $0 } == (isRecorded ? [add] : [add, .zone(4, "oslo")]))
+    }
+
     @Test("A complete membership change is sent to the leader, and waits while another change is in progress")
     func changesMembers() async throws {
         let cluster = FakeCluster()

@@ -8,7 +8,7 @@ import Testing
 struct MemberViewTests {
     static func status(
         _ id: NodeID, _ role: String, isJoint: Bool = false, voters: [NodeID] = [1, 2, 3], learners: [NodeID] = [4],
-        peers: [MemberStatus.Peer] = []
+        peers: [MemberStatus.Peer] = [], tolerance: Int? = nil
     ) -> MemberStatus {
         MemberStatus(
             id: id, cluster: "test", role: role, term: 3, leader: nil, last: LogID(term: 3, index: 50), commit: 50,
@@ -17,7 +17,8 @@ struct MemberViewTests {
                 .init(
                     id: $0, address: "n\($0):1", isVoter: voters.contains($0),
                     incarnation: $0 == 1 ? Incarnation(rawValue: 7) : nil)
-            }, configuration: LogID(term: 3, index: 41), isJoint: isJoint, peers: peers, stopReason: nil)
+            }, configuration: LogID(term: 3, index: 41), isJoint: isJoint, peers: peers,
+            failureTolerance: tolerance, stopReason: nil)
     }
 
     static func view(_ statuses: MemberStatus...) -> MemberView {
@@ -32,7 +33,7 @@ struct MemberViewTests {
                     id: 2, matchIndex: 50, isReachable: true, heardBefore: .milliseconds(20), steadyFor: .seconds(9)),
                 .init(id: 3, matchIndex: 20, isReachable: false, heardBefore: .seconds(7)),
                 .init(id: 4, matchIndex: 48, isReachable: true),
-            ]),
+            ], tolerance: 0),
         status(2, "follower"))
 
     @Test("A member's lag is unknown until the leader has heard of its log on the current connection")
@@ -154,7 +155,9 @@ struct MemberViewTests {
         var status = Self.status(1, "leader")
         status.policy.timing = .init(
             heartbeatInterval: .milliseconds(50), electionTimeout: .milliseconds(400)...(.milliseconds(800)))
-        #expect(Self.view(status).notes.contains("the election timeout is 400 ms, derived from the round trips"))
+        let note =
+            "the election timeout is 400 ms, derived from the round trips; timers that a node is started with win"
+        #expect(Self.view(status).notes.contains(note))
     }
 
     @Test("While leases are allowed, their length is shown")
@@ -210,16 +213,55 @@ struct MemberViewTests {
         #expect(view.notes == ["members as of entry 41@3", "no leader"] && view.failureTolerance == nil)
     }
 
-    @Test("The number of voters that may fail follows from the majority, and is not shown during a change of voters")
+    @Test("Only the leader says how many voters may fail: that all of them answer is not enough")
     func tolerance() {
-        let all = (2...5).map { MemberStatus.Peer(id: NodeID(UInt64($0)), matchIndex: 50, isReachable: true) }
-        let five = Self.view(Self.status(1, "leader", voters: [1, 2, 3, 4, 5], learners: [], peers: all))
-        #expect(five.failureTolerance == 2 && five.notes.last == "2 more voters may fail")
-        let four = Self.view(Self.status(1, "leader", voters: [1, 2, 3, 4], learners: [5], peers: all))
-        #expect(four.failureTolerance == 1 && four.notes.last == "1 more voter may fail")
-        let lost = Self.view(Self.status(1, "leader", peers: []))
-        #expect(lost.failureTolerance == -1 && lost.notes.last == "the leader does not reach a majority of the voters")
-        #expect(Self.view(Self.status(1, "leader", isJoint: true, peers: all)).failureTolerance == nil)
+        let all = (2...4).map { MemberStatus.Peer(id: NodeID(UInt64($0)), matchIndex: 50, isReachable: true) }
+        func note(_ tolerance: Int?) -> String? {
+            Self.view(Self.status(1, "leader", peers: all, tolerance: tolerance)).notes.last
+        }
+        #expect(note(2) == "2 more voters may fail")
+        #expect(note(1) == "1 more voter may fail")
+        #expect(note(-1) == "the leader does not reach a majority of the voters")
+        #expect(note(nil) == "members as of entry 41@3")
+    }
+
+    @Test("Status, members and top say when acknowledged writes are on fewer disks than usual")
+    func reducedCopies() {
+        func note(_ copies: CopyStatus) -> String? {
+            var status = Self.status(1, "leader", tolerance: 0)
+            status.copies = copies
+            let cluster = ClusterStatus(cluster: "test", answers: [("n1:1", .success(status))])
+            let last = cluster.notes.last
+            #expect(MemberView(cluster).notes.last == last && TopView(cluster).lines(color: false).last == last)
+            for json in [cluster.json, MemberView(cluster).json, TopView(cluster).json] {
+                #expect(json.text.hasSuffix(#""copies":\#(copies.json.text)}"#))
+            }
+            return last
+        }
+        #expect(note(CopyStatus(holders: [1, 2], usualCount: 2)) == "0 more voters may fail")
+        let catchingUp = CopyStatus(holders: [1], usualCount: 2, catchingUp: [2])
+        #expect(
+            note(catchingUp)
+                == "acknowledged writes are on one disk only (node 1), instead of 2; node 2 is catching up, and new writes wait for it"
+        )
+        #expect(catchingUp.json.text == #"{"reduced":true,"holders":[1],"usualCount":2,"absent":[],"catchingUp":[2]}"#)
+        #expect(
+            note(CopyStatus(holders: [1, 2], usualCount: 3, absent: [3, 4]))
+                == "acknowledged writes are on 2 disks only (nodes 1, 2), instead of 3; nodes 3, 4 are absent")
+    }
+
+    @Test("If writes stop because members without a zone count for none, the status names them and the way out")
+    func unplaced() {
+        var status = Self.status(1, "leader", learners: [], tolerance: -1)
+        status.policy.durableZones = 2
+        status.members[0].zone = "a"
+        func note() -> String? { ClusterStatus(cluster: "test", answers: [("n1:1", .success(status))]).notes.last }
+        #expect(
+            note()
+                == "writes stop: each needs copies in 2 zones, but the members with data are in 1; nodes 2, 3 have no recorded zone and count for none. Run `raft member copies 1`, then `raft member zone` for each, then `raft member copies 2`"
+        )
+        status.members[1].zone = "b"
+        #expect(note() == "node 3 has no recorded zone and counts for none; record it with `raft member zone`")
     }
 
     @Test("While too few zones answer for the copies of a write, the notes say what is missing")
@@ -227,13 +269,14 @@ struct MemberViewTests {
         var status = Self.status(1, "leader")
         status.failureTolerance = -1
         status.policy.durableZones = 2
+        for (at, zone) in ["a", "a", "b", "b"].enumerated() { status.members[at].zone = zone }
         let note = "copies in 2 zones; to go on without a lost zone, lower the number with `raft member copies`"
         #expect(Self.view(status).notes.last?.hasSuffix(note) == true)
         let cluster = ClusterStatus(cluster: "test", answers: [("n1:1", .success(status))])
         #expect(cluster.notes.last?.hasSuffix(note) == true)
     }
 
-    @Test("The leader's own failure tolerance takes precedence over an estimate, also during a change of voters")
+    @Test("The leader's failure tolerance is shown, also during a change of voters")
     func reported() {
         var status = Self.status(1, "leader", isJoint: true, peers: [])
         status.failureTolerance = 1

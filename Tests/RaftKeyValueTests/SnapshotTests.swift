@@ -40,6 +40,24 @@ struct SnapshotTests {
         #expect(try again.dump().count == Int(count) + 1)
     }
 
+    @Test("Only a witness takes a snapshot without state; any other member keeps its state")
+    func withoutState() throws {
+        let last = LogID(term: 4, index: 9)
+        let reader = try store(StateSnapshot { _ in }, through: last)
+        let machine = try KeyValueMachine(in: directory, "state")
+        try machine.run(from: 1, [.put("a", "1")])
+        var contents = SnapshotContents(reader)
+        let refusal = #expect(throws: RaftError.self) { try machine.restore(&contents, through: last) }
+        #expect(refusal?.message.contains("that of a witness") == true)
+        #expect(throws: RaftError.self) { try KeyValueSummary(of: reader) }
+        #expect(try machine.value("a") == "1")
+
+        machine.isWitness = true
+        contents = SnapshotContents(reader)
+        try machine.restore(&contents, through: last)
+        #expect(try machine.dump().isEmpty && machine.lastApplied == last)
+    }
+
     @Test("A snapshot shows the state at its beginning, although writes continue while it is written")
     func view() throws {
         let source = try KeyValueMachine(in: directory, "source", mapBytes: 8 << 20)

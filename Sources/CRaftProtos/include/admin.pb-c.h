@@ -22,6 +22,7 @@ typedef struct Raft__Admin__V1__Policy Raft__Admin__V1__Policy;
 typedef struct Raft__Admin__V1__Certificates Raft__Admin__V1__Certificates;
 typedef struct Raft__Admin__V1__Activity Raft__Admin__V1__Activity;
 typedef struct Raft__Admin__V1__Backups Raft__Admin__V1__Backups;
+typedef struct Raft__Admin__V1__Copies Raft__Admin__V1__Copies;
 typedef struct Raft__Admin__V1__StatusResponse Raft__Admin__V1__StatusResponse;
 typedef struct Raft__Admin__V1__ReloadCertificatesRequest Raft__Admin__V1__ReloadCertificatesRequest;
 typedef struct Raft__Admin__V1__ReloadCertificatesResponse Raft__Admin__V1__ReloadCertificatesResponse;
@@ -285,6 +286,31 @@ struct  Raft__Admin__V1__Backups
 
 
 /*
+ * On which disks the acknowledged writes of a cluster with a witness are.
+ */
+struct  Raft__Admin__V1__Copies
+{
+  ProtobufCMessage base;
+  /*
+   * The voters with data that hold every acknowledged write, and how many do while none is absent.
+   */
+  size_t n_holders;
+  uint64_t *holders;
+  uint32_t usual_count;
+  /*
+   * The voters with data that are silent or store nothing, and those that answer but lack acknowledged writes.
+   */
+  size_t n_absent;
+  uint64_t *absent;
+  size_t n_catching_up;
+  uint64_t *catching_up;
+};
+#define RAFT__ADMIN__V1__COPIES__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__copies__descriptor) \
+    , 0,NULL, 0, 0,NULL, 0,NULL }
+
+
+/*
  * The node's own view of its state. Every node answers, with or without a leader.
  */
 struct  Raft__Admin__V1__StatusResponse
@@ -380,10 +406,14 @@ struct  Raft__Admin__V1__StatusResponse
    * Only on a node that makes regular backups.
    */
   Raft__Admin__V1__Backups *backups;
+  /*
+   * Only on the leader of a cluster in which a witness votes.
+   */
+  Raft__Admin__V1__Copies *copies;
 };
 #define RAFT__ADMIN__V1__STATUS_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__status_response__descriptor) \
-    , 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, 0,NULL, 0,NULL, (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, NULL, 0,NULL, 0, (char *)protobuf_c_empty_string, NULL, 0, NULL, NULL }
+    , 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, 0,NULL, 0,NULL, (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, NULL, 0,NULL, 0, (char *)protobuf_c_empty_string, NULL, 0, NULL, NULL, NULL }
 
 
 /*
@@ -579,10 +609,15 @@ struct  Raft__Admin__V1__ChangeMembershipRequest
 struct  Raft__Admin__V1__ChangeMembershipResponse
 {
   ProtobufCMessage base;
+  /*
+   * Whether the zone and the witness flag of an AddMember are recorded. False from earlier releases, and in a cluster of
+   * version 1: then only the member was added.
+   */
+  protobuf_c_boolean has_recorded_place;
 };
 #define RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__change_membership_response__descriptor) \
-     }
+    , 0 }
 
 
 /*
@@ -639,7 +674,7 @@ struct  Raft__Admin__V1__SnapshotResponse
 
 /*
  * Reads a piece of one of this node's snapshots. The node keeps the snapshot for a while after the last such request,
- * even when a newer one has replaced it. Every node answers, with or without a leader.
+ * even when a newer one has replaced it. Every node but a witness answers, with or without a leader.
  */
 struct  Raft__Admin__V1__ReadSnapshotRequest
 {
@@ -925,6 +960,25 @@ Raft__Admin__V1__Backups *
                       const uint8_t       *data);
 void   raft__admin__v1__backups__free_unpacked
                      (Raft__Admin__V1__Backups *message,
+                      ProtobufCAllocator *allocator);
+/* Raft__Admin__V1__Copies methods */
+void   raft__admin__v1__copies__init
+                     (Raft__Admin__V1__Copies         *message);
+size_t raft__admin__v1__copies__get_packed_size
+                     (const Raft__Admin__V1__Copies   *message);
+size_t raft__admin__v1__copies__pack
+                     (const Raft__Admin__V1__Copies   *message,
+                      uint8_t             *out);
+size_t raft__admin__v1__copies__pack_to_buffer
+                     (const Raft__Admin__V1__Copies   *message,
+                      ProtobufCBuffer     *buffer);
+Raft__Admin__V1__Copies *
+       raft__admin__v1__copies__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   raft__admin__v1__copies__free_unpacked
+                     (Raft__Admin__V1__Copies *message,
                       ProtobufCAllocator *allocator);
 /* Raft__Admin__V1__StatusResponse methods */
 void   raft__admin__v1__status_response__init
@@ -1405,6 +1459,9 @@ typedef void (*Raft__Admin__V1__Activity_Closure)
 typedef void (*Raft__Admin__V1__Backups_Closure)
                  (const Raft__Admin__V1__Backups *message,
                   void *closure_data);
+typedef void (*Raft__Admin__V1__Copies_Closure)
+                 (const Raft__Admin__V1__Copies *message,
+                  void *closure_data);
 typedef void (*Raft__Admin__V1__StatusResponse_Closure)
                  (const Raft__Admin__V1__StatusResponse *message,
                   void *closure_data);
@@ -1491,6 +1548,7 @@ extern const ProtobufCMessageDescriptor raft__admin__v1__policy__descriptor;
 extern const ProtobufCMessageDescriptor raft__admin__v1__certificates__descriptor;
 extern const ProtobufCMessageDescriptor raft__admin__v1__activity__descriptor;
 extern const ProtobufCMessageDescriptor raft__admin__v1__backups__descriptor;
+extern const ProtobufCMessageDescriptor raft__admin__v1__copies__descriptor;
 extern const ProtobufCMessageDescriptor raft__admin__v1__status_response__descriptor;
 extern const ProtobufCMessageDescriptor raft__admin__v1__reload_certificates_request__descriptor;
 extern const ProtobufCMessageDescriptor raft__admin__v1__reload_certificates_response__descriptor;

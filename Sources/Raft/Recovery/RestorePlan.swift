@@ -33,12 +33,13 @@ public struct RestorePlan: Hashable, Sendable {
     ///     members, so
     ///     that ids which clients got from one of them are not valid in the next. All members must use the same value.
     /// - Throws: ``RaftError/Code/invalidConfiguration`` if `node` is not in the list, if a member of the list has no
-    ///   vote or is bound to an incarnation, or if there is no index or term after the snapshot.
+    ///   vote or is bound to an incarnation, if a witness has built the snapshot, or if there is no index or term after it.
     public init(
         of source: SnapshotManifest, cluster: String, node: NodeID, members: ClusterConfiguration,
         incarnation: Incarnation, attempt: UInt64 = 1
     ) throws(RaftError) {
         func refuse(_ reason: String) -> RaftError { RaftError(.invalidConfiguration, "restore refused: \(reason)") }
+        if let reason = source.unfitnessAsBackup { throw refuse(reason) }
         let plain = try ClusterConfiguration(
             voters: members.members.map { .init(id: $0.id, address: $0.address) })
         guard members == plain else {

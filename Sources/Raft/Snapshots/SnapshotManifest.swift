@@ -53,6 +53,13 @@ extension SnapshotManifest {
         (manifest.byteCount, manifest.sessionBytes, manifest.checksum) = (0, 0, SnapshotChecksum.of([]))
         return manifest
     }
+
+    /// Why the snapshot cannot serve as a backup: a witness has built it. Nil if it can.
+    package var unfitnessAsBackup: String? {
+        configuration.members.first { $0.isWitness && $0.incarnation == id.builder }.map {
+            "the snapshot is from node \($0.id), a witness, which holds no data; use one from another member"
+        }
+    }
 }
 
 extension SnapshotManifest: CustomStringConvertible {

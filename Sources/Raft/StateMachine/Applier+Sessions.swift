@@ -32,7 +32,7 @@ extension Applier {
         var table = try contents.takeSessions()
         try machine.restore(&contents, through: last, sessions: table.records)
         // Until the configuration says that this node is a witness, it may get a snapshot with state.
-        if settings.isWitness { table = SessionTable() }
+        if settings.isWitness, codec == nil { table = SessionTable() }
         table.keepsChanges = Machine.sessions == .kept
         sessions = table
         sessionsFrom = (last.index, isStart)

@@ -208,7 +208,11 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
             return
         }
         do {
-            let view = try machine.snapshot(for: configuration.configuration.policy.applicationVersion)
+            // A recorded witness gets no commands, so what it has applied before is out of date.
+            let isEmpty = settings.isWitness && configuration.configuration.isWitness(settings.id)
+            let version = configuration.configuration.policy.applicationVersion
+            let view = isEmpty ? StateSnapshot { _ in } : try machine.snapshot(for: version)
+            let sessions = isEmpty ? SessionTable() : sessions
             builder.build(
                 id, of: view, sessions: sessions, through: lastAppliedID, configuration: configuration.configuration,
                 configurationID: configuration.id, clusterGenerationID: clusterGenerationID, node)

@@ -93,6 +93,7 @@ extension MemberStatus {
         message.supported_version = UInt32(supportedVersion.rawValue)
         message.activity = activity.map { arena.one($0.message(arena)) }
         message.backups = backups.map { arena.one($0.message(arena)) }
+        message.copies = copies.map { arena.one($0.message(arena)) }
         message.compared_index = comparedIndex.rawValue
         var differing = differingMembers.map(\.rawValue)
         return differing.withUnsafeMutableBufferPointer { differing in
@@ -170,6 +171,7 @@ extension MemberStatus {
             status.supportedVersion = max(ClusterVersion(rawValue: UInt16(clamping: message.supported_version)), .first)
             status.activity = message.activity.map { Activity($0.pointee) }
             status.backups = message.backups.map { Backups($0.pointee) }
+            status.copies = message.copies.map { CopyStatus($0.pointee) }
             status.comparedIndex = LogIndex(message.compared_index)
             status.differingMembers = UnsafeBufferPointer(
                 start: message.differing_members, count: message.n_differing_members
@@ -193,6 +195,27 @@ extension MemberStatus {
                         wireNanoseconds: message.greatest_election_timeout))
         }
         return policy
+    }
+}
+
+extension CopyStatus {
+    fileprivate func message(_ arena: borrowing MessageArena) -> Raft__Admin__V1__Copies {
+        var field = Raft__Admin__V1__Copies()
+        raft__admin__v1__copies__init(&field)
+        field.usual_count = UInt32(clamping: usualCount)
+        (field.holders, field.n_holders) = (arena.numbers(holders.map(\.rawValue)), holders.count)
+        (field.absent, field.n_absent) = (arena.numbers(absent.map(\.rawValue)), absent.count)
+        (field.catching_up, field.n_catching_up) = (arena.numbers(catchingUp.map(\.rawValue)), catchingUp.count)
+        return field
+    }
+
+    fileprivate init(_ field: Raft__Admin__V1__Copies) {
+        func ids(_ start: UnsafeMutablePointer<UInt64>?, _ count: Int) -> [NodeID] {
+            UnsafeBufferPointer(start: start, count: count).map { NodeID($0) }
+        }
+        self.init(
+            holders: ids(field.holders, field.n_holders), usualCount: Int(field.usual_count),
+            absent: ids(field.absent, field.n_absent), catchingUp: ids(field.catching_up, field.n_catching_up))
     }
 }
 

@@ -241,12 +241,22 @@ package struct ChangeMembershipRequest: Hashable, Sendable {
 
 /// `raft.admin.v1.ChangeMembershipResponse`: the change is committed.
 package struct ChangeMembershipResponse: Hashable, Sendable {
-    package init() {}
-    package func encoded() -> [UInt8] { [] }
+    /// Whether the entry that added a member has recorded its zone, and whether it is a witness.
+    package var hasRecordedPlace: Bool
+
+    package init(hasRecordedPlace: Bool = false) { self.hasRecordedPlace = hasRecordedPlace }
+
+    package func encoded() -> [UInt8] {
+        var message = Raft__Admin__V1__ChangeMembershipResponse()
+        raft__admin__v1__change_membership_response__init(&message)
+        message.has_recorded_place = hasRecordedPlace ? 1 : 0
+        return ProtobufCodec.encode(message)
+    }
+
     package init(decoding bytes: [UInt8]) throws(RPCStatus) {
         self = try ProtobufCodec.decode(
             bytes, budget: 4096, unpack: raft__admin__v1__change_membership_response__unpack
-        ) { _ in ChangeMembershipResponse() }
+        ) { ChangeMembershipResponse(hasRecordedPlace: $0.pointee.has_recorded_place != 0) }
     }
 }
 

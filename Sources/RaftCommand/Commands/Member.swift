@@ -76,7 +76,7 @@ extension MemberChangeOptions {
         after request: ConfigurationRequest, _ waiting: Bool, _ client: KeyValueClient, _ context: ClusterContext
     ) async throws -> (members: MemberView, warnings: [String]) {
         var status = try await Status.gather(client, context)
-        let added: NodeID? = if case .membership(.add(let id, _, _)) = request { id } else { nil }
+        let added: NodeID? = if case .add(let id, _, _)? = request.membership { id } else { nil }
         func isSettled(_ members: MemberView) -> Bool {
             members.rows.contains { $0.isLeader && $0.isVoter } && members.rows.hasLeaderReport
                 && !(waiting && members.rows.contains { $0.id == added?.rawValue && $0.lag == nil })
@@ -96,14 +96,29 @@ extension MemberChangeOptions {
 struct VoterChangeOptions: ParsableArguments {
     @Flag(
         help: """
-            Make the change even if no majority of the new voters answers. Without this flag such a change is refused, \
-            because the cluster could lose its leader. If the new voters stay silent, the leader reverts the change.
+            Make the change even if no majority of the new voters answers, or too few zones for `raft member copies`. \
+            Without this flag such a change is refused, because writes could stop. If the new voters stay silent, the \
+            leader reverts the change. If the zones do, writes wait for them.
             """)
     var force = false
 
     @OptionGroup var change: MemberChangeOptions
 
     func make(_ request: MembershipRequest) async throws { try await change.make(request, forced: force) }
+}
+
+/// The options of every command that changes which zones must hold a write.
+struct ZoneChangeOptions: ParsableArguments {
+    @Flag(
+        help: """
+            Make the change even if too few zones answer for the copies of each write. Writes then wait for them. Without \
+            this flag such a change is refused.
+            """)
+    var force = false
+
+    @OptionGroup var change: MemberChangeOptions
+
+    func make(_ request: ConfigurationRequest) async throws { try await change.make(request, forced: force) }
 }
 
 /// A log entry's index and term on the command line, such as `41@3`.

@@ -30,32 +30,31 @@ struct MemberAdd: AsyncParsableCommand {
         help: "The node's zone, such as paris. Default: the one it is started with, `raft serve --zone`.",
         transform: { try ZoneArgument.parse($0) })
     var zone: String?
+    @Flag(
+        help: """
+            The node is a witness, started with `raft serve --witness`: it never gets any data. Without this flag it may \
+            get some until the leader has recorded what it is.
+            """)
+    var witness = false
     @OptionGroup var options: MemberChangeOptions
 
     func run() async throws {
         try MembersArgument.checkAddress(address, "address")
-        let request = ConfigurationRequest.membership(.add(node.id, address: address, promotedWhenReady: promote))
+        let request = ConfigurationRequest.add(
+            node.id, address: address, promotedWhenReady: promote, zone: zone, isWitness: witness)
         guard let zone else { return try await options.make(request, waiting: wait) }
         try await options.make(request, waiting: wait) { client in
             let deadline = ContinuousClock.now + options.client.timeout.duration
-            func timeLeft() -> Duration { max(deadline - .now, .milliseconds(1)) }
             do {
-                try await client.change(request, ifUnchangedSince: options.ifEntry?.id, timeout: timeLeft())
+                try await client.addMember(
+                    node.id, at: address, zone: zone, isWitness: witness, promotedWhenReady: promote,
+                    ifUnchangedSince: options.ifEntry?.id, timeout: options.client.timeout.duration)
             } catch let error as RaftClientError where error.code == .outcomeUnknown {
                 // As a `Failure`, because `CatchUp` would go on waiting and succeed without the zone.
                 throw Failure(.unknown, error.message)
             }
-            // The zone is set before the wait, which may take minutes and may time out.
-            do throws(RaftClientError) {
-                try await client.setZone(of: node.id, to: zone, timeout: timeLeft())
-            } catch {
-                let outcome = error.code == .outcomeUnknown ? "may not be" : "is not"
-                throw Failure(
-                    .unknown,
-                    "node \(node.id) was added, but its zone \(outcome) set; to set it, run `raft member zone \(node.id) \(zone)`: \(error.message)"
-                )
-            }
-            if wait { try await client.change(request, waiting: true, timeout: timeLeft()) }
+            guard wait else { return }
+            try await client.change(request, waiting: true, timeout: max(deadline - .now, .milliseconds(1)))
         }
     }
 }

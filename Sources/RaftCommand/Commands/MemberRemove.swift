@@ -9,7 +9,8 @@ struct MemberRemove: AsyncParsableCommand {
         discussion: """
             A running member learns of its removal and can then be stopped. Its id can be added again, with an empty data \
             directory. The removal is refused if no majority of the remaining voters answers: so you can remove a failed \
-            member, but not by mistake a healthy one that the quorum needs.
+            member, but not by mistake a healthy one that the quorum needs. The same holds for the zones that `raft member \
+            copies` asks for.
 
             \(Failure.exitCodeHelp)
             """)

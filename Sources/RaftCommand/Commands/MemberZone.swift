@@ -19,7 +19,7 @@ struct MemberZone: AsyncParsableCommand {
         help: "The name of the zone, such as paris. Without it, the one that the member was started with, if any.",
         transform: { try ZoneArgument.parse($0) })
     var zone: String?
-    @OptionGroup var options: MemberChangeOptions
+    @OptionGroup var options: ZoneChangeOptions
 
     func run() async throws {
         try await options.make(.zone(node.id, zone))
@@ -36,13 +36,13 @@ struct MemberCopies: AsyncParsableCommand {
         discussion: """
             With 2, no acknowledged write is lost with a whole zone, even if a majority of the voters was there. Writes then \
             wait for another zone, and stop while none can be reached. The default is 1: a majority of the voters, wherever \
-            they are.
+            they are. A witness, and a member without a recorded zone, count for no zone.
 
             \(Failure.exitCodeHelp)
             """)
 
     @Argument(help: "The number of zones.") var zones: Int
-    @OptionGroup var options: MemberChangeOptions
+    @OptionGroup var options: ZoneChangeOptions
 
     func validate() throws {
         guard (1...255).contains(zones) else { throw ValidationError("\(zones) zones: must be 1 to 255") }

@@ -12,7 +12,7 @@ struct SnapshotInspect: ParsableCommand {
             With FILE, reads all of it, verifies its checksums, and counts its keys. With --data, lists the snapshots in a \
             data directory; the node may be running.
 
-            Changes nothing. The exit code is 1 if something is damaged.
+            Changes nothing. The exit code is 1 if something is damaged, or if FILE is from a witness and so is no backup.
 
             \(Failure.exitCodeHelp)
             """)

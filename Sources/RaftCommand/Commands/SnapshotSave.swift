@@ -24,7 +24,7 @@ struct SnapshotSave: AsyncParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "Save the state of this node, which need not be the leader. Use this when there is no leader.",
+            "Save the state of this node, which need not be the leader but must not be a witness. Use this when there is no leader.",
             valueName: "host:port"))
     var endpoint: String?
 

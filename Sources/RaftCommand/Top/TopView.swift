@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftClient
 
 /// The picture that `raft top` shows. Pure: the caller passes the size of the terminal.
 struct TopView {
@@ -41,6 +42,7 @@ struct TopView {
             .init("cluster", .string(status.cluster)), .init("leader", .number(status.leader)),
             .init("term", .number(status.term)), .init("nodes", .array(sortedRows.map(\.json))),
             .init("notes", .array(notes.map { .string($0) })),
+            .init("copies", status.leading?.copies?.json ?? .null),
         ])
     }
 

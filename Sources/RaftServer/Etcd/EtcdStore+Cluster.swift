@@ -10,10 +10,10 @@ extension EtcdStore {
     var members: [EtcdMember] {
         guard let configuration = node.status.configuration else { return [] }
         return configuration.members.map { member in
-            // One port serves members and clients.
+            // One port serves members and clients. A witness serves no clients, so they must not learn of it.
             let urls = ["https://\(member.address)"]
             return EtcdMember(
-                id: member.id.rawValue, name: "\(member.id)", peerURLs: urls, clientURLs: urls,
+                id: member.id.rawValue, name: "\(member.id)", peerURLs: urls, clientURLs: member.isWitness ? [] : urls,
                 isLearner: !configuration.isVoter(member.id))
         }
     }
@@ -83,7 +83,9 @@ extension EtcdStore {
         case .update(let id, let urls):
             members.map { member in
                 var member = member
-                if member.id == id { (member.peerURLs, member.clientURLs) = (urls, urls) }
+                if member.id == id {
+                    (member.peerURLs, member.clientURLs) = (urls, member.clientURLs.isEmpty ? [] : urls)
+                }
                 return member
             }
         }

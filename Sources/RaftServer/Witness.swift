@@ -1,0 +1,35 @@
+internal import Logging
+package import Raft
+internal import RaftClient
+package import RaftKeyValue
+internal import RaftStorage
+package import RaftTransport
+
+/// What a server does differently as a witness.
+package enum Witness {
+    /// The same methods, each of which answers that this node has no data, and says who leads.
+    package static func refusing(_ table: ServiceTable, of node: RaftNode<KeyValueMachine>) -> ServiceTable {
+        table.refusing { [weak node] in
+            let status = node?.status
+            if let status, let reason = status.noLeaderReason {
+                return RPCStatus(RaftError(.notLeader, "node \(status.id), a witness, knows no leader: \(reason)"))
+            }
+            return RPCStatus(
+                RaftError(
+                    .notLeader, "node \(status?.id ?? 0) is a witness and holds no data; ask another member",
+                    leader: status?.leader))
+        }
+    }
+
+    /// The answer to a request for a backup.
+    static func refusalOfBackup(by id: NodeID) -> RPCStatus {
+        RPCStatus(RaftError(.snapshotFailed, "node \(id) is a witness and holds no data; save from another member"))
+    }
+
+    /// Takes a snapshot back into use that an earlier release has refused.
+    static func repair(_ directory: String, _ log: RecoveredLog, _ logger: Logger) throws(RaftError) {
+        guard let refused = try RefusedSnapshot.find(in: directory, purged: log.purged, last: log.last) else { return }
+        try refused.reinstate()
+        logger.notice("\(refused.manifest) is in use again: it is intact, but an earlier release has refused it")
+    }
+}
