@@ -68,17 +68,23 @@ final class KeyValueHost: @unchecked Sendable {
             try KeyValueMachine(
                 directory: directory, initialMapBytes: 1 << 16, maximumMapBytes: 1 << 30, mountID: "\(boot)",
                 indexRunCount: profile.indexRunCount))
+        let isWitness = parts.configuration.isWitness
+        machine.value.isWitness = isWitness
         if machine.value.lastApplied != nil {
             groundTruth.tally.met(.stateKept)
             // I28: the state is intact after the end of the previous process.
-            try groundTruth.check(machine.value, on: id)
+            if !isWitness { try groundTruth.check(machine.value, on: id) }
         } else if hadState, machine.value.discardReason != nil {
             groundTruth.tally.met(.stateRebuilt)
         }
         machine.heard = machine.value.lastApplied?.index.rawValue ?? 0
         let relay = StateEventRelay()
         machine.value.observer = { [groundTruth, id, weak machine] event in
-            if let machine { Self.check(event, at: machine, groundTruth, id) }
+            if isWitness {
+                if case .replaced = event { groundTruth.tally.met(.witnessRestored) }
+            } else if let machine {
+                Self.check(event, at: machine, groundTruth, id)
+            }
             relay.notify(event)
         }
         let loop = parts.loops.loop
@@ -108,8 +114,9 @@ final class KeyValueHost: @unchecked Sendable {
         }
         relay.set(front)
         let caller = try Principal(cluster: "simulated", role: .client, name: "client")
+        let table = isWitness ? Witness.refusing(front.table, of: node) : front.table
         let running = Running(
-            lifetime: parts.lifetime, loop: loop, front: front, service: DirectService(front.table, principal: caller),
+            lifetime: parts.lifetime, loop: loop, front: front, service: DirectService(table, principal: caller),
             node: node, machine: machine)
         self.running = running
         every(profile.lookInterval, on: running) {
@@ -117,7 +124,7 @@ final class KeyValueHost: @unchecked Sendable {
             $0.front.checkHistory()
         }
         every(profile.leaseInterval, on: running) { $0.front.checkLeases() }
-        every(.milliseconds(500), on: running) { [weak self] in self?.lookAtState($0) }
+        if !isWitness { every(.milliseconds(500), on: running) { [weak self] in self?.lookAtState($0) } }
         return node
     }
 
@@ -172,7 +179,7 @@ final class KeyValueHost: @unchecked Sendable {
 
     /// Checks the whole state at the end of the run, when nothing is applied any more.
     func checkState() {
-        guard let running else { return }
+        guard let running, !running.machine.value.isWitness else { return }
         do { try groundTruth.check(running.machine.value, on: id) } catch {
             groundTruth.fail("I28", "the state of node \(id) cannot be read: \(error)")
         }

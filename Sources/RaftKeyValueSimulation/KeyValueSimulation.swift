@@ -47,7 +47,7 @@ package final class KeyValueTally: @unchecked Sendable {
         case watchBegan, watchFromPast, watchCompacted, watchEndedAsSlow, watchResumedElsewhere, streamOpened, change,
             changeWithPrevious
         case historyCompacted
-        case stateKept, stateRebuilt, stateReplaced
+        case stateKept, stateRebuilt, stateReplaced, witnessRestored
         case connectionBroken
         case getLinearizable, getByLease, getLocal, getAtLeast, readOfRange, transactionOfReads, leasesListed,
             readOfPast, pastCompacted

@@ -7,8 +7,7 @@ extension SimulationProfile {
     /// so that no seed in the lists of the tests is affected.
     mutating func drawLayout(seed: UInt64) {
         guard name.kinds.contains(.zones) else { return }
-        // The key-value service of a witness is not simulated.
-        if name != .keyvalue { drawWitness(RandomSource(seed: seed ^ 0x7769_746E_616B_766C)) }
+        drawWitness(RandomSource(seed: seed ^ 0x7769_746E_616B_766C))
         drawZones(RandomSource(seed: seed ^ 0x7A6F_6E65_617A_6763))
     }
 

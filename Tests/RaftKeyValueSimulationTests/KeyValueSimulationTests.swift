@@ -1,16 +1,18 @@
 import Raft
-import RaftSimulation
 import TestTraits
 import Testing
 
 @testable import RaftKeyValueSimulation
+@testable import RaftSimulation
 
 @Suite("Simulating the key-value service", .heavy)
 struct KeyValueSimulationTests {
     @Test("Under every fault, watches, leases and transactions keep their guarantees")
     func seeds() throws {
         var met: [KeyValueTally.Event: Int] = [:]
-        func hasMetAll() -> Bool { KeyValueTally.Event.allCases.allSatisfy { met[$0, default: 0] > 0 } }
+        // A witness is too rare for these seeds; it has a test of its own.
+        let expected = KeyValueTally.Event.allCases.filter { $0 != .witnessRestored }
+        func hasMetAll() -> Bool { expected.allSatisfy { met[$0, default: 0] > 0 } }
         // The events that occur depend on the rules, so a few more seeds may be needed after a change of these.
         for seed in 0..<150 as Range<UInt64> where seed < 30 || !hasMetAll() {
             let (simulation, tally) = try KeyValueSimulation.make(seed: seed, lie: nil)
@@ -18,9 +20,22 @@ struct KeyValueSimulationTests {
             for event in KeyValueTally.Event.allCases { met[event, default: 0] += tally.count(event) }
         }
         // An event that never occurs would never be checked.
-        for event in KeyValueTally.Event.allCases {
+        for event in expected {
             #expect(met[event, default: 0] > 0, "\(event)")
         }
+    }
+
+    @Test("A witness with the key-value state machine continues after a snapshot")
+    func witness() throws {
+        var count = 0
+        for seed in 0..<3000 as Range<UInt64> where count < 3 {
+            let profile = SimulationProfile(seed: seed, name: .keyvalue)
+            guard profile.witness != nil, profile.faults.contains(.snapshots) else { continue }
+            let (simulation, tally) = try KeyValueSimulation.make(seed: seed, profile: profile, lie: nil)
+            do { _ = try simulation.run(events: 4000) } catch { Issue.record("seed \(seed): \(error)") }
+            if tally.count(.witnessRestored) > 0 { count += 1 }
+        }
+        #expect(count == 3)
     }
 
     @Test("The same seed gives the same run")

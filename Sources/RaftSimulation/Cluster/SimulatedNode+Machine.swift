@@ -3,8 +3,8 @@ internal import Raft
 extension SimulatedNode {
     /// Creates the node for a process that starts, with the state machine that belongs to it.
     func makeNode(_ parts: NodeParts) throws -> any RunningNode {
-        if settings.isWitness { return try makeNode(parts, WitnessMachine()) }
         if let guest { return try guest.makeNode(parts) }
+        if settings.isWitness { return try makeNode(parts, WitnessMachine()) }
         let (checker, id) = (checker, id)
         return try makeNode(
             parts,

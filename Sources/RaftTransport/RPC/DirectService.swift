@@ -65,7 +65,7 @@ package struct DirectService: Sendable {
         }
         let stream = RPCStream(outbox, method, principal: principal)
         guard case .stream(let handler)? = entries[method.id]?.service else {
-            stream.end(RPCStatus(.unimplemented, "there is no stream \(method.name)"))
+            stream.end(entries[method.id]?.refusal?() ?? RPCStatus(.unimplemented, "there is no stream \(method.name)"))
             return DirectStream(stream, receiver)
         }
         receiver.begin(stream, handler(stream))

@@ -22,6 +22,8 @@ public struct ServiceTable: Sendable {
         let service: Service
         /// Whether members may forward calls of this method that clients sent to them.
         var canBeForwarded = false
+        /// The answer to every call, if the method is refused.
+        var refusal: (@Sendable () -> RPCStatus)?
     }
     private(set) var entries: [UInt16: Entry] = [:]
 
@@ -59,6 +61,7 @@ public struct ServiceTable: Sendable {
             case .unary, .connected: table.add(entry.method, .unary { $0.fail(refusal()) })
             case .stream, .connectedStream: table.add(entry.method, .connectedStream { _, _ in .failure(refusal()) })
             }
+            table.entries[entry.method.id]?.refusal = refusal
         }
         return table
     }
