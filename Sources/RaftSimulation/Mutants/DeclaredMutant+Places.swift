@@ -29,6 +29,13 @@ extension DeclaredMutant {
             "52.9", "witness-needs-version", "A new witness gets no entries because its program has older commands",
             from: "an earlier release", in: "Raft/Roles/Leader/LeaderRules+Versions", profile: .churn, with: [.witness]),
         .init(
+            "52.10", "stalled-is-present", "A voter that answers but stores nothing stops the writes for ever",
+            from: "the rule for witnesses", in: "Raft/Roles/Leader/DataCopies",
+            scenario: "75-witness-and-a-hanging-disk"),
+        .init(
+            "52.11", "witness-refuses-snapshot", "The server's witness takes its empty snapshot for damaged",
+            from: "an earlier release", in: "RaftKeyValue/KeyValueMachine", profile: .keyvalue, with: [.witness]),
+        .init(
             "53.1", "no-zone-is-a-zone", "Members without a recorded zone count as one more zone",
             from: "an earlier release", in: "Raft/Roles/Leader/DataCopies", profile: .churn, with: [.copies]),
         .init(
@@ -44,6 +51,10 @@ extension DeclaredMutant {
             "53.5", "change-loses-zone", "A change is accepted after which too few zones answer",
             from: "an earlier release", in: "Raft/Roles/Leader/LeaderRules+Zones", profile: .churn, with: [.copies]),
         .init(
+            "53.6", "successor-without-zones", "Leadership goes back to a preferred member that reaches too few zones",
+            from: "the rule for copies", in: "Raft/Roles/Leader/LeaderRules+Zones",
+            scenario: "76-preferred-leader-lacks-a-zone"),
+        .init(
             "54.1", "rounds-never-longer", "Elections keep their length when answers come too late",
             from: "an earlier release", in: "Raft/State/ElectionPace", with: [.slowdown]),
         .init(
@@ -56,13 +67,28 @@ extension DeclaredMutant {
             "54.4", "timers-never-derived", "The leader records no timers",
             from: "the rule for timers", in: "Raft/Roles/Leader/LeaderRules+Places", with: [.zones]),
         .init(
+            "54.5", "recorded-timers-win", "Recorded timers win over those that the operator has set",
+            from: "an earlier release", in: "Raft/Membership/ClusterTiming", scenario: "77-own-timers-win"),
+        .init(
             "55.1", "older-release-gets-entries", "A member of an older release is sent entries that it cannot read",
             from: "the rule for versions", in: "Raft/Roles/Leader/LeaderRules+Versions", profile: .churn),
+        .init(
+            "55.2", "downgraded-keep-leader",
+            "Members that cannot read a raise of the version keep its leader in office",
+            from: "an earlier release", in: "Raft/Roles/Leader/LeaderRules", scenario: "78-downgrade-races-with-a-raise"
+        ),
         .init(
             "56.1", "relayed-counts-as-stored", "Entries count as stored when a neighbour is asked to pass them on",
             from: "the rule for relays", in: "Raft/Roles/Leader/LeaderRules+Peers", with: [.zones]),
         .init(
             "56.2", "lost-relay-not-repeated", "Entries that a neighbour has lost are not sent again",
             from: "the rule for relays", in: "Raft/Roles/Leader/Progress", with: [.zones]),
+        .init(
+            "57.1", "campaign-one-change-back", "A node campaigns only if it voted before the last change of members",
+            from: "an earlier release", in: "Raft/State/NodeState", scenario: "53-redirected-change-taken-back"),
+        .init(
+            "57.2", "deferred-without-deadline", "A deferred change waits beyond its deadline",
+            from: "an earlier release", in: "Raft/Roles/Leader/LeaderRules+Membership",
+            scenario: "53-deferred-request-has-a-deadline"),
     ]
 }

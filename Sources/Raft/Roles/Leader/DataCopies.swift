@@ -84,10 +84,15 @@ struct DataCopies {
     /// Loading a snapshot shows no progress for a while.
     private static let shortestStall = Duration.seconds(10)
 
-    /// Which voters with data hold everything through `index`. Nil if no witness votes. While the voters change, it is
+    /// Which voters with data hold everything through an entry. Nil if no witness votes. While the voters change, it is
     /// about the set with fewer copies.
-    func status(through index: LogIndex) -> CopyStatus? {
-        configuration.voterSets.filter { !$0.allSatisfy(keepsData) }.map { set in
+    ///
+    /// A witness may know of later entries, from before a voter returned. It votes for nobody who lacks those.
+    func status(through acknowledged: LogIndex) -> CopyStatus? {
+        let index = progress.indices.reduce(acknowledged) { index, at in
+            progress[at].isWitness ? max(index, progress[at].presence.storedIndex) : index
+        }
+        return configuration.voterSets.filter { !$0.allSatisfy(keepsData) }.map { set in
             let data = set.filter(keepsData)
             let holders = data.filter { id in
                 position(of: id).map { progress[$0].presence.storedIndex >= index } ?? (held(by: id) >= index)

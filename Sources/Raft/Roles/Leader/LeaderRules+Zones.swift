@@ -58,8 +58,10 @@ extension LeaderRules {
         }
         // A witness that follows this leader refuses its vote to the others.
         let blocksOthers = reports.contains { reporter, reached in
-            !copies.keepsData(reporter)
-                && copies.suffice { reached.contains($0) && (copies.isSilent($0) || !copies.keepsData($0)) }
+            let candidates = reached.filter { configuration.isVoter($0) && copies.keepsData($0) }
+            let others = reached.filter { !candidates.contains($0) || copies.isSilent($0) }
+            return !copies.keepsData(reporter) && others.contains(where: candidates.contains)
+                && copies.suffice(others.contains)
         }
         guard successor != nil || blocksOthers else {
             survey.alternativeSince = nil
