@@ -111,6 +111,8 @@ struct ScenarioTests {
             "vote-in-one-copy": swarm,
             "recovery-of-any-member": swarm,
             "leases-remembered": "texts have no clients of the key-value service; keyvalue runs",
+            "witness-refuses-snapshot": "texts have no key-value machine; keyvalue runs",
+            "told-witness-counts": swarm,
         ]
     }()
 
