@@ -13,8 +13,9 @@ final class MajorityChecker {
     private let hasOlderNodes: Bool
     private var majority: [NodeID] = []
     private var since: Int64 = 0
-    /// At the last check: the committed entries, the shortest log in the majority, and the pieces of snapshots.
-    private var progress = (committed: 0, shortestLog: 0, pieces: 0)
+    /// At the last check: the committed entries, the shortest log in the majority, the copies of committed entries on all
+    /// nodes, and the pieces of snapshots.
+    private var progress = (committed: 0, shortestLog: 0, copies: 0, pieces: 0)
 
     init(_ profile: SimulationProfile) {
         let layout = profile.layout
@@ -37,6 +38,7 @@ final class MajorityChecker {
         let earlier = progress
         progress = (
             checker.committed.count, majority.map { checker.mirrors[$0]?.entries.count ?? 0 }.min() ?? 0,
+            nodes.reduce(0) { $0 + min(checker.mirrors[$1.id]?.entries.count ?? 0, checker.committed.count) },
             network.snapshotPieceCount
         )
         let leaders = nodes.filter { $0.role == .leader && $0.checker === checker }

@@ -195,7 +195,13 @@ extension LeaderRules {
         if state.membership.current.map({ $0.policy.durableZones > 1 }) == true {
             survey.keepOpen(now: state.now, for: state.timing.electionTimeout.upperBound)
         }
-        let able = progress.map(\.peer).filter { wouldMeetPolicy($0, state) }
+        // On a network that has become too slow for the timers a transfer fails, and costs the leader that was about to
+        // record longer ones. A preference is not worth that.
+        let isUrgent = cause == .isFull || cause == .differs
+        let longest = state.timing.electionTimeout.lowerBound / 2
+        let able = progress.filter { peer in
+            (isUrgent || peer.roundTrip.shortest ?? .zero <= longest) && wouldMeetPolicy(peer.peer, state)
+        }.map(\.peer)
         let target = fittestSuccessor(state, includesNever: includesNever) { isWanted($0) && able.contains($0.peer) }
         if let target { pass(to: target, cause, nil, state, &effects) }
     }
