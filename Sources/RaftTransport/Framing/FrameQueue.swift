@@ -6,6 +6,9 @@ internal import NIOCore
 /// Urgent frames come first. Then come small messages in order, interleaved with parts of large messages, one part at a
 /// time from each stream in rotation. So a heartbeat only waits for bytes that were already handed to the socket, and a
 /// small answer never waits for a whole large one.
+///
+/// The receiver keeps the parts of each message until it is complete, and limits their total. So only a few messages are
+/// sent in parts at the same time; the others wait in order.
 struct FrameQueue {
     /// A frame to send; a large one is split into parts.
     struct Item {
@@ -20,16 +23,24 @@ struct FrameQueue {
         /// Sent only after this many bytes of small frames in total, because earlier frames of its own stream may be
         /// among them.
         var afterSmall: UInt64 = 0
+        /// Whether it counts in ``FrameQueue/begunBytes``.
+        var isBegun = false
     }
 
     /// The maximum size of a message that is sent in one piece.
     private static let smallBytes = 16_384
     private static let chunkBytes = 65_536
+    /// A quarter of what receivers accept by default: ``TransportLimits/maximumPartialBytes``.
+    private static let maximumBegunBytes = 4 << 20
 
     private var urgent = ByteBuffer()
     private var small: Deque<ByteBuffer> = []
     private var large: [UInt32: Deque<Item>] = [:]
     private var ring: Deque<UInt32> = []
+    /// The streams whose next message needs several frames, and may not begin yet.
+    private var unbegun: Deque<UInt32> = []
+    /// The size of the messages that are being sent in parts.
+    private var begunBytes = 0
     private(set) var byteCount = 0
     /// The size of the last batch taken, as an estimate for the next one.
     private var lastTaken = 0
@@ -38,6 +49,10 @@ struct FrameQueue {
     private(set) var smallTaken: UInt64 = 0
 
     var isEmpty: Bool { byteCount == 0 }
+    /// An upper bound for the memory in use: a message is kept whole until its last part is sent.
+    var heldBytes: Int { byteCount + begunBytes }
+    /// The size of the large responses that are not sent completely.
+    var largeResponseBytes: Int { large.values.joined().reduce(0) { $0 + ($1.type == .response ? $1.body.count : 0) } }
     var urgentBytes: Int { urgent.readableBytes }
 
     /// Adds a frame that overtakes everything.
@@ -57,7 +72,7 @@ struct FrameQueue {
             large[item.stream]?.append(item)
         } else if Self.isLarge(item.body.count) {
             large[item.stream] = [item]
-            ring.append(item.stream)
+            schedule(item.stream)
         } else {
             smallAdded += UInt64(size)
             // Read only its size: a second reference to the chunk would make each write copy it.
@@ -69,6 +84,26 @@ struct FrameQueue {
                 Self.write(item, to: &chunk)
                 small.append(chunk)
             }
+        }
+    }
+
+    /// Gives a stream its turn, now or when its next message may begin.
+    private mutating func schedule(_ stream: UInt32) {
+        guard let item = large[stream]?.first else { return }
+        guard !item.isBegun, item.head.count + item.body.count > FrameHeader.maximumPayload else {
+            return ring.append(stream)
+        }
+        unbegun.append(stream)
+        beginWaiting()
+    }
+
+    private mutating func beginWaiting() {
+        while let stream = unbegun.first, let size = large[stream]?.first?.body.count,
+            begunBytes == 0 || begunBytes + size <= Self.maximumBegunBytes
+        {
+            large[stream]?[0].isBegun = true
+            begunBytes += size
+            ring.append(unbegun.removeFirst())
         }
     }
 
@@ -96,8 +131,14 @@ struct FrameQueue {
         for item in items {
             let left = item.head.count + item.body.count - item.sent + (item.isUntouched ? FrameHeader.size : 0)
             byteCount -= left
+            if item.isBegun { begunBytes -= item.body.count }
         }
-        ring.removeAll { $0 == stream }
+        if let place = ring.firstIndex(of: stream) {
+            ring.remove(at: place)
+        } else if let place = unbegun.firstIndex(of: stream) {
+            unbegun.remove(at: place)
+        }
+        beginWaiting()
     }
 
     /// Returns the next bytes to write, about `maximumBytes`; nil when the queue is empty.
@@ -143,10 +184,15 @@ struct FrameQueue {
         byteCount -= head + count
         item.sent += head + count
         item.isUntouched = false
-        if item.sent < item.head.count + item.body.count { items.prepend(item) }
+        if item.sent < item.head.count + item.body.count {
+            items.prepend(item)
+        } else if item.isBegun {
+            begunBytes -= item.body.count
+            beginWaiting()
+        }
         if !items.isEmpty {
             large[stream] = items
-            ring.append(stream)
+            schedule(stream)
         }
     }
 }

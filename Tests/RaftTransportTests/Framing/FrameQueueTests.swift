@@ -91,6 +91,22 @@ struct FrameQueueTests {
             ])
     }
 
+    @Test("No more messages are begun than a receiver can finish, also if some are dropped")
+    func begun() throws {
+        var queue = FrameQueue()
+        for stream: UInt32 in 1...40 { queue.add(message(stream, 1_000_000)) }
+        for stream: UInt32 in [1, 2, 30] { queue.drop(stream) }
+        var decoder = FrameDecoder()
+        var assembler = MessageAssembler(limits: TransportLimits())
+        var count = 0
+        while var bytes = queue.take(maximumBytes: 131_072) {
+            try #require(bytes.readableBytes > 0)
+            decoder.append(&bytes)
+            while let frame = try decoder.next() { if try assembler.take(frame) != nil { count += 1 } }
+        }
+        #expect(count == 37 && queue.heldBytes == 0)
+    }
+
     @Test("Dropping a stream removes its queued messages from the queue and the count")
     func drop() throws {
         var queue = FrameQueue()
