@@ -191,14 +191,39 @@ struct ServeOptions: ParsableArguments {
     var maxSnapshotBytes: String?
     @Option(
         help: ArgumentHelp(
-            "The maximum number of connections; a part of them is reserved for members. Default: 1024.  [RAFT_MAX_CONNECTIONS]",
+            "The maximum number of connections; a part of them is reserved for members. Default: 4096.  [RAFT_MAX_CONNECTIONS]",
             valueName: "n"))
     var maxConnections: String?
     @Option(
         help: ArgumentHelp(
-            "The maximum number of client connections from one address. Default: 100.  [RAFT_MAX_CONNECTIONS_PER_ADDRESS]",
+            "The maximum number of client connections from one address. Default: 1024.  [RAFT_MAX_CONNECTIONS_PER_ADDRESS]",
             valueName: "n"))
     var maxConnectionsPerAddress: String?
+    @Option(
+        help: ArgumentHelp(
+            "The maximum number of open calls and streams on one connection. Default: 1024.  [RAFT_MAX_CALLS_PER_CONNECTION]",
+            valueName: "n"))
+    var maxCallsPerConnection: String?
+    @Option(
+        help: ArgumentHelp(
+            "The maximum number of open calls and streams of all clients with the same identity. Default: 65536.  [RAFT_MAX_CALLS_PER_IDENTITY]",
+            valueName: "n"))
+    var maxCallsPerIdentity: String?
+    @Option(
+        help: ArgumentHelp(
+            "The memory for clients' requests and answers, such as 256MiB or 2GiB. Above it, large requests and reads wait. Default: 512MiB, or a quarter of the container's limit if that is less.  [RAFT_MAX_MEMORY]",
+            valueName: "size"))
+    var maxMemory: String?
+    @Option(
+        help: ArgumentHelp(
+            "How long a client that holds much memory may read nothing before its calls are ended. Default: 15s.  [RAFT_STALL_TIMEOUT]",
+            valueName: "time"))
+    var stallTimeout: String?
+    @Option(
+        help: ArgumentHelp(
+            "How long any client may neither read nor answer before its connection is closed. Default: 2m.  [RAFT_PAUSE_TIMEOUT]",
+            valueName: "time"))
+    var pauseTimeout: String?
     @Flag(help: "Stop when standard input is closed, so that the node ends with the program that started it.")
     var stopOnEOF = false
 
@@ -208,7 +233,7 @@ struct ServeOptions: ParsableArguments {
     func configuration(
         environment: @escaping (String) -> String? = Console.environment
     ) throws(Failure) -> ServerConfiguration {
-        let values = Values(environment: environment)
+        let values = ServeValues(environment: environment)
         let idText = try values.required(id, "--id")
         guard let number = UInt64(idText), number > 0 else {
             throw Failure(.usage, "--id \"\(idText)\": a node id is a whole number above 0")
@@ -300,17 +325,37 @@ struct ServeOptions: ParsableArguments {
         if let count = try values.integer(maxSnapshotBytes, "--max-snapshot-bytes", 1...Int.max, unit: " bytes") {
             configuration.maximumSnapshotBytes = count
         }
-        if let count = try values.integer(maxConnections, "--max-connections", 16...65_536) {
-            configuration.limits.maximumConnections = count
-            configuration.limits.reservedPeerConnections = min(configuration.limits.reservedPeerConnections, count / 4)
-            configuration.limits.maximumHandshakes = min(configuration.limits.maximumHandshakes, count / 2)
-        }
-        if let count = try values.integer(
-            maxConnectionsPerAddress, "--max-connections-per-address", 1...65_536)
-        {
-            configuration.limits.maximumConnectionsPerAddress = count
-        }
+        try setLimits(&configuration.limits, values)
         return configuration
+    }
+
+    private func setLimits(_ limits: inout TransportLimits, _ values: ServeValues) throws(Failure) {
+        if let count = try values.integer(maxConnections, "--max-connections", 16...65_536) {
+            limits.maximumConnections = count
+            limits.reservedPeerConnections = min(limits.reservedPeerConnections, count / 4)
+            limits.maximumHandshakes = min(limits.maximumHandshakes, count / 2)
+        }
+        if let count = try values.integer(maxConnectionsPerAddress, "--max-connections-per-address", 1...65_536) {
+            limits.maximumConnectionsPerAddress = count
+        }
+        // Members use the same limit, and forward the calls of many clients on one connection.
+        if let count = try values.integer(maxCallsPerConnection, "--max-calls-per-connection", 128...65_536) {
+            limits.maximumCallsInFlight = count
+        }
+        if let count = try values.integer(maxCallsPerIdentity, "--max-calls-per-identity", 1...(1 << 24)) {
+            limits.maximumCallsInFlightPerCaller = count
+        }
+        if let size = try values.size(maxMemory, "--max-memory", minimumMiB: 16) { limits.maximumMemoryBytes = size }
+        if let time = try values.time(stallTimeout, "--stall-timeout", maximumDays: 1) { limits.stallTimeout = time }
+        if let time = try values.time(pauseTimeout, "--pause-timeout", maximumDays: 1) {
+            guard time > limits.keepaliveInterval * 2 else {
+                throw Failure(
+                    .usage,
+                    "--pause-timeout \(time.formatted) is not above \((limits.keepaliveInterval * 2).formatted); leave time for the answer to a ping"
+                )
+            }
+            limits.pauseTimeout = time
+        }
     }
 
     /// Returns a warning for each environment variable that is probably a misspelled setting, and so has no effect.
@@ -331,7 +376,7 @@ struct ServeOptions: ParsableArguments {
         }
     }
 
-    private func backup(_ values: Values, isWitness: Bool) throws(Failure) -> BackupSettings? {
+    private func backup(_ values: ServeValues, isWitness: Bool) throws(Failure) -> BackupSettings? {
         let interval = try values.time(every, "--every", maximumDays: 366)
         let count = try values.integer(keep, "--keep", 1...100_000)
         guard let directory = values.optional(backup, "--backup") else {
@@ -353,7 +398,7 @@ struct ServeOptions: ParsableArguments {
     }
 
     /// Sets the time-outs and intervals that were given, and checks that the heartbeat fits the election timeout.
-    private func setTimes(_ configuration: inout ServerConfiguration, _ values: Values) throws(Failure) {
+    private func setTimes(_ configuration: inout ServerConfiguration, _ values: ServeValues) throws(Failure) {
         if let least = try values.time(electionTimeout, "--election-timeout", maximumDays: 1) {
             configuration.electionTimeout = least...(least * 2)
         }
@@ -392,56 +437,5 @@ struct ServeOptions: ParsableArguments {
                 "--election-timeout \(least.formatted) is not above twice --heartbeat \(heartbeat.formatted); raise --election-timeout or lower --heartbeat"
             )
         }
-    }
-}
-
-/// Looks up settings: first the flag, then its environment variable.
-private struct Values {
-    let environment: (String) -> String?
-
-    static func variable(_ flag: String) -> String {
-        "RAFT_" + flag.dropFirst(2).uppercased().map { $0 == "-" ? "_" : String($0) }.joined()
-    }
-
-    func optional(_ value: String?, _ flag: String) -> String? {
-        value ?? Console.setting(environment(Self.variable(flag)))
-    }
-
-    func required(_ value: String?, _ flag: String) throws(Failure) -> String {
-        guard let found = optional(value, flag), !found.isEmpty else {
-            throw Failure(.usage, "\(flag) is missing; add it, or set \(Self.variable(flag))")
-        }
-        return found
-    }
-
-    func flag(_ isSet: Bool, _ flag: String) throws(Failure) -> Bool {
-        if isSet { return true }
-        switch optional(nil, flag) ?? "" {
-        case "", "0", "false", "no": return false
-        case "1", "true", "yes": return true
-        case let other: throw Failure(.usage, "\(Self.variable(flag))=\(other): write 1 or 0")
-        }
-    }
-
-    func time(_ value: String?, _ flag: String, maximumDays: Int = 36_500) throws(Failure) -> Duration? {
-        guard let text = optional(value, flag) else { return nil }
-        do throws(ArgumentProblem) {
-            return try TimeArgument(parsing: text, maximumDays: maximumDays).duration
-        } catch {
-            let source = value == nil ? Self.variable(flag) : flag
-            throw Failure(.usage, "\(source): \(error)")
-        }
-    }
-
-    func integer(
-        _ value: String?, _ flag: String, _ range: ClosedRange<Int>, unit: String = ""
-    ) throws(Failure) -> Int? {
-        guard let text = optional(value, flag) else { return nil }
-        guard let number = Int(text), range.contains(number) else {
-            let hint = Int(text) == nil ? "; write a number without a unit" : ""
-            throw Failure(
-                .usage, "\(flag) \"\(text)\": must be \(range.lowerBound) to \(range.upperBound)\(unit)\(hint)")
-        }
-        return number
     }
 }

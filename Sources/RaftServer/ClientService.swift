@@ -193,10 +193,13 @@ struct ClientService: Sendable {
 
     /// Reads the state, and answers the call with the result of `body`.
     ///
+    /// An answer for which there is no memory is discarded, and read again when there is. The state only gets newer
+    /// meanwhile, so a local read keeps the promise of the first one.
+    ///
     /// - Parameter revision: the past revision that `body` reads, if any. What must precede that is done in parts, so that
     ///   commands and other reads do not wait for all of it.
     func read(
-        _ consistency: Consistency, _ call: ServerCall, at revision: UInt64? = nil,
+        _ consistency: Consistency, _ call: ServerCall, at revision: UInt64? = nil, turn: MemoryTurn? = nil,
         _ body: @escaping @Sendable (borrowing KeyValueMachine) throws -> [UInt8]
     ) {
         let promise: ReadConsistency =
@@ -209,13 +212,26 @@ struct ClientService: Sendable {
             }
         // Without a timeout, reads of callers that have given up would accumulate.
         node.look(promise, timeout: call.timeout ?? Self.longestRead) { machine in
+            defer { turn?.end() }
             do {
                 if let revision, try !machine.prepare(revision) { return read(.local, call, at: revision, body) }
-                call.respond(try body(machine))
+                let room = AnswerRoom(call.answerMemory, turn: turn)
+                try room.check(0)
+                let answer = try body(machine)
+                try room.check(answer.count)
+                call.respond(answer)
+            } catch is AnswerRoom.Exceeded {
+                call.answerMemory?.wait(call: call.stream, timeout: call.timeout) { result in
+                    switch result {
+                    case .success(let turn): read(.local, call, at: revision, turn: turn, body)
+                    case .failure(let status): call.fail(status)
+                    }
+                }
             } catch {
                 call.fail(Self.status(error))
             }
         } failure: { error in
+            turn?.end()
             call.fail(RPCStatus(error))
         }
     }

@@ -39,7 +39,8 @@ final class MetricsServer: Sendable {
         _ backups: BackupMaker?
     ) {
         server.servePage(Self.path, to: Self.roles) { [metrics, weak main] in
-            metrics.page(
+            if let main { metrics.noteMemory(main.memoryUse) }
+            return metrics.page(
                 node.status, tls.status, connectionCount: main?.connectionCount ?? 0,
                 logBytes: try? directory.logBytes(), disk: DiskSpace(of: directory.path), backups: backups?.status,
                 now: TLSContext.now)

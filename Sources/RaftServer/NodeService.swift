@@ -72,7 +72,7 @@ public final class NodeService: Sendable {
         try StartupChecks.identity(tls.principal, configuration)
         let mode = try StartupChecks.directory(configuration)
         if let path = configuration.traces { try TraceFile.check(path) }
-        let limits = connectionLimits(configuration.limits, logger)
+        let limits = ContainerMemory.fit(connectionLimits(configuration.limits, logger), into: ContainerMemory.limit())
 
         let eventLoops = EventLoops()
         let listeners: Listeners

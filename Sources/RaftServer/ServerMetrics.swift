@@ -11,6 +11,7 @@ final class ServerMetrics: Sendable {
     private let syncs: CoreMetrics.Timer
     private let logBytes, diskBytes, freeDiskBytes, connections, reloads, failedReloads, dropped: Meter
     private let backupInterval, backupAge, backupCount, backupFails: Meter
+    private let requestMemory, answerMemory, memoryLimit: Meter
     private let start: Int64
     private let certificate: [(end: Meter, days: Meter)]
 
@@ -36,6 +37,9 @@ final class ServerMetrics: Sendable {
         backupCount = meter("backups")
         backupFails = meter("backup_is_failing")
         connections = meter("connections")
+        requestMemory = meter("client_memory_bytes", [("kind", "requests")])
+        answerMemory = meter("client_memory_bytes", [("kind", "answers")])
+        memoryLimit = meter("client_memory_limit_bytes")
         reloads = meter("certificate_reloads")
         failedReloads = meter("certificate_reload_failures")
         dropped = meter("certificate_dropped_connections")
@@ -51,6 +55,13 @@ final class ServerMetrics: Sendable {
     func noteSync(_ time: Duration) {
         let (seconds, attoseconds) = time.components
         syncs.recordNanoseconds(seconds * 1_000_000_000 + attoseconds / 1_000_000_000)
+    }
+
+    /// Records the state of the memory account for the next page.
+    func noteMemory(_ use: (requestBytes: Int, answerBytes: Int, maximumBytes: Int)) {
+        requestMemory.set(use.requestBytes)
+        answerMemory.set(use.answerBytes)
+        memoryLimit.set(use.maximumBytes)
     }
 
     /// Updates all metrics, and returns them as text.

@@ -92,6 +92,23 @@ struct ServeOptionsTests {
         try few.limits.validate()
     }
 
+    @Test("Memory is given in bytes or with a unit, and clients' other limits have flags")
+    func clientLimits() throws {
+        for (text, bytes) in ["16777216": 16 << 20, "64MiB": 64 << 20, "2Gi": 2 << 30] {
+            #expect(try configuration(Self.complete + ["--max-memory", text]).limits.maximumMemoryBytes == bytes)
+        }
+        for text in ["1000", "15MiB", "1GB", "GiB", "99999999999999GiB"] {
+            #expect(failure(Self.complete + ["--max-memory", text]) != nil)
+        }
+        let limits = try configuration(
+            Self.complete + ["--max-calls-per-connection", "200", "--stall-timeout", "1m", "--pause-timeout", "5m"],
+            environment: ["RAFT_MAX_CALLS_PER_IDENTITY": "7"]
+        ).limits
+        #expect(limits.maximumCallsInFlight == 200 && limits.maximumCallsInFlightPerCaller == 7)
+        #expect(limits.stallTimeout == .seconds(60) && limits.pauseTimeout == .seconds(300))
+        #expect(failure(Self.complete + ["--pause-timeout", "1s"]) != nil)
+    }
+
     @Test("TLS 1.2 is accepted only if configured")
     func oldTLS() throws {
         #expect(try !configuration(Self.complete).acceptsTLS12)

@@ -49,6 +49,31 @@ struct HTTP1ConnectionTests {
         #expect(puts.answeredCount == 1 && puts.latencies.count == 1)
     }
 
+    @Test("A large response waits for a full socket, and is dropped if the client reads none of it")
+    func stalled() throws {
+        let lab = try Lab()
+        func setWritable(_ isWritable: Bool) {
+            lab.channel.isWritable = isWritable
+            lab.channel.pipeline.fireChannelWritabilityChanged()
+        }
+        let value = [UInt8](repeating: 0, count: 3_300_000)
+        lab.backend.put(
+            EtcdPutRequest(key: [97], value: value), for: EtcdCaller(lab.connection.principal, timeout: nil)
+        ) { _ in }
+        setWritable(false)
+        #expect(try lab.post("/v3/kv/range", #"{"key":"YQ=="}"#).utf8.count < 1000)
+        #expect(lab.connection.memory.answers.byteCount > 4_400_000)
+        lab.channel.embeddedEventLoop.advanceTime(by: .seconds(10))
+        setWritable(true)
+        #expect(try lab.output().utf8.count > 4_400_000)
+        #expect(lab.connection.memory.answers.byteCount == 0)
+
+        setWritable(false)
+        _ = try lab.post("/v3/kv/range", #"{"key":"YQ=="}"#)
+        lab.channel.embeddedEventLoop.advanceTime(by: .seconds(30))
+        #expect(!lab.channel.isActive)
+    }
+
     @Test("Errors have the status and the fields that clients read")
     func errors() throws {
         let lab = try Lab()

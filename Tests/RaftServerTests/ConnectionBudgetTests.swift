@@ -8,7 +8,7 @@ struct ConnectionRoomTests {
     @Test("The connection limit shrinks if the process may open only a few files, but never to zero")
     func fits() throws {
         let usual = TransportLimits()
-        let expected = [1 << 20: 1024, 1280: 1024, 1279: 1023, 1024: 768, 100: 18, 1: 2]
+        let expected = [1 << 20: 4096, 4352: 4096, 4351: 4095, 1024: 768, 100: 18, 1: 2]
         for (openFiles, connections) in expected {
             let limits = ConnectionBudget.fit(usual, into: openFiles)
             #expect(limits.maximumConnections == connections)

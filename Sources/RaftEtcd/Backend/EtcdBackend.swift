@@ -61,7 +61,17 @@ package struct EtcdCaller: Sendable {
     package var timeout: Duration?
     /// Whether the caller wants an error if the node has no leader, instead of waiting for one.
     package var requiresLeader: Bool
-    package init(_ principal: Principal, timeout: Duration?, requiresLeader: Bool = false) {
+    /// The id by which the connection cancels a wait in ``answerMemory``; 0 if it does not.
+    package var call: UInt32
+    /// The memory for the answer; nil if it is not limited.
+    package var answerMemory: MemoryShare?
+
+    package init(
+        _ principal: Principal, timeout: Duration?, requiresLeader: Bool = false, answerMemory: MemoryShare? = nil,
+        call: UInt32 = 0
+    ) {
+        self.answerMemory = answerMemory
+        self.call = call
         self.principal = principal
         self.timeout = timeout
         self.requiresLeader = requiresLeader

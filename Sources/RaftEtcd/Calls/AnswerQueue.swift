@@ -1,8 +1,17 @@
 internal import NIOCore
 internal import Raft
+internal import RaftTransport
+
+/// An answer whose bytes count in the memory account while it waits for its connection.
+protocol CountedAnswer: Sendable {
+    /// Its size if it is large, else 0.
+    var countedBytes: Int { get }
+    /// Returns the failure that takes its place; nil for a message of a stream, which must not be left out.
+    func replaced(by status: RPCStatus) -> Self?
+}
 
 /// Passes answers from any thread to a connection on its event loop. Many answers cost one wake-up.
-final class AnswerQueue<Answer: Sendable>: Sendable {
+final class AnswerQueue<Answer: CountedAnswer>: Sendable {
     private struct State {
         var answers: [Answer] = []
         /// Takes the answers, on the event loop. Nil before the connection has begun, and after its end.
@@ -11,12 +20,23 @@ final class AnswerQueue<Answer: Sendable>: Sendable {
     }
     private let eventLoop: any EventLoop
     private let state = Locked(State())
+    private let memory: MemoryShare
 
-    init(_ eventLoop: any EventLoop) { self.eventLoop = eventLoop }
+    init(_ eventLoop: any EventLoop, memory: MemoryShare) {
+        self.eventLoop = eventLoop
+        self.memory = memory
+    }
 
     func open(_ take: @escaping @Sendable () -> Void) { state.withLock { $0.take = take } }
 
+    /// Counts a large answer at once, because the next one may be built before the connection has taken it. The
+    /// connection releases those bytes.
     func post(_ answer: Answer) {
+        let byteCount = answer.countedBytes
+        if byteCount > 0 {
+            if let status = memory.overrun, let failure = answer.replaced(by: status) { return post(failure) }
+            memory.change(by: byteCount)
+        }
         let take = state.withLock { state -> (@Sendable () -> Void)? in
             guard !state.isClosed else { return nil }
             state.answers.append(answer)

@@ -12,8 +12,22 @@ struct MessageReader {
     /// The number of bytes that wait for the rest of their message.
     var byteCount: Int { bytes.readableBytes }
 
+    /// The size of the incomplete message with its head; nil if the head has not arrived.
+    var announcedBytes: Int? {
+        bytes.getInteger(at: bytes.readerIndex + 1, as: UInt32.self).map { Self.headSize + min(Int($0), maximumBytes) }
+    }
+
+    /// The size of the storage that the reader keeps.
+    var capacity: Int { bytes.capacity }
+
     mutating func append(_ more: inout ByteBuffer) {
-        if bytes.readableBytes == 0 { bytes = more } else { bytes.writeBuffer(&more) }
+        guard bytes.readableBytes > 0 else {
+            bytes = more
+            return
+        }
+        // A stream whose frames never end with a message would otherwise keep all that it has ever received.
+        if bytes.readerIndex > 0 { bytes.discardReadBytes() }
+        bytes.writeBuffer(&more)
     }
 
     /// Returns the next message; nil if it is not complete.

@@ -1,3 +1,4 @@
+internal import DequeModule
 internal import NIOCore
 internal import NIOHTTP1
 internal import Raft
@@ -14,6 +15,15 @@ final class HTTP1Connection: ChannelInboundHandler, @unchecked Sendable {
         case receiving(HTTPRequestHead, ByteBuffer)
         /// The response is not complete. The handler must be told about its progress if it has many parts.
         case answering((any MessageStreamHandler)?, hasBegun: Bool, isKeptAlive: Bool)
+        /// The last response of the connection is complete, but may not have left yet.
+        case closing
+    }
+
+    /// A part of a response that waits until the socket takes more.
+    private enum Output {
+        /// - Parameter handler: is told when the part has left.
+        case body(ByteBuffer, handler: (any MessageStreamHandler)?)
+        case end
     }
 
     private let connection: AcceptedConnection
@@ -27,19 +37,27 @@ final class HTTP1Connection: ChannelInboundHandler, @unchecked Sendable {
     /// When the current phase began.
     private var phaseSince = NIODeadline.now()
     private var batch: [GatewayAnswer] = []
+    private var queue: Deque<Output> = []
     private var queuedBytes = 0
+    private var isSending = false
+    /// The bytes that the memory account has for the queue, and for the request.
     private var reportedBytes = 0
+    private var reservedBytes = 0
+    private var isWaitingForMemory = false
+    /// When the socket became full; nil if it is not.
     private var fullSince: NIODeadline?
     private var timer: RepeatedTask?
 
     /// The time limit for one request to arrive.
     private static let patience = TimeAmount.seconds(30)
+    /// A body waits in pieces of this size, so that its memory is released as the client reads it.
+    private static let pieceBytes = 128 << 10
 
     init(_ connection: AcceptedConnection, _ services: EtcdServices, on eventLoop: any EventLoop) {
         self.connection = connection
         self.eventLoop = eventLoop
         gateway = Gateway(services: services, eventLoop: eventLoop)
-        answers = AnswerQueue(eventLoop)
+        answers = AnswerQueue(eventLoop, memory: connection.memory.answers)
     }
 
     // MARK: Lifetime
@@ -67,12 +85,19 @@ final class HTTP1Connection: ChannelInboundHandler, @unchecked Sendable {
         answers.close()
         if case .answering(let handler, _, _) = phase { handler?.ended() }
         phase = .idle
-        _ = connection.queueChanged(from: reportedBytes, to: 0)
-        reportedBytes = 0
+        queue = []
+        connection.memory.close()
     }
 
     private func checkTime() {
-        report()
+        connection.memory.answers.expire(at: .now())
+        if let context, let reason = stallReason(context) {
+            connection.memory.noteStall("\(reason); closing its connection")
+            return context.close(promise: nil)
+        }
+        if case .closing = phase { closeIfSent() }
+        // The time between requests begins when the response has left.
+        if !queue.isEmpty || isWaitingForMemory { phaseSince = .now() }
         let time = NIODeadline.now() - phaseSince
         if gateway.services.backend.isRemoved, isLasting {
             context?.close(promise: nil)
@@ -80,18 +105,29 @@ final class HTTP1Connection: ChannelInboundHandler, @unchecked Sendable {
         }
         let isLate =
             switch phase {
-            case .idle: time > limits.idleTimeout.timeAmount
+            case .idle, .closing: time > limits.idleTimeout.timeAmount
             case .receiving: time > Self.patience
-            case .answering: fullSince.map { NIODeadline.now() - $0 > limits.stallTimeout.timeAmount } ?? false
+            case .answering: false
             }
         if isLate { context?.close(promise: nil) }
+    }
+
+    private func stallReason(_ context: ChannelHandlerContext) -> String? {
+        guard let fullSince else { return nil }
+        let isStream = if case .answering(.some, _, _) = phase { true } else { false }
+        let isCostly = connection.memory.isCostly(queuedBytes: queuedBytes, answerBytes: isStream ? 0 : queuedBytes)
+        let timeout = isCostly ? limits.stallTimeout : limits.pauseTimeout
+        guard eventLoop.now - fullSince > timeout.timeAmount, !context.hasSentData(within: timeout.timeAmount) else {
+            return nil
+        }
+        return "it has read none of \(queuedBytes) queued bytes for \(timeout)"
     }
 
     /// Whether the connection would stay open although no answer is due.
     private var isLasting: Bool {
         switch phase {
-        case .idle: true
-        case .receiving: false
+        case .idle: queue.isEmpty
+        case .receiving, .closing: false
         case .answering(let handler, _, _): handler != nil
         }
     }
@@ -104,7 +140,8 @@ final class HTTP1Connection: ChannelInboundHandler, @unchecked Sendable {
     func errorCaught(context: ChannelHandlerContext, error: any Error) { context.close(promise: nil) }
 
     func channelWritabilityChanged(context: ChannelHandlerContext) {
-        fullSince = context.channel.isWritable ? nil : .now()
+        fullSince = context.channel.isWritable ? nil : eventLoop.now
+        sendQueued()
         context.fireChannelWritabilityChanged()
     }
 
@@ -113,6 +150,7 @@ final class HTTP1Connection: ChannelInboundHandler, @unchecked Sendable {
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         switch unwrapInboundIn(data) {
         case .head(let head):
+            if case .closing = phase { return }
             enter(.receiving(head, ByteBuffer()))
             if head.headers[canonicalForm: "expect"].contains(where: { $0.lowercased() == "100-continue" }) {
                 write(.head(HTTPResponseHead(version: head.version, status: .continue)))
@@ -125,16 +163,42 @@ final class HTTP1Connection: ChannelInboundHandler, @unchecked Sendable {
             phase = .idle
             body.writeBuffer(&bytes)
             phase = .receiving(head, body)
+            if body.readableBytes > MemoryShare.smallBytes { reserveMemory(for: head, context) }
         case .end:
             guard case .receiving(let head, let body) = phase else { return }
             answer(head, body)
         }
     }
 
+    /// Counts a large request. If there is no room for it, reads nothing more until there is.
+    private func reserveMemory(for head: HTTPRequestHead, _ context: ChannelHandlerContext) {
+        guard reservedBytes == 0, !isWaitingForMemory else { return }
+        let most = limits.maximumMessageBytes
+        let size = head.headers.first(name: "content-length").flatMap { Int($0) }.map { min(max($0, 1), most) } ?? most
+        guard !connection.memory.requests.hasRoom else { return reserve(size) }
+        isWaitingForMemory = true
+        _ = context.channel.setOption(.autoRead, value: false)
+        connection.memory.requests.wait(call: 0) { [self] result in
+            guard case .success(let turn) = result else { return }
+            eventLoop.execute { [self] in
+                isWaitingForMemory = false
+                // The rest of the body may have been read before the pause began.
+                if case .receiving = phase { reserve(size) }
+                turn.end()
+                _ = self.context?.channel.setOption(.autoRead, value: true)
+            }
+        }
+    }
+
+    private func reserve(_ size: Int) {
+        reservedBytes = ConnectionMemory.cost(ofRequest: size)
+        connection.memory.requests.change(by: reservedBytes)
+    }
+
     private func answer(_ head: HTTPRequestHead, _ body: ByteBuffer) {
         enter(.answering(nil, hasBegun: false, isKeptAlive: head.isKeepAlive))
         guard body.readableBytes <= limits.maximumMessageBytes else {
-            return send(.page(.tooLarge(limits.maximumMessageBytes)))
+            return answers.post(.page(.tooLarge(limits.maximumMessageBytes)))
         }
         var headers = CallHeaders()
         headers.method = head.method.rawValue
@@ -151,14 +215,18 @@ final class HTTP1Connection: ChannelInboundHandler, @unchecked Sendable {
     private func drain() {
         guard context != nil else { return }
         answers.takeAll(into: &batch)
-        for answer in batch { send(answer) }
+        for answer in batch {
+            reportedBytes += answer.countedBytes
+            send(answer)
+        }
         batch.removeAll(keepingCapacity: true)
-        context?.flush()
-        report()
+        sendQueued()
     }
 
     private func send(_ answer: GatewayAnswer) {
         guard case .answering(let handler, let hasBegun, let isKeptAlive) = phase else { return }
+        if reservedBytes > 0 { connection.memory.requests.change(by: -reservedBytes) }
+        reservedBytes = 0
         switch answer.part(hasBegun: hasBegun) {
         case .page(let page):
             var headers = HTTPHeaders([("Content-Type", page.type), ("Content-Length", "\(page.body.count)")])
@@ -171,7 +239,7 @@ final class HTTP1Connection: ChannelInboundHandler, @unchecked Sendable {
                 begin(.ok, HTTPHeaders([("Content-Type", GatewayPage.json)]), isKeptAlive)
                 phase = .answering(handler, hasBegun: true, isKeptAlive: isKeptAlive)
             }
-            write(body: line) { handler?.messageLeft() }
+            enqueue(line, for: handler)
         case .end(let line): finish(line ?? [], handler, isKeptAlive)
         }
     }
@@ -184,38 +252,47 @@ final class HTTP1Connection: ChannelInboundHandler, @unchecked Sendable {
 
     private func finish(_ body: [UInt8], _ handler: (any MessageStreamHandler)?, _ isKeptAlive: Bool) {
         handler?.ended()
-        if !body.isEmpty { write(body: body) }
-        enter(.idle)
-        guard let context else { return }
-        let promise = eventLoop.makePromise(of: Void.self)
-        if !isKeptAlive { promise.futureResult.whenComplete { [self] _ in self.context?.close(promise: nil) } }
-        context.writeAndFlush(wrapOutboundOut(.end(nil)), promise: promise)
+        enqueue(body, for: nil)
+        queue.append(.end)
+        enter(isKeptAlive ? .idle : .closing)
     }
 
-    private func write(_ part: HTTPServerResponsePart, _ promise: EventLoopPromise<Void>? = nil) {
-        guard let context else {
-            promise?.fail(ChannelError.ioOnClosedChannel)
-            return
+    private func write(_ part: HTTPServerResponsePart) { context?.write(wrapOutboundOut(part), promise: nil) }
+
+    private func enqueue(_ body: [UInt8], for handler: (any MessageStreamHandler)?) {
+        queuedBytes += body.count
+        for start in stride(from: 0, to: body.count, by: Self.pieceBytes) {
+            let end = min(start + Self.pieceBytes, body.count)
+            queue.append(.body(ByteBuffer(bytes: body[start..<end]), handler: end == body.count ? handler : nil))
         }
-        context.write(wrapOutboundOut(part), promise: promise)
     }
 
-    private func write(body: [UInt8], then left: @escaping @Sendable () -> Void = {}) {
-        let byteCount = body.count
-        queuedBytes += byteCount
-        let promise = eventLoop.makePromise(of: Void.self)
-        promise.futureResult.whenComplete { [self] _ in
-            queuedBytes -= byteCount
-            left()
-        }
-        write(.body(.byteBuffer(ByteBuffer(bytes: body))), promise)
-    }
-
-    /// Reports the bytes that wait for the client, and closes the connection if they are too many.
-    private func report() {
-        guard context != nil, queuedBytes != reportedBytes else { return }
-        let isFair = connection.queueChanged(from: reportedBytes, to: queuedBytes)
+    /// Writes as much of the queue as the socket takes. The next request is read only after the end of a response.
+    private func sendQueued() {
+        guard !isSending else { return }
+        isSending = true
+        repeat {
+            while context?.channel.isWritable == true, let output = queue.popFirst() {
+                switch output {
+                case .body(let bytes, let handler):
+                    queuedBytes -= bytes.readableBytes
+                    write(.body(.byteBuffer(bytes)))
+                    if case .answering = phase { handler?.messageLeft() }
+                case .end: write(.end(nil))
+                }
+            }
+            context?.flush()
+        } while context?.channel.isWritable == true && !queue.isEmpty
+        isSending = false
+        if queuedBytes != reportedBytes { connection.memory.answers.change(by: queuedBytes - reportedBytes) }
         reportedBytes = queuedBytes
-        if !isFair || queuedBytes > limits.maximumQueuedBytes { context?.close(promise: nil) }
+        if case .closing = phase { closeIfSent() }
+    }
+
+    /// Closing a channel discards what the kernel has not taken yet.
+    private func closeIfSent() {
+        guard let context, queue.isEmpty else { return }
+        let unsent = try? context.channel.syncOptions?.getOption(.bufferedWritableBytes)
+        if unsent ?? 0 == 0 { context.close(promise: nil) }
     }
 }

@@ -20,7 +20,8 @@ extension HTTP2Connection {
             guard unansweredCount < limits.maximumCallsInFlight else { throw EtcdError.tooManyRequests }
             let slot = try services.admit(entry.method, connection, requiresLeader: headers.requiresLeader)
             let caller = EtcdCaller(
-                connection.principal, timeout: timeout, requiresLeader: headers.requiresLeader)
+                connection.principal, timeout: timeout, requiresLeader: headers.requiresLeader,
+                answerMemory: connection.memory.answers, call: stream.id)
             switch entry.service {
             case .unary(let handler): stream.use = .call(entry.method, caller, slot, handler)
             case .waiting(let open), .stream(let open):
@@ -47,8 +48,10 @@ extension HTTP2Connection {
                         answers.post(.response(stream, result))
                     })
             case .messages(_, let messages, let handler):
-                while !messages.isEnded, let message = try stream.reader.next() { handler.received(message) }
-                returnWindow(of: stream)
+                while !messages.isEnded, let message = try stream.reader.next() {
+                    handler.received(message)
+                    releaseRequest(of: stream)
+                }
             default: break
             }
         } catch {
@@ -64,6 +67,7 @@ extension HTTP2Connection {
         switch answer {
         case .response(let stream, let result):
             unansweredCount -= 1
+            releaseRequest(of: stream)
             guard case .answering(let method, let arrival) = stream.use else { return }
             switch result {
             case .success(let response):

@@ -4,6 +4,7 @@ internal import RaftTransport
 extension HTTP2Connection {
     func send(_ answer: GatewayAnswer, on stream: HTTP2Stream) {
         guard case .answeringPage(let handler) = stream.use else { return }
+        releaseRequest(of: stream)
         switch answer.part(hasBegun: stream.hasResponseHead) {
         case .page(let page):
             stream.use = .finished

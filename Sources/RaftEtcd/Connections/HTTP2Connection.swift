@@ -11,10 +11,27 @@ final class HTTP2Connection: ChannelInboundHandler, @unchecked Sendable {
     typealias OutboundOut = ByteBuffer
 
     /// An answer from any thread.
-    enum Answer: Sendable {
+    enum Answer: CountedAnswer {
         case response(HTTP2Stream, Result<[UInt8], RPCStatus>)
         case output(HTTP2Stream, MessageStream.Output)
         case page(HTTP2Stream, GatewayAnswer)
+
+        var countedBytes: Int {
+            switch self {
+            case .response(_, .success(let bytes)), .output(_, .message(let bytes)):
+                bytes.count > MemoryShare.smallBytes ? bytes.count : 0
+            case .page(_, let answer): answer.countedBytes
+            case .response, .output: 0
+            }
+        }
+
+        func replaced(by status: RPCStatus) -> Answer? {
+            switch self {
+            case .response(let stream, _): .response(stream, .failure(status))
+            case .page(let stream, let answer): answer.replaced(by: status).map { .page(stream, $0) }
+            case .output: nil
+            }
+        }
     }
 
     let connection: AcceptedConnection
@@ -26,7 +43,7 @@ final class HTTP2Connection: ChannelInboundHandler, @unchecked Sendable {
     private(set) var context: ChannelHandlerContext?
     // No exclusivity checks at run time: see above.
     @exclusivity(unchecked) var codec: HTTP2Codec
-    @exclusivity(unchecked) private var streams: [HTTP2Codec.StreamID: HTTP2Stream] = [:]
+    @exclusivity(unchecked) private(set) var streams: [HTTP2Codec.StreamID: HTTP2Stream] = [:]
     private var batch: [Answer] = []
     /// Calls whose handler has not answered, including those that the client has cancelled. Otherwise a client could
     /// start and cancel calls without any limit.
@@ -34,31 +51,30 @@ final class HTTP2Connection: ChannelInboundHandler, @unchecked Sendable {
     var answeredCount = 0
     private(set) var isQuiescing = false
 
-    /// The last reported number of bytes that wait for the client.
+    /// The bytes that the memory account has for what waits for the client.
     private var reportedBytes = 0
-    /// Bytes of requests that wait for the rest of their message.
-    private var heldBytes = 0
+    /// Whether more than ``TransportLimits/maximumQueuedBytes`` wait for the client.
+    private(set) var isBacklogged = false
+    var stalls: HTTP2Stalls
 
     private var isReading = false
     private var isFlushing = false
     private var isFlushPlanned = false
     private(set) var lastRead = NIODeadline.now()
     private var idleSince = NIODeadline.now()
-    /// When the socket became full; nil if it is not.
-    private var fullSince: NIODeadline?
     private var keepalive: RepeatedTask?
 
     init(_ connection: AcceptedConnection, _ services: EtcdServices, on eventLoop: any EventLoop) {
         self.connection = connection
         self.services = services
         self.eventLoop = eventLoop
-        answers = AnswerQueue(eventLoop)
+        answers = AnswerQueue(eventLoop, memory: connection.memory.answers)
+        stalls = HTTP2Stalls(at: eventLoop.now)
         let limits = connection.limits
         codec = HTTP2Codec(
             HTTP2Codec.Limits(
                 streams: limits.maximumCallsInFlight,
-                // A whole request with its head.
-                streamWindow: limits.maximumMessageBytes + 65_536,
+                streamWindow: Self.initialStreamWindow, toleratedBytes: 65_535 - Self.initialStreamWindow,
                 // A client may cancel all its calls at once. Cancelled calls count until their handler has answered.
                 resetsPerSecond: 2 * min(limits.maximumCallsInFlight, 4096)))
     }
@@ -89,12 +105,11 @@ final class HTTP2Connection: ChannelInboundHandler, @unchecked Sendable {
         context = nil
         keepalive?.cancel()
         answers.close()
+        connection.memory.close()
         // A client that leaves is no failure of the server. Most watches end like this.
         let code: RPCStatus.Code = isQuiescing ? .unavailable : .cancelled
         for stream in streams.values.sorted(by: { $0.id < $1.id }) { abandon(stream, code) }
         streams = [:]
-        _ = connection.queueChanged(from: reportedBytes, to: 0)
-        reportedBytes = 0
     }
 
     private func close() { context?.close(promise: nil) }
@@ -103,14 +118,20 @@ final class HTTP2Connection: ChannelInboundHandler, @unchecked Sendable {
         guard context != nil else { return }
         let now = NIODeadline.now()
         func isOlder(_ moment: NIODeadline, _ limit: Duration) -> Bool { now - moment > limit.timeAmount }
-        report()
-        if let fullSince, isOlder(fullSince, limits.stallTimeout) { return close() }
-        if isOlder(lastRead, limits.keepaliveTimeout) { return close() }
+        if let reason = checkStalls() {
+            connection.memory.noteStall("\(reason); closing its connection")
+            codec.goAway(.enhanceYourCalm)
+            flush()
+            return close()
+        }
+        connection.memory.answers.expire(at: now)
         if services.backend.isRemoved { quiesce() }
         if streams.isEmpty, unansweredCount == 0, isOlder(idleSince, limits.idleTimeout) { quiesce() }
-        guard isOlder(lastRead, limits.keepaliveInterval) else { return }
-        codec.ping()
-        flush()
+        if !stalls.hasPinged, isOlder(lastRead, limits.keepaliveInterval) {
+            stalls.hasPinged = true
+            codec.ping()
+        }
+        drain()
     }
 
     /// Accepts no more calls, and closes the connection after the open ones.
@@ -147,7 +168,6 @@ final class HTTP2Connection: ChannelInboundHandler, @unchecked Sendable {
 
     func channelWritabilityChanged(context: ChannelHandlerContext) {
         codec.isWritable = context.channel.isWritable
-        fullSince = codec.isWritable ? nil : .now()
         if codec.isWritable { drain() }
         context.fireChannelWritabilityChanged()
     }
@@ -174,7 +194,7 @@ final class HTTP2Connection: ChannelInboundHandler, @unchecked Sendable {
         case .data(let id, var bytes, let isLast):
             guard let stream = streams[id] else { return }
             received(&bytes, on: stream)
-            if isLast { inputCompleted(stream) }
+            if isLast { inputCompleted(stream) } else { offerWindow(to: stream) }
         case .end(let id): if let stream = streams[id] { inputCompleted(stream) }
         case .closed(let id): closed(id)
         }
@@ -195,8 +215,7 @@ final class HTTP2Connection: ChannelInboundHandler, @unchecked Sendable {
     }
 
     private func received(_ bytes: inout ByteBuffer, on stream: HTTP2Stream) {
-        let before = stream.heldBytes
-        stream.unreturnedBytes += bytes.readableBytes
+        if stream.reservedBytes > 0 { stalls.lastParts[stream.id] = eventLoop.now }
         switch stream.use {
         case .page(let headers, var body):
             stream.use = .finished
@@ -210,7 +229,6 @@ final class HTTP2Connection: ChannelInboundHandler, @unchecked Sendable {
             readMessages(stream)
         case .answering, .answeringPage, .finished: break
         }
-        heldBytes += stream.heldBytes - before
     }
 
     private func inputCompleted(_ stream: HTTP2Stream) {
@@ -220,7 +238,6 @@ final class HTTP2Connection: ChannelInboundHandler, @unchecked Sendable {
             refuse(stream, RPCStatus(.internal, "the call of \(method.name) has no complete request"), method)
         case .messages(_, _, let handler): handler.receivedAll()
         case .page(let headers, let body):
-            heldBytes -= body.readableBytes
             stream.use = .answeringPage(nil)
             let request = GatewayRequest(headers, body: Array(body.readableBytesView))
             let handler = Gateway(services: services, eventLoop: eventLoop).begin(request, on: connection) {
@@ -232,23 +249,12 @@ final class HTTP2Connection: ChannelInboundHandler, @unchecked Sendable {
         }
     }
 
-    /// Lets the client send as much again as was taken, in large steps.
-    private func returnWindow() {
-        let missing = min(limits.maximumPartialBytes, HTTP2Codec.maximumWindow) - heldBytes - codec.inboundWindow
-        if missing > limits.maximumPartialBytes / 4 { codec.widen(by: missing) }
-    }
-
-    /// The same for one stream. Only streams with many messages need that.
-    func returnWindow(of stream: HTTP2Stream) {
-        guard !stream.isInputComplete, stream.unreturnedBytes > codec.limits.streamWindow / 2 else { return }
-        codec.widen(stream.id, by: stream.unreturnedBytes)
-        stream.unreturnedBytes = 0
-    }
-
     /// The stream is complete in both directions, or one side has reset it.
     private func closed(_ id: HTTP2Codec.StreamID) {
         guard let stream = streams.removeValue(forKey: id) else { return }
-        heldBytes -= stream.heldBytes
+        if stream.isWaitingForMemory { connection.memory.requests.cancel(id) }
+        // A handler holds its request until it has answered.
+        if case .answering = stream.use { connection.memory.answers.cancel(id) } else { releaseRequest(of: stream) }
         abandon(stream, .cancelled)
         if streams.isEmpty { idleSince = .now() }
         closeIfDone()
@@ -272,10 +278,13 @@ final class HTTP2Connection: ChannelInboundHandler, @unchecked Sendable {
     // MARK: Sending
 
     /// Sends the answers that other threads have given.
-    private func drain() {
+    func drain() {
         guard context != nil else { return }
         answers.takeAll(into: &batch)
-        for answer in batch { perform(answer) }
+        for answer in batch {
+            reportedBytes += answer.countedBytes
+            perform(answer)
+        }
         batch.removeAll(keepingCapacity: true)
         if unansweredCount > 0, codec.isPatient { flushSoon() } else { flush() }
         report()
@@ -289,6 +298,7 @@ final class HTTP2Connection: ChannelInboundHandler, @unchecked Sendable {
         eventLoop.scheduleTask(in: .milliseconds(5)) {
             bound.value.isFlushPlanned = false
             bound.value.flush()
+            bound.value.report()
         }
     }
 
@@ -317,12 +327,16 @@ final class HTTP2Connection: ChannelInboundHandler, @unchecked Sendable {
         }
     }
 
-    /// Reports the bytes that wait for the client, and closes the connection if they are too many.
+    /// Tells the memory account how many bytes wait for the client.
     private func report() {
-        let queuedBytes = codec.queuedBytes
-        guard context != nil, queuedBytes != reportedBytes else { return }
-        let isFair = connection.queueChanged(from: reportedBytes, to: queuedBytes)
-        reportedBytes = queuedBytes
-        if !isFair || queuedBytes > limits.maximumQueuedBytes { close() }
+        let difference = codec.queuedBytes - reportedBytes
+        guard context != nil, difference != 0 else { return }
+        reportedBytes = codec.queuedBytes
+        connection.memory.answers.change(by: difference)
+        let wasBacklogged = isBacklogged
+        isBacklogged = reportedBytes > limits.maximumQueuedBytes / (wasBacklogged ? 2 : 1)
+        guard wasBacklogged, !isBacklogged else { return }
+        for stream in streams.values { offerWindow(to: stream) }
+        flush()
     }
 }

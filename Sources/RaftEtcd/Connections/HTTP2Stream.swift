@@ -26,12 +26,21 @@ final class HTTP2Stream: @unchecked Sendable {
     var hasResponseHead = false
     /// Whether the client has sent the end of its request.
     var isInputComplete = false
-    /// The bytes that the client has sent since it was last given more room on this stream.
-    var unreturnedBytes = 0
+    /// The bytes that the memory account has for the stream's large request.
+    var reservedBytes = 0
+    var isWaitingForMemory = false
 
     init(_ id: HTTP2Codec.StreamID, maximumBytes: Int) {
         self.id = id
         reader = MessageReader(maximumBytes: maximumBytes)
+    }
+
+    /// Whether a request or a further message is expected.
+    var isReceiving: Bool {
+        switch use {
+        case .call, .messages, .page: !isInputComplete
+        case .answering, .answeringPage, .finished: false
+        }
     }
 
     /// The number of bytes that wait for the rest of their message.

@@ -81,7 +81,8 @@ struct Gateway: Sendable {
         while let message = try reader.next(entry.request) { messages.append(message) }
         let slot = try services.admit(entry.method, connection, requiresLeader: request.requiresLeader)
         let caller = EtcdCaller(
-            connection.principal, timeout: request.timeout, requiresLeader: request.requiresLeader)
+            connection.principal, timeout: request.timeout, requiresLeader: request.requiresLeader,
+            answerMemory: connection.memory.answers)
         let shape = entry.response
         switch entry.service {
         case .unary(let handler):

@@ -28,7 +28,7 @@ struct GatewayPage: Sendable {
 
 /// A part of what the gateway answers to one request. It becomes JSON only on the connection's event loop, because the
 /// thread that has the answer may be the one that applies commands.
-enum GatewayAnswer: Sendable {
+enum GatewayAnswer: CountedAnswer {
     case page(GatewayPage)
     case response([UInt8], MessageShape)
     case failure(RPCStatus)
@@ -41,6 +41,20 @@ enum GatewayAnswer: Sendable {
         case line([UInt8])
         /// The last line, if there is one.
         case end([UInt8]?)
+    }
+
+    var countedBytes: Int {
+        let byteCount =
+            switch self {
+            case .page(let page): page.body.count
+            case .response(let message, _), .message(let message, _): message.count
+            case .failure, .end: 0
+            }
+        return byteCount > MemoryShare.smallBytes ? byteCount : 0
+    }
+
+    func replaced(by status: RPCStatus) -> GatewayAnswer? {
+        if case .response = self { .failure(status) } else { nil }
     }
 
     /// - Parameter hasBegun: whether a line was sent already. Then the status of the response is too.

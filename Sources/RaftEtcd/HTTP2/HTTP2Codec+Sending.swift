@@ -1,3 +1,4 @@
+internal import DequeModule
 internal import NIOCore
 
 /// One stream, as the protocol sees it.
@@ -17,7 +18,10 @@ struct HTTP2StreamState {
     /// What is missing of the size that the client has given.
     var missingBytes: Int?
     /// The rest of the response, if it has to wait. It begins with data.
-    var queue: [Part] = []
+    var queue: Deque<Part> = []
+    /// The bytes of data in the queue, and whether some have left since ``HTTP2Codec/takeProgress()``.
+    var queuedBytes = 0
+    var hasSent = false
     /// Whether the stream waits for its turn.
     var isWaiting = false
 }
@@ -25,6 +29,8 @@ struct HTTP2StreamState {
 extension HTTP2Codec {
     /// More does not wait for a flush, because only the socket can tell whether there is room.
     private static let maximumOutputBytes = 128 << 10
+    /// Data waits in pieces of this size, so that its memory is released as the client reads it.
+    private static let pieceBytes = 256 << 10
 
     /// Whether the stream can still be answered.
     func isOpen(_ id: StreamID) -> Bool { streams[id] != nil }
@@ -51,9 +57,17 @@ extension HTTP2Codec {
         guard let place = streams.index(forKey: id) else { return }
         let size = bytes.count + (isMessage ? 5 : 0)
         guard canSend(size, on: streams.values[place]) else {
-            let framed = isMessage ? Self.head(of: bytes) + bytes : bytes
             queuedBytes += size
-            streams.values[place].queue.append(.data(framed, sentCount: 0, isLast: isLast, isNoted: isNoted))
+            streams.values[place].queuedBytes += size
+            var start = 0
+            repeat {
+                let end = min(start + Self.pieceBytes, bytes.count)
+                let piece = (isMessage && start == 0 ? Self.head(of: bytes) : []) + bytes[start..<end]
+                let isEnd = end == bytes.count
+                streams.values[place].queue.append(
+                    .data(piece, sentCount: 0, isLast: isLast && isEnd, isNoted: isNoted && isEnd))
+                start = end
+            } while start < bytes.count
             return awaken(id)
         }
         outboundWindow -= size
@@ -152,6 +166,9 @@ extension HTTP2Codec {
             }
             let sent = max(0, size)
             queuedBytes -= sent
+            streams.values[place].queuedBytes -= sent
+            streams.values[place].hasSent = true
+            hasSent = true
             outboundWindow -= sent
             streams.values[place].outboundWindow -= sent
             let isComplete = sent == rest
@@ -199,7 +216,7 @@ extension HTTP2Codec {
     /// Forgets a stream, and what waited for it. Returns false if there was none.
     mutating func remove(_ id: StreamID) -> Bool {
         guard let stream = streams.removeValue(forKey: id) else { return false }
-        for case .data(let bytes, let sentCount, _, _) in stream.queue { queuedBytes -= bytes.count - sentCount }
+        queuedBytes -= stream.queuedBytes
         return true
     }
 

@@ -12,6 +12,8 @@ struct HTTP2Codec {
         var streams = 1024
         /// How much a client may send on one stream before it gets more room.
         var streamWindow = 65_535
+        /// How much it may send beyond that: until it has read the settings, it assumes the protocol's default.
+        var toleratedBytes = 0
         /// How many streams the client may cancel in a second.
         var resetsPerSecond = 2048
     }
@@ -89,6 +91,8 @@ struct HTTP2Codec {
     var waiting = CircularBuffer<StreamID>()
     /// Bytes of bodies that wait for the client.
     var queuedBytes = 0
+    /// Whether any of them have left since ``takeProgress()``.
+    var hasSent = false
     /// Whether the socket takes more.
     var isWritable = true { didSet { if isWritable { blockedFrameCount = 0 } } }
     /// How many frames were written although the socket is full, because they must not wait.
@@ -309,7 +313,9 @@ struct HTTP2Codec {
         }
         guard let place = streams.index(forKey: head.id) else { return try ignore(head.id) }
         guard streams.values[place].isInputOpen else { return try fail(head.id, .streamClosed, now) }
-        guard head.length <= streams.values[place].inboundWindow else { return try fail(head.id, .flowControl, now) }
+        guard head.length <= streams.values[place].inboundWindow + limits.toleratedBytes else {
+            return try fail(head.id, .flowControl, now)
+        }
         streams.values[place].inboundWindow -= head.length
         if let missing = streams.values[place].missingBytes {
             guard bytes.readableBytes <= missing else { return try fail(head.id, .protocolError, now) }

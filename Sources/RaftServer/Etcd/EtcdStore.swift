@@ -66,44 +66,68 @@ final class EtcdStore: EtcdBackend {
     func range(_ request: EtcdRangeRequest, for caller: EtcdCaller, answer: @escaping Answer<EtcdRangeResponse>) {
         let consistency: ReadConsistency = request.isSerializable ? .local : .linearizable
         if let key = request.simpleKey {
-            return look(consistency, caller, answer) { machine in
+            return read(consistency, caller, answer) { machine, room in
                 let entries = try machine.get(key).map { [EtcdKeyValue($0)] } ?? []
+                try room.check(entries.first?.value.count ?? 0)
                 return EtcdRangeResponse(revision: machine.revision, entries: entries, count: Int64(entries.count))
             }
         }
         let query = KeyQuery(request)
-        look(consistency, caller, at: query.revision, answer) { machine in
-            EtcdRangeResponse(try machine.readWhole(query), of: request)
+        read(consistency, caller, at: query.revision, answer) { machine, room in
+            EtcdRangeResponse(try machine.readWhole(query, within: room), of: request)
         }
     }
 
     /// Reads the state, and answers with the result or with the error that etcd has for the thrown one.
+    func look<Value>(
+        _ consistency: ReadConsistency, _ caller: EtcdCaller, _ answer: @escaping Answer<Value>,
+        _ body: @escaping @Sendable (KeyValueMachine) throws -> Value
+    ) {
+        read(consistency, caller, answer) { machine, _ in try body(machine) }
+    }
+
+    /// The same for a result that can be large.
+    ///
+    /// If `body` finds no room for it, it runs again when there is. The state only gets newer meanwhile, so a local
+    /// read keeps the promise of the first one.
     ///
     /// - Parameter revision: the past revision that `body` reads, if any. What must precede that is done in parts, so that
     ///   commands and other reads do not wait for all of it.
-    func look<Value>(
+    func read<Value>(
         _ consistency: ReadConsistency, _ caller: EtcdCaller, at revision: UInt64? = nil, after wait: LeaderWait? = nil,
-        _ answer: @escaping Answer<Value>, _ body: @escaping @Sendable (KeyValueMachine) throws -> Value
+        turn: MemoryTurn? = nil, _ answer: @escaping Answer<Value>,
+        _ body: @escaping @Sendable (KeyValueMachine, AnswerRoom) throws -> Value
     ) {
         let timeout = caller.timeout ?? Self.longestCall
         node.look(consistency, timeout: wait?.rest(of: timeout) ?? timeout) { [self] machine in
+            defer { turn?.end() }
             do {
                 if let revision, try !machine.prepare(revision) {
-                    return look(.local, caller, at: revision, answer, body)
+                    return read(.local, caller, at: revision, answer, body)
                 }
-                let value = try body(copy machine)
+                let room = AnswerRoom(caller.answerMemory, turn: turn)
+                try room.check(0)
+                let value = try body(copy machine, room)
                 front.newest.note(machine.lastApplied?.index.rawValue ?? 0)
                 answer(.success(value))
+            } catch is AnswerRoom.Exceeded {
+                caller.answerMemory?.wait(call: caller.call, timeout: caller.timeout) { [self] result in
+                    switch result {
+                    case .success(let turn): read(.local, caller, at: revision, turn: turn, answer, body)
+                    case .failure(let status): answer(.failure(status))
+                    }
+                }
             } catch is FutureRevision where consistency == .local {
                 // The client may know the revision from a member that is ahead of this one.
-                look(.linearizable, caller, at: revision, answer, body)
+                read(.linearizable, caller, at: revision, answer, body)
             } catch {
                 answer(.failure(RPCStatus(etcdRead: error)))
             }
         } failure: { [self] error in
+            turn?.end()
             fail(RPCStatus(etcd: error), isLeaderless: error.code == .notLeader, after: wait, caller, answer) {
                 [self] wait in
-                look(consistency, caller, at: revision, after: wait, answer, body)
+                read(consistency, caller, at: revision, after: wait, answer, body)
             }
         }
     }
@@ -156,8 +180,8 @@ final class EtcdStore: EtcdBackend {
         let transaction = NestedTransaction(request)
         guard !transaction.isReadOnly else {
             let consistency: ReadConsistency = request.isSerializable ? .local : .linearizable
-            return look(consistency, caller, at: transaction.earliestRevision, answer) { machine in
-                EtcdTransactionResponse(try machine.readWhole(transaction), of: request)
+            return read(consistency, caller, at: transaction.earliestRevision, answer) { machine, room in
+                EtcdTransactionResponse(try machine.readWhole(transaction, within: room), of: request)
             }
         }
         guard request.largestValueBytes <= maximumValueBytes else { return answer(.failure(EtcdError.requestTooLarge)) }

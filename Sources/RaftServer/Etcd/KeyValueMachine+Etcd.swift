@@ -13,20 +13,29 @@ extension KeyValueMachine {
     /// The newest revision that the state includes.
     var revision: Int64 { Int64(clamping: lastApplied?.index.rawValue ?? 0) }
 
-    /// - Throws: `resourceExhausted` if the result lacks keys for another reason than the limit of the query.
-    func readWhole(_ query: KeyQuery, maximumBytes: Int = maximumEtcdBytes) throws -> KeyQueryResult {
+    /// - Parameter usedBytes: the size of the earlier results in the same answer.
+    /// - Throws: `resourceExhausted` if the result lacks keys for another reason than the limit of the query, and
+    ///   ``AnswerRoom/Exceeded``.
+    func readWhole(_ query: KeyQuery, within room: AnswerRoom = .any, usedBytes: Int = 0) throws -> KeyQueryResult {
+        let maximumBytes = (room == .any ? Self.maximumEtcdBytes : MemoryShare.smallBytes) - usedBytes
         let result = try read(query, maximumCount: Self.maximumEtcdCount, maximumBytes: maximumBytes)
-        guard !result.hasMore || result.entries.count == query.limit.map({ Int($0) }) else { throw Self.tooLarge }
+        let isWhole = !result.hasMore || result.entries.count == query.limit.map({ Int($0) })
+        try room.check(isWhole ? usedBytes + Self.size(of: result) : .max)
+        guard isWhole else { throw Self.tooLarge }
         return result
     }
 
+    private static func size(of result: KeyQueryResult) -> Int {
+        result.entries.reduce(0) { $0 + $1.key.count + $1.value.count }
+    }
+
     /// - Parameter transaction: one that only reads.
-    func readWhole(_ transaction: NestedTransaction) throws -> NestedTransactionResult {
-        var room = Self.maximumEtcdBytes
+    func readWhole(_ transaction: NestedTransaction, within room: AnswerRoom = .any) throws -> NestedTransactionResult {
+        var usedBytes = 0
         let output = try read(transaction) { query in
-            let result = try readWhole(query, maximumBytes: room)
-            for entry in result.entries { room -= entry.key.count + entry.value.count }
-            guard room >= 0 else { throw Self.tooLarge }
+            let result = try readWhole(query, within: room, usedBytes: usedBytes)
+            usedBytes += Self.size(of: result)
+            guard usedBytes <= Self.maximumEtcdBytes else { throw Self.tooLarge }
             return result
         }
         switch output {

@@ -34,8 +34,9 @@ final class AcceptHandler: ChannelInboundHandler, RemovableChannelHandler {
         isSettled = true
         if let page = service.page { return serve(page, established, context) }
         if let open = service.open { return serve(open, established, context) }
-        let outbox = Outbox(eventLoop: context.eventLoop)
         let isPeer = established.applicationProtocol.isBetweenMembers
+        let memory = isPeer ? nil : server.makeMemory(for: established.principal, on: context.channel)
+        let outbox = Outbox(eventLoop: context.eventLoop, memory: memory)
         // Keeps the place reserved for as long as the connection's handler exists.
         let side = ServerSide(
             service.table, share: isPeer ? nil : server.callShares.share(of: established.principal),
@@ -45,7 +46,7 @@ final class AcceptHandler: ChannelInboundHandler, RemovableChannelHandler {
             place, isPeer: isPeer, channel: context.channel, ending: .gracefully(outbox))
         let connection = Connection(
             outbox, on: context.eventLoop, principal: established.principal, isServer: true, greets: refusal == nil,
-            limits: server.limits, budget: isPeer ? nil : server.budget, side: side)
+            limits: server.limits, side: side)
         try? context.pipeline.syncOperations.addHandler(connection, position: .after(self))
         if let refusal {
             server.refuse(.places, "\(refusal) (\(established.principal))", context.channel)
@@ -68,7 +69,8 @@ final class AcceptHandler: ChannelInboundHandler, RemovableChannelHandler {
         for (option, value) in ConnectionSetup.keepalive { _ = context.channel.setOption(option, value: value) }
         let connection = AcceptedConnection(
             established.principal, limits: server.limits, quota: server.callShares.share(of: established.principal),
-            budget: server.budget, metrics: server.metrics, place: place)
+            memory: server.makeMemory(for: established.principal, on: context.channel), metrics: server.metrics,
+            place: place)
         do { try open(connection, context.channel) } catch {
             server.noteFailure("cannot serve \(established.applicationProtocol.name): \(error)")
             context.close(promise: nil)

@@ -18,18 +18,18 @@ package final class AcceptedConnection: Sendable {
     package let principal: Principal
     package let limits: TransportLimits
     private let quota: CallQuota
-    private let budget: QueueBudget
+    package let memory: ConnectionMemory
     let metrics: TransportMetrics
     private let place: ConnectionRegistry.Place?
 
     init(
-        _ principal: Principal, limits: TransportLimits, quota: CallQuota, budget: QueueBudget,
+        _ principal: Principal, limits: TransportLimits, quota: CallQuota, memory: ConnectionMemory,
         metrics: TransportMetrics, place: ConnectionRegistry.Place?
     ) {
         self.principal = principal
         self.limits = limits
         self.quota = quota
-        self.budget = budget
+        self.memory = memory
         self.metrics = metrics
         self.place = place
     }
@@ -39,7 +39,7 @@ package final class AcceptedConnection: Sendable {
         self.init(
             principal, limits: limits,
             quota: CallQuotas(maximum: limits.maximumCallsInFlightPerCaller).share(of: principal),
-            budget: QueueBudget(maximumBytes: limits.maximumQueuedBytesInAll),
+            memory: ConnectionMemory(MemoryAccount(limits), for: principal, limits: limits),
             metrics: TransportMetrics(NOOPMetricsHandler.instance),
             place: nil)
     }
@@ -49,12 +49,6 @@ package final class AcceptedConnection: Sendable {
     ///
     /// - Returns: nil if the caller has reached ``TransportLimits/maximumCallsInFlightPerCaller``.
     package func beginCall() -> CallSlot? { quota.take() ? CallSlot(quota) : nil }
-
-    /// Records how many bytes are queued for the caller. Call it on the connection's event loop.
-    ///
-    /// - Returns: false if the connection must be closed, because it has more than its share of
-    ///   ``TransportLimits/maximumQueuedBytesInAll``.
-    package func queueChanged(from old: Int, to new: Int) -> Bool { budget.change(from: old, to: new) }
 
     /// Counts a finished call in the metrics.
     package func ended(_ method: Method, _ code: RPCStatus.Code) { metrics.ended(method, code) }

@@ -40,6 +40,10 @@ final class ClientSide: ConnectionSide {
 
     var awaitsAnswer: Bool { open.contains { if case .call = $0 { true } else { false } } }
 
+    func isOpen(_ stream: UInt32) -> Bool { open[stream] != nil }
+
+    func becameWritable(_ connection: Connection) { sendWaiting(connection) }
+
     func began(_ connection: Connection) {
         onReady?(nil)
         onReady = nil
@@ -87,7 +91,7 @@ final class ClientSide: ConnectionSide {
         if call.isAbandoned { return call.complete(.failure(Self.cancelled(call))) }
         if let goaway { return call.complete(.failure(.init(.unavailable, goaway, wasSent: false))) }
         watch(call.deadline, connection)
-        guard hasRoom(for: call, connection) else {
+        guard hasRoom(for: call, connection), waiting.isEmpty || !FrameQueue.isLarge(call.request.count) else {
             guard waiting.count < connection.limits.maximumWaitingCalls else {
                 return call.complete(
                     .failure(
@@ -104,7 +108,10 @@ final class ClientSide: ConnectionSide {
         guard let settings = connection.settings else {
             return open.count < Self.maximumEarlyCalls && call.request.count <= Self.maximumEarlyBytes
         }
-        return open.count < Int(settings.maximumCalls)
+        guard open.count < Int(settings.maximumCalls) else { return false }
+        // Large requests wait here, where they can still fail as unsent.
+        return !FrameQueue.isLarge(call.request.count)
+            || connection.queue.byteCount <= connection.limits.maximumQueuedBytes / 4
     }
 
     private func send(_ call: ClientCall, _ connection: Connection) {
@@ -250,6 +257,7 @@ final class ClientSide: ConnectionSide {
             switch open[stream] {
             case .call:
                 guard status.code != .ok else { throw MalformedFrame("a unary call answered without a response") }
+                connection.dropIncoming(stream)
                 answered(stream, .failure(status), connection)
             case .stream(let rpc):
                 open[stream] = nil

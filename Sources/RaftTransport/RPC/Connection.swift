@@ -14,6 +14,10 @@ protocol ConnectionSide: AnyObject {
     var awaitsAnswer: Bool { get }
     /// The other side has left a ping unanswered.
     func doubts(_ connection: Connection)
+    /// Whether a call or a stream with this id is open.
+    func isOpen(_ stream: UInt32) -> Bool
+    /// The socket takes bytes again.
+    func becameWritable(_ connection: Connection)
     /// The connection has ended. Called once; `commands` are those that were not performed.
     func ended(_ reason: String, commands: [Command], _ connection: Connection)
 }
@@ -34,9 +38,17 @@ final class Connection: ChannelInboundHandler, @unchecked Sendable {
     let limits: TransportLimits
     let isServer: Bool
     private let greets: Bool
-    private let budget: QueueBudget?
-    /// The size of this connection's queue as last reported to the budget.
-    @exclusivity(unchecked) private var budgetedBytes = 0
+    /// Nil unless this side serves a client.
+    private let memory: ConnectionMemory?
+    /// The bytes that the memory account has for this connection's queue.
+    @exclusivity(unchecked) var countedBytes = 0
+    private var admission: RequestAdmission?
+    /// Whether the memory account has bytes for any request.
+    @exclusivity(unchecked) private(set) var hasLargeRequests = false
+    /// The first frame of a request that waits for memory. Nothing is read meanwhile.
+    @exclusivity(unchecked) private var heldFrame: Frame?
+    /// When a part of a large request last arrived.
+    private var lastPart = NIODeadline.now()
     /// When the other side stopped reading while bytes were queued; nil if it has not.
     @exclusivity(unchecked) private var stalledSince: NIODeadline?
     /// The last value of ``stalledSince``.
@@ -77,11 +89,12 @@ final class Connection: ChannelInboundHandler, @unchecked Sendable {
     ///   a server that is about to refuse the connection.
     init(
         _ outbox: Outbox, on eventLoop: any EventLoop, principal: Principal, isServer: Bool, greets: Bool,
-        limits: TransportLimits, budget: QueueBudget? = nil, side: any ConnectionSide
+        limits: TransportLimits, side: any ConnectionSide
     ) {
         self.eventLoop = eventLoop
         self.greets = greets
-        self.budget = budget
+        memory = outbox.memory
+        admission = outbox.memory.map { RequestAdmission($0.requests) }
         self.outbox = outbox
         self.principal = principal
         self.isServer = isServer
@@ -122,10 +135,12 @@ final class Connection: ChannelInboundHandler, @unchecked Sendable {
         if settings == nil, now - begunAt > limits.handshakeTimeout.timeAmount {
             return fail("no settings arrived within \(limits.handshakeTimeout) after the handshake")
         }
-        if let stalledSince, now - stalledSince > limits.stallTimeout.timeAmount {
-            return fail(
-                "the other side has read none of the \(queue.byteCount) queued bytes for \(limits.stallTimeout)")
+        if let reason = stallReason(at: now) {
+            guard let memory else { return fail(reason) }
+            memory.noteStall("\(reason); closing its connection")
+            return refuse(reason, code: .resourceExhausted)
         }
+        memory?.answers.expire(at: now)
         if let idleSince = side.idleSince, now - idleSince > limits.idleTimeout.timeAmount {
             let reason = "the connection was idle for \(limits.idleTimeout); connect again"
             side.perform(.retire(reason), self)
@@ -134,15 +149,41 @@ final class Connection: ChannelInboundHandler, @unchecked Sendable {
             return drain()
         }
         // While reading is paused, silence means nothing.
-        if isPaused { return }
-        if silence > limits.keepaliveTimeout.timeAmount {
-            return fail("nothing arrived for \(limits.keepaliveTimeout), not even the answer to a ping")
+        if isPaused {
+            // The client's own pings are not read, so it needs another sign of life.
+            if heldFrame != nil, queue.isEmpty {
+                ping()
+                writeOut()
+            }
+            return
+        }
+        let timeout = memory == nil ? limits.keepaliveTimeout : limits.pauseTimeout
+        // A ping waits behind the bytes that a slow client is still reading.
+        if silence > timeout.timeAmount, memory == nil || now - lastBacklog > timeout.timeAmount {
+            let reason = "nothing arrived for \(timeout), not even the answer to a ping"
+            memory?.noteStall("\(reason); closing its connection")
+            return fail(reason)
         }
         guard !pings.isUnanswered, settings != nil else { return }
         // A client pings a busy connection too, to measure the round trip.
         guard now - (isServer ? lastRead : pings.lastPing) > limits.keepaliveInterval.timeAmount else { return }
         ping()
         writeOut()
+    }
+
+    /// Returns the reason to close the connection if the other side has stopped in the middle of a message.
+    private func stallReason(at now: NIODeadline) -> String? {
+        if let stalledSince, now - stalledSince > min(limits.stallTimeout, limits.pauseTimeout).timeAmount {
+            let isCostly = memory?.isCostly(queuedBytes: queue.byteCount, answerBytes: queue.largeResponseBytes) ?? true
+            let timeout = isCostly ? limits.stallTimeout : limits.pauseTimeout
+            let isSlow = memory != nil && context?.hasSentData(within: timeout.timeAmount) == true
+            if now - stalledSince > timeout.timeAmount, !isSlow {
+                return "the other side has read none of the \(queue.byteCount) queued bytes for \(timeout)"
+            }
+        }
+        guard let memory, admission?.isArriving == true, !isPaused else { return nil }
+        let timeout = memory.requestTimeout
+        return now - lastPart > timeout.timeAmount ? "no part of a begun request arrived for \(timeout)" : nil
     }
 
     private func ping() {
@@ -195,11 +236,10 @@ final class Connection: ChannelInboundHandler, @unchecked Sendable {
         isEnded = true
         keepalive?.cancel()
         answerCheck?.cancel()
-        _ = budget?.change(from: budgetedBytes, to: 0)
-        budgetedBytes = 0
         let waiting = commands + outbox.close()
         commands = []
         side.ended(reason, commands: waiting, self)
+        memory?.close()
         attachment = nil
         context = nil
     }
@@ -238,7 +278,6 @@ final class Connection: ChannelInboundHandler, @unchecked Sendable {
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         guard !isEnded else { return }
-        isReading = true
         lastRead = .now()
         if pings.isUnanswered {
             pings.received()
@@ -246,14 +285,22 @@ final class Connection: ChannelInboundHandler, @unchecked Sendable {
         }
         var bytes = unwrapInboundIn(data)
         decoder.append(&bytes)
+        if heldFrame == nil, !(isPaused && memory != nil) { readFrames() }
+    }
+
+    /// - Parameter admitted: the first frame of a request that has waited for memory.
+    private func readFrames(after admitted: Frame? = nil) {
+        isReading = true
         var count = 0
         do throws(MalformedFrame) {
+            if let admitted { try take(admitted) }
             while !isEnded {
                 // After many answers the client has made as many new calls. The server begins with the first of them while
                 // this thread goes on.
                 if count == Self.maximumUnsentCount {
                     count = 0
                     drain()
+                    if isPaused, memory != nil { break }
                     continue
                 }
                 count += 1
@@ -262,13 +309,54 @@ final class Connection: ChannelInboundHandler, @unchecked Sendable {
                     continue
                 }
                 guard let frame = try decoder.next() else { break }
-                if let incoming = try assembler.take(frame) { try handle(incoming) }
+                if RequestAdmission.announcedBytes(of: frame) != nil, admission?.mayBegin == false {
+                    hold(frame)
+                    break
+                }
+                try take(frame)
             }
         } catch {
             refuse("malformed: \(error.reason)")
         }
         isReading = false
         drain()
+    }
+
+    private func take(_ frame: Frame) throws(MalformedFrame) {
+        let (type, stream) = (frame.header.type, frame.header.stream)
+        if memory != nil, let byteCount = RequestAdmission.announcedBytes(of: frame) {
+            admission?.begin(stream, byteCount: byteCount)
+            hasLargeRequests = true
+        }
+        guard let incoming = try assembler.take(frame) else {
+            lastPart = lastRead
+            // The stream has ended on this side, so the rest of the message may never come.
+            if type == .response || type == .message, !side.isOpen(stream) { assembler.drop(stream) }
+            return
+        }
+        if hasLargeRequests, type == .part { admission?.noteComplete(stream) }
+        try handle(incoming)
+    }
+
+    private func hold(_ frame: Frame) {
+        heldFrame = frame
+        memory?.requests.wait(call: frame.header.stream) { [self] result in
+            eventLoop.execute { [self] in
+                let turn = try? result.get()
+                defer { turn?.end() }
+                guard !isEnded, let frame = heldFrame.take() else { return }
+                readFrames(after: frame)
+            }
+        }
+    }
+
+    /// Releases the memory of a request that was answered, refused or cancelled.
+    func endRequest(_ stream: UInt32) {
+        guard hasLargeRequests else { return }
+        admission?.end(stream)
+        hasLargeRequests = admission?.isEmpty == false
+        // Ending the wait resumes the reading without a turn.
+        if let heldFrame, admission?.mustContinue == true { memory?.requests.cancel(heldFrame.header.stream) }
     }
 
     private func handle(_ incoming: Incoming) throws(MalformedFrame) {
@@ -332,6 +420,7 @@ final class Connection: ChannelInboundHandler, @unchecked Sendable {
     }
 
     func channelWritabilityChanged(context: ChannelHandlerContext) {
+        if context.channel.isWritable, !isEnded { side.becameWritable(self) }
         writeOut()
         context.fireChannelWritabilityChanged()
     }
@@ -350,24 +439,28 @@ final class Connection: ChannelInboundHandler, @unchecked Sendable {
             lastBacklog = .now()
             stalledSince = lastBacklog
         }
-        guard queue.byteCount <= limits.maximumQueuedBytes, queue.urgentBytes <= TransportLimits.maximumUrgentBytes
+        // A client's backlog is limited by waiting instead: see ``MemoryAccount``.
+        guard queue.byteCount <= limits.maximumQueuedBytes || memory != nil,
+            queue.urgentBytes <= TransportLimits.maximumUrgentBytes
         else { return fail("\(queue.byteCount) bytes are queued for the other side, which reads too slowly") }
-        if let budget, queue.byteCount != budgetedBytes {
-            let isFair = budget.change(from: budgetedBytes, to: queue.byteCount)
-            budgetedBytes = queue.byteCount
-            guard isFair else {
-                return fail(
-                    "\(queue.byteCount) bytes are queued for the other side, which reads too slowly, and more than \(limits.maximumQueuedBytesInAll) for all connections"
-                )
-            }
+        if queue.heldBytes != countedBytes, let memory {
+            let difference = queue.heldBytes - countedBytes
+            countedBytes = queue.heldBytes
+            memory.answers.change(by: difference)
         }
         // Stop reading from a side that does not read its answers.
-        let pauses = queue.byteCount > limits.maximumQueuedBytes / (isPaused ? 4 : 2)
-        if pauses != isPaused {
-            isPaused = pauses
-            lastRead = .now()
-            _ = context.channel.setOption(.autoRead, value: !pauses)
-        }
+        let pauses = heldFrame != nil || queue.byteCount > limits.maximumQueuedBytes / (isPaused ? 4 : 2)
+        if pauses != isPaused { setPaused(pauses, context) }
+    }
+
+    private func setPaused(_ pauses: Bool, _ context: ChannelHandlerContext) {
+        isPaused = pauses
+        lastRead = .now()
+        lastPart = lastRead
+        _ = context.channel.setOption(.autoRead, value: !pauses)
+        guard !pauses, memory != nil else { return }
+        // Frames that arrived before the pause wait in the decoder.
+        eventLoop.execute { [self] in if !isEnded, !isPaused, heldFrame == nil { readFrames() } }
     }
 
     /// Whether all queued bytes have been handed to the socket.

@@ -38,9 +38,8 @@ final class Outbox: Sendable {
     }
 
     private let state = Locked(State())
-    /// Larger answers are sent at once instead of being batched with later ones: many of them in a batch could exceed
-    /// the limit of queued bytes.
-    private static let largeBytes = 16 << 10
+    /// The connection's part in the memory account; nil unless this side serves a client.
+    let memory: ConnectionMemory?
     /// Whether the other side has left a ping unanswered; see ``RPCConnection/isInDoubt``.
     let isInDoubt = Atomic<Bool>(false)
     /// The shortest recent round trip in nanoseconds; 0 before the first measurement.
@@ -50,7 +49,8 @@ final class Outbox: Sendable {
     /// Receives the commands instead of a connection: see ``DirectService``.
     private let taker: (@Sendable (Command) -> Bool)?
 
-    init(eventLoop: any EventLoop) {
+    init(eventLoop: any EventLoop, memory: ConnectionMemory? = nil) {
+        self.memory = memory
         loop = eventLoop
         taker = nil
     }
@@ -61,6 +61,7 @@ final class Outbox: Sendable {
     ///   effect.
     init(taker: @escaping @Sendable (Command) -> Bool) {
         loop = nil
+        memory = nil
         self.taker = taker
     }
 
@@ -76,20 +77,26 @@ final class Outbox: Sendable {
     @discardableResult
     func post(_ command: Command) -> Bool {
         guard let loop else { return taker?(command) ?? false }
+        var (isAnswer, isLarge) = (false, false)
+        if case .answer(let call, let result) = command {
+            isAnswer = true
+            if case .success(let bytes) = result, bytes.count > MemoryShare.smallBytes {
+                if let status = memory?.answers.overrun { return post(.answer(call, .failure(status))) }
+                isLarge = true
+                // Counted here, because the next answer may be built before the connection has taken this one.
+                memory?.answers.change(by: bytes.count)
+            }
+        }
         let (isTaken, wakes) = state.withLock { state -> (Bool, Connection?) in
             guard !state.isClosed else { return (false, nil) }
             state.commands.append(command)
             return (true, state.commands.count == 1 ? state.connection : nil)
         }
-        var (isAnswer, isLarge) = (false, false)
-        if case .answer(_, let result) = command {
-            isAnswer = true
-            if case .success(let bytes) = result { isLarge = bytes.count > Self.largeBytes }
-        }
         // During a read of this connection no wake-up is needed: it drains the outbox at the end of the read.
         if let wakes, !(loop.inEventLoop && wakes.isReading) {
             WakeupBatch.give(loop, isAnswer: isAnswer, by: loop.execute) { wakes.drain() }
         }
+        // A large answer does not wait for others: it holds memory.
         if isLarge { WakeupBatch.flush() }
         return isTaken
     }

@@ -37,12 +37,13 @@ public final class RPCServer: Sendable {
         var isStarted = false
         var isStopped = false
         var refusals = RefusalLog()
+        var stalls = RefusalLog()
     }
 
     let tls: TLSContext
     let limits: TransportLimits
     let connections: ConnectionRegistry
-    let budget: QueueBudget
+    let memory: MemoryAccount
     let callShares: CallQuotas
     let metrics: TransportMetrics
     private let group: any EventLoopGroup
@@ -87,7 +88,7 @@ public final class RPCServer: Sendable {
         connections = ConnectionRegistry(limits: limits)
         self.metrics = TransportMetrics(metrics)
         callShares = CallQuotas(maximum: limits.maximumCallsInFlightPerCaller)
-        budget = QueueBudget(maximumBytes: limits.maximumQueuedBytesInAll)
+        memory = MemoryAccount(limits)
         logger = Logger(label: label)
     }
 
@@ -145,6 +146,11 @@ public final class RPCServer: Sendable {
 
     /// The number of connections, including those still in their handshake.
     package var connectionCount: Int { connections.count }
+
+    /// The bytes that the memory account has for clients now, and ``TransportLimits/maximumMemoryBytes``.
+    package var memoryUse: (requestBytes: Int, answerBytes: Int, maximumBytes: Int) {
+        (memory.requests.byteCount, memory.answers.byteCount, limits.maximumMemoryBytes)
+    }
 
     func service(_ name: ApplicationProtocol) -> Service? { state.withLock { $0.services[name] } }
 
@@ -276,6 +282,16 @@ public final class RPCServer: Sendable {
             return TLSRefusal(.role, "the role of certificate \(principal) may not use \(chosen.name)")
         }
         return nil
+    }
+
+    /// Returns a client's part in the memory account. It logs stalls, at most five a second for all clients.
+    func makeMemory(for principal: Principal, on channel: any Channel) -> ConnectionMemory {
+        let address = channel.remoteAddress
+        return ConnectionMemory(memory, for: principal, limits: limits) { [weak self] reason in
+            guard let self, let skipped = state.withLock({ $0.stalls.admit(.now()) }) else { return }
+            let more = skipped > 0 ? " (\(skipped) earlier stalls were not logged)" : ""
+            logger.notice("client \(principal) at \(address?.text ?? "an unknown address") stalls: \(reason)\(more)")
+        }
     }
 
     func noteFailure(_ what: String) { logger.error("\(what)") }

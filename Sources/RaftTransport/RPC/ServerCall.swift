@@ -13,7 +13,7 @@ public final class ServerCall: Sendable {
     public let request: [UInt8]
     /// The time that the caller had left to wait when the call arrived; nil for no limit.
     public let timeout: Duration?
-    let stream: UInt32
+    package let stream: UInt32
     private let outbox: Outbox
     private let deadline: NIODeadline
     private let cancelled = Atomic<Bool>(false)
@@ -94,6 +94,9 @@ public final class ServerCall: Sendable {
 
     /// When the call arrived; nil for a call without a timeout.
     var arrival: NIODeadline? { timeout.map { deadline - $0.timeAmount } }
+
+    /// The memory for the answer; nil if it is not limited.
+    package var answerMemory: MemoryShare? { outbox.memory?.answers }
 
     func cancel() { cancelled.store(true, ordering: .relaxed) }
 

@@ -46,6 +46,10 @@ final class ServerSide: ConnectionSide {
 
     func doubts(_ connection: Connection) {}
 
+    func isOpen(_ stream: UInt32) -> Bool { open[stream] != nil }
+
+    func becameWritable(_ connection: Connection) {}
+
     func received(_ incoming: Incoming, _ connection: Connection) throws(MalformedFrame) {
         switch incoming {
         case .request(let stream, let method, let isStreaming, let timeout, let bytes):
@@ -54,6 +58,7 @@ final class ServerSide: ConnectionSide {
             lastStream = max(lastStream, stream)
             if let status = begin(stream, method, isStreaming, timeout, bytes, connection) {
                 metrics?.ended(table.entries[method]?.method, status.code)
+                connection.endRequest(stream)
                 answer(stream, .failure(status), connection)
             }
         case .cancel(let stream):
@@ -63,10 +68,11 @@ final class ServerSide: ConnectionSide {
                 call.cancel()
                 metrics?.ended(call.method, .cancelled)
                 abandoned.insert(stream)
+                call.answerMemory?.cancel(stream)
             case .stream(let rpc):
                 metrics?.ended(rpc.method, .cancelled)
                 rpc.markEnded()?.streamEnded(RPCStatus(.cancelled, "the caller cancelled"), on: rpc)
-            case nil: break
+            case nil: if !abandoned.contains(stream) { connection.endRequest(stream) }
             }
             closeIfDone(connection)
         case .message(let stream, let isUrgent, let bytes):
@@ -168,6 +174,10 @@ final class ServerSide: ConnectionSide {
     func perform(_ command: Command, _ connection: Connection) {
         switch command {
         case .answer(let call, let result):
+            if connection.hasLargeRequests { connection.endRequest(call.stream) }
+            if case .success(let bytes) = result, bytes.count > MemoryShare.smallBytes {
+                connection.countedBytes += bytes.count
+            }
             if !abandoned.isEmpty { abandoned.remove(call.stream) }
             guard case .call(let current)? = open[call.stream], current === call else { return }
             open[call.stream] = nil
@@ -215,6 +225,7 @@ final class ServerSide: ConnectionSide {
 
     private func end(_ stream: RPCStream, _ status: RPCStatus?, _ connection: Connection) {
         open[stream.flow.id] = nil
+        connection.dropIncoming(stream.flow.id)
         lastUse = .now()
         metrics?.ended(stream.method, status?.code ?? .ok)
         stream.markEnded()?.streamEnded(status, on: stream)

@@ -328,37 +328,37 @@ struct LimitTests {
         await lab.stop()
     }
 
-    @Test("A connection with too many bytes waiting is closed at once")
+    @Test("A client with too many bytes waiting keeps its connection, and gets all of them when it reads")
     func queued() async throws {
         signal(SIGPIPE, SIG_IGN)
-        let lab = try AttackLab(limits: limits { $0.maximumQueuedBytes = 3 << 20 })
-        let slow = try await slowReader(lab, asking: 16)
-        try await eventually("the slow connection is closed") { try await isDropped(slow) }
-        // Two at a time fit, and delivered bytes no longer count.
-        let good = try await lab.connect(.client)
-        for _ in 0..<16 {
-            let answer = try await good.call(AttackLab.method(3, "Big", .client), [], timeout: .seconds(30))
-            #expect(answer.count == 1 << 20)
-        }
+        let lab = try AttackLab(
+            limits: limits {
+                $0.maximumQueuedBytes = 3 << 20
+                $0.stallTimeout = .seconds(120)
+            })
+        let slow = try await slowReader(lab, asking: 8)
+        try await eventually("the answers wait") { lab.server.memory.answers.byteCount > 3 << 20 }
+        #expect(try await slow.read(atMost: 8 << 20) >= 8 << 20)
+        try await eventually("their memory is released") { lab.server.memory.answers.byteCount == 0 }
         await lab.stop()
     }
 
-    @Test("If slow readers together use too much memory, those with more than their share are disconnected")
+    @Test("If stalled readers together use too much memory, they are disconnected although each holds little")
     func queuedInAll() async throws {
         signal(SIGPIPE, SIG_IGN)
-        let lab = try AttackLab(limits: limits { $0.maximumQueuedBytesInAll = 8 << 20 })
+        let lab = try AttackLab(
+            limits: limits {
+                $0.maximumMemoryBytes = 8 << 20
+                $0.stallTimeout = .milliseconds(300)
+                $0.keepaliveInterval = .milliseconds(50)
+            })
         var slow: [HeldTLS] = []
-        for _ in 0..<4 { slow.append(try await slowReader(lab, asking: 5)) }
+        for _ in 0..<4 { slow.append(try await slowReader(lab, asking: 3)) }
         try await eventually("one of them is disconnected") {
             for held in slow { if try await isDropped(held) { return true } }
             return false
         }
-        for purpose in Purpose.ofCalls {
-            let good = try await lab.connect(purpose)
-            let answer = try await good.call(AttackLab.method(3, "Big", purpose), [], timeout: .seconds(30))
-            #expect(answer.count == 1 << 20)
-            await good.close()
-        }
+        for purpose in Purpose.ofCalls { #expect(try await lab.serves(purpose)) }
         await lab.stop()
     }
 }

@@ -24,6 +24,32 @@ struct CallTests {
         await server.server.stop()
     }
 
+    @Test(
+        "Concurrent large calls all get their answers, however little memory the server has",
+        arguments: [512 << 20, 1 << 20])
+    func manyLarge(memoryBytes: Int) async throws {
+        var limits = TransportLimits()
+        limits.stallTimeout = .seconds(120)
+        limits.keepaliveTimeout = .seconds(120)
+        limits.maximumQueuedBytes = 24 << 20
+        limits.maximumMemoryBytes = memoryBytes
+        let server = try TestServer(authority, limits: limits)
+        let connections = [try await server.connect(limits: limits), try await server.connect(limits: limits)]
+        try await withThrowingTaskGroup { group in
+            // More than may be queued on one connection.
+            for number in 0..<64 {
+                group.addTask {
+                    let request = [UInt8](repeating: UInt8(number), count: 1_000_000)
+                    let answer = try await connections[number % 2].call(Methods.echo, request, timeout: .seconds(300))
+                    #expect(answer.count == request.count && answer.last == request.last)
+                }
+            }
+            try await group.waitForAll()
+        }
+        for connection in connections { await connection.close() }
+        await server.server.stop()
+    }
+
     @Test("Ten thousand concurrent calls on one connection each get their own answer")
     func tenThousand() async throws {
         let server = try TestServer(authority)

@@ -20,6 +20,18 @@ struct TransportLimitsTests {
     @Test("The default limits are valid")
     func defaults() { #expect(refusal { _ in } == nil) }
 
+    @Test("Programs that set the older fields still limit their clients with them")
+    func olderFields() {
+        var limits = TransportLimits()
+        #expect(limits.pauseTimeout > .seconds(60))
+        limits.maximumQueuedBytesInAll = 1 << 20
+        limits.keepaliveTimeout = .seconds(3)
+        #expect(limits.maximumMemoryBytes == 1 << 20 && limits.pauseTimeout == .seconds(3))
+        limits.pauseTimeout = .seconds(9)
+        limits.keepaliveTimeout = .seconds(4)
+        #expect(limits.pauseTimeout == .seconds(9))
+    }
+
     @Test("Each count and each duration must be above zero")
     func counts() {
         let counts: [(String, WritableKeyPath<TransportLimits, Int>)] = [
@@ -31,7 +43,7 @@ struct TransportLimitsTests {
             ("maximumCallsInFlightPerCaller", \.maximumCallsInFlightPerCaller),
             ("maximumMessageBytes", \.maximumMessageBytes),
             ("maximumPartialBytes", \.maximumPartialBytes), ("maximumQueuedBytes", \.maximumQueuedBytes),
-            ("maximumQueuedBytesInAll", \.maximumQueuedBytesInAll), ("streamCredit", \.streamCredit),
+            ("maximumMemoryBytes", \.maximumMemoryBytes), ("streamCredit", \.streamCredit),
         ]
         for (name, path) in counts {
             #expect(refusal { $0[keyPath: path] = 0 }?.hasPrefix("\(name) 0 ") == true)
@@ -40,7 +52,7 @@ struct TransportLimitsTests {
         let times: [(String, WritableKeyPath<TransportLimits, Duration>)] = [
             ("handshakeTimeout", \.handshakeTimeout), ("keepaliveInterval", \.keepaliveInterval),
             ("keepaliveTimeout", \.keepaliveTimeout), ("stallTimeout", \.stallTimeout),
-            ("idleTimeout", \.idleTimeout),
+            ("idleTimeout", \.idleTimeout), ("pauseTimeout", \.pauseTimeout),
         ]
         for (name, path) in times { #expect(refusal { $0[keyPath: path] = .zero }?.hasPrefix("\(name) ") == true) }
     }
