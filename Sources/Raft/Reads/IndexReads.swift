@@ -1,27 +1,38 @@
+internal import DequeModule
+
 /// Reads that wait until an entry is applied here. They are part of the node's state, because they do not depend on its
 /// role.
 struct IndexReads: Sendable {
-    private var waiting: [(index: LogIndex, call: PendingCall)] = []
+    /// Sorted by index, because each step of the node asks for the reads that are due. `number` counts arrivals.
+    private var waiting: Deque<(index: LogIndex, number: UInt64, call: PendingCall)> = []
+    private var addedCount: UInt64 = 0
     var isEmpty: Bool { waiting.isEmpty }
 
     /// Adds a read. Returns false if `limit` reads are waiting already.
     mutating func add(_ call: PendingCall, at index: LogIndex, limit: Int) -> Bool {
         if waiting.count >= limit { waiting.removeAll { $0.call.isSettled } }
         guard waiting.count < limit else { return false }
-        waiting.append((index, call))
+        var (low, high) = (0, waiting.count)
+        while low < high {
+            let middle = (low + high) / 2
+            if waiting[middle].index <= index { low = middle + 1 } else { high = middle }
+        }
+        addedCount += 1
+        waiting.insert((index, addedCount, call), at: low)
         return true
     }
 
+    /// Removes the reads that wait for `index` or less, and returns them in order of arrival.
     mutating func take(through index: LogIndex) -> [PendingCall] {
-        let due = waiting.filter { $0.index <= index }.map(\.call)
-        if !due.isEmpty { waiting.removeAll { $0.index <= index } }
-        return due
+        var due: [(number: UInt64, call: PendingCall)] = []
+        while let first = waiting.first, first.index <= index {
+            due.append((first.number, first.call))
+            waiting.removeFirst()
+        }
+        return due.sorted { $0.number < $1.number }.map(\.call)
     }
 
-    mutating func takeAll() -> [PendingCall] {
-        defer { waiting = [] }
-        return waiting.map(\.call)
-    }
+    mutating func takeAll() -> [PendingCall] { waiting.last.map { take(through: $0.index) } ?? [] }
 }
 
 extension NodeState {

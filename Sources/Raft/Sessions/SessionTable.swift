@@ -63,6 +63,10 @@ struct SessionTable: Sendable, Equatable {
     /// Whether to collect changes, for a state machine that stores the table in its own files.
     var keepsChanges = false
     private var changed: [SessionRecord.Key] = []
+    /// The sessions as they were when the table was last sorted, the most recently active one first.
+    ///
+    /// Invariant: a session that is missing here, or was active since, is more recent than all that are unchanged.
+    private var evictionOrder: [(id: SessionID, lastActive: LogIndex)] = []
 
     init() {}
 
@@ -88,9 +92,7 @@ struct SessionTable: Sendable, Equatable {
     /// Registers a session. Returns the sessions that ended to make room for it.
     mutating func register(_ limits: SessionLimits, at index: LogIndex) -> [SessionID] {
         var ended: [SessionID] = []
-        while sessions.count >= max(1, Int(limits.sessions)),
-            let oldest = sessions.min(by: { $0.value.lastActive < $1.value.lastActive })?.key
-        {
+        while sessions.count >= max(1, Int(limits.sessions)), let oldest = takeLeastRecent() {
             remove(oldest)
             ended.append(oldest)
         }
@@ -103,7 +105,18 @@ struct SessionTable: Sendable, Equatable {
         return ended
     }
 
+    /// Returns the session that has been inactive for the longest time. The caller removes it.
+    private mutating func takeLeastRecent() -> SessionID? {
+        while let (id, lastActive) = evictionOrder.popLast() {
+            if sessions[id]?.lastActive == lastActive { return id }
+        }
+        evictionOrder = sessions.map { (id: $0.key, lastActive: $0.value.lastActive) }
+        evictionOrder.sort { $0.lastActive > $1.lastActive }
+        return evictionOrder.popLast()?.id
+    }
+
     mutating func insert(_ session: Session, _ id: SessionID) {
+        if let newest = evictionOrder.first, session.lastActive < newest.lastActive { evictionOrder = [] }
         sessions[id] = session
         replyCount += session.records.count
         replyBytes += session.replyBytes

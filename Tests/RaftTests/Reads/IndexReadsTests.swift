@@ -18,4 +18,13 @@ struct IndexReadsTests {
         desk.step([desk.request(.append(append))])
         #expect(desk.step([.applied(through: 2)]).acts == [.serveReads(1, at: 2)])
     }
+
+    @Test("Only the reads that are due are taken, in order of arrival")
+    func order() {
+        var reads = IndexReads()
+        let calls = (0..<4).map { _ in PendingCall() }
+        for (call, index) in zip(calls, [7, 9, 5, 8] as [LogIndex]) { _ = reads.add(call, at: index, limit: 4) }
+        let taken = [reads.take(through: 4), reads.take(through: 7), reads.takeAll()]
+        #expect(taken.map { $0.map { call in calls.firstIndex { $0 === call } } } == [[], [0, 2], [1, 3]])
+    }
 }

@@ -113,6 +113,15 @@ struct SessionTableTests {
         #expect(table.register(sessionLimits(1), at: 5) == [SessionID(1), SessionID(4)])
     }
 
+    @Test("A session that speaks between two evictions moves to the end of the line")
+    func evictionOrder() {
+        var table = SessionTable()
+        for index: LogIndex in [1, 2, 3] { _ = table.register(sessionLimits(3), at: index) }
+        #expect(table.register(sessionLimits(3), at: 4) == [SessionID(1)])
+        #expect(table.keepAlive(SessionID(2), lowestUnanswered: 1, at: 5) == true)
+        #expect(table.register(sessionLimits(1), at: 6) == [SessionID(3), SessionID(4), SessionID(2)])
+    }
+
     @Test("A session expires only if no later entry has mentioned it")
     func expiry() {
         var table = Self.table()
