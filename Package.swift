@@ -176,6 +176,7 @@ let package = Package(
                 "Raft", "RaftStorage", "RaftTransport", "RaftKeyValue", "RaftKeyValueModel", "RaftClient", "RaftEtcd",
                 "RaftMetrics",
                 coreMetrics,
+                .product(name: "DequeModule", package: "swift-collections"),
                 .product(name: "Logging", package: "swift-log"),
                 nioCore,
                 nioPosix,

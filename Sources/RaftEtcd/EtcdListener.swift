@@ -1,4 +1,4 @@
-internal import NIOCore
+package import NIOCore
 internal import NIOHTTP1
 package import RaftTransport
 
@@ -6,14 +6,20 @@ extension RPCServer {
     /// Serves etcd's client interface to clients and administrators on this listener: gRPC over HTTP/2, and the JSON
     /// gateway over HTTP/2 and HTTP/1.1. Certificates, roles and limits are those of all connections.
     ///
-    /// - Parameter maximumTransactionCount: the maximum number of comparisons in a transaction, and of operations in
-    ///   each of its lists.
-    package func serveEtcd(_ backend: any EtcdBackend, maximumTransactionCount: Int) {
-        let services = EtcdServices(backend, maximumTransactionCount: maximumTransactionCount)
-        serve(protocol: "h2", to: Callers.all) { connection, channel in
+    /// - Parameters:
+    ///   - maximumTransactionCount: the maximum number of comparisons in a transaction, and of operations in each of its
+    ///     lists.
+    ///   - eventLoops: the event loops of the connections; nil for those of the server.
+    ///   - largeWork: parses large requests, and prints large answers as JSON.
+    package func serveEtcd(
+        _ backend: any EtcdBackend, maximumTransactionCount: Int, on eventLoops: (any EventLoopGroup)? = nil,
+        largeWork: LargeWork = LargeWork()
+    ) {
+        let services = EtcdServices(backend, maximumTransactionCount: maximumTransactionCount, largeWork: largeWork)
+        serve(protocol: "h2", to: Callers.all, on: eventLoops) { connection, channel in
             try HTTP2Pipeline.add(to: channel, connection, services)
         }
-        serve(protocol: "http/1.1", to: Callers.all) { connection, channel in
+        serve(protocol: "http/1.1", to: Callers.all, on: eventLoops) { connection, channel in
             try HTTP1Pipeline.add(to: channel, connection, services)
         }
     }

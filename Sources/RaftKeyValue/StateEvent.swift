@@ -4,6 +4,9 @@ package enum StateEvent: Sendable {
     /// encoded by ``RaftKeyValueModel/KeyChange``, and `previous` the states that they have replaced, as encoded by
     /// ``RaftKeyValueModel/PreviousEntry``.
     case applied(_ changes: [UInt8], previous: [UInt8], through: UInt64)
-    /// The state was replaced by a snapshot. The changes in between are only in its history.
+    /// The same for a batch that has replaced too much to keep in memory. The replaced states are only in the history.
+    case appliedWithoutPrevious(_ changes: [UInt8], through: UInt64)
+    /// The state was replaced by a snapshot, or a batch had too many changes to keep in memory. The changes since the
+    /// last event are only in the history.
     case replaced(through: UInt64)
 }

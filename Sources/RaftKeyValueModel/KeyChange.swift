@@ -72,6 +72,12 @@ extension KeyChange {
             position, key, entry.map { ($0.value, $0.created, $0.version, $0.lease ?? 0) }, into: &bytes)
     }
 
+    /// The size of the encoded change, with or without the encoded state that it has replaced.
+    package func encodedBytes(includingPrevious: Bool) -> Int {
+        let replaced = includingPrevious ? previous.map { PreviousEntry.headSize + key.count + $0.value.count } : nil
+        return 17 + key.count + (entry.map { 28 + $0.value.count } ?? 0) + (replaced ?? 0)
+    }
+
     /// Encodes a change from its parts, without creating a ``KeyChange``.
     ///
     /// - Parameter set: the new state of the key, with lease 0 for none; nil if it was deleted.

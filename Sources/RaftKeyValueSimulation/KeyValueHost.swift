@@ -156,6 +156,7 @@ final class KeyValueHost: @unchecked Sendable {
             if through <= machine.heard { machine.heard = 0 }
             groundTruth.check(changes, previous: previous, after: machine.heard, through: through, on: id)
             machine.heard = through
+        case .appliedWithoutPrevious(_, let through): machine.heard = through
         case .replaced(let through):
             groundTruth.tally.met(.stateReplaced)
             machine.heard = through

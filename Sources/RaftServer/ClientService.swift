@@ -17,6 +17,7 @@ struct ClientService: Sendable {
     let forwardToLeader: ForwardToLeader?
     /// Nil unless leadership follows the writes.
     let placement: LeaderPlacement?
+    let largeWork: LargeWork
     let newest = NewestRevision()
 
     /// The timeout of a read whose caller gives none.
@@ -30,7 +31,9 @@ struct ClientService: Sendable {
         table.register(ClientMethods.get) { get($0) }
         table.register(ClientMethods.range) { range($0) }
         table.register(ClientMethods.query) { query($0) }
-        table.register(ClientMethods.txn) { transact($0) }
+        table.register(ClientMethods.txn) { call in
+            if largeWork.isLarge(call.request.count) { largeWork.run { transact(call) } } else { transact(call) }
+        }
         table.register(ClientMethods.compact) { compact($0) }
         table.register(ClientMethods.awaitCopies) { awaitCopies($0) }
         table.register(ClientMethods.reportWrites) { reportWrites($0) }

@@ -1,3 +1,4 @@
+package import NIOCore
 package import Raft
 package import RaftClient
 package import RaftKeyValue
@@ -40,7 +41,7 @@ package final class KeyValueFrontend: Sendable {
 
     private let service: ClientService
     private let spans: SpanRecorder?
-    fileprivate let watches: WatchHub
+    let watches: WatchHub
     private let history: HistoryCompactor
     private let leases: LeaseExpirer
 
@@ -49,22 +50,25 @@ package final class KeyValueFrontend: Sendable {
     ///     possible.
     ///   - spans: records the traced calls; the same as the node's ``Configuration/tracer``. Nil for no tracing.
     ///   - placement: receives the clients' reports of their writes; nil if they are not used.
+    ///   - watchLoop: sends the messages of watches; nil for the thread that applies commands.
+    ///   - largeWork: parses large requests.
     ///   - now: returns the time since a fixed point. Leases are measured with it.
     package init(
         node: RaftNode<KeyValueMachine>, _ limits: Limits, forwardToLeader: ForwardToLeader? = nil,
-        spans: SpanRecorder? = nil, placement: LeaderPlacement? = nil, now: @escaping @Sendable () -> Duration
+        spans: SpanRecorder? = nil, placement: LeaderPlacement? = nil, watchLoop: (any EventLoop)? = nil,
+        largeWork: LargeWork = LargeWork(), now: @escaping @Sendable () -> Duration
     ) {
         self.spans = spans
         watches = WatchHub(
             node: node, maximumCount: limits.maximumWatchCount, windowBytes: limits.watchWindowBytes,
-            pageBytes: limits.watchPageBytes)
+            pageBytes: limits.watchPageBytes, on: watchLoop)
         leases = LeaseExpirer(
             node: node, LeaseExpiryRules(maximumClockDrift: limits.maximumClockDrift), now: now)
         history = HistoryCompactor(node: node, limits.history, now: now)
         service = ClientService(
             node: node, maximumValueBytes: limits.maximumValueBytes,
             maximumTransactionCount: limits.maximumTransactionCount, watches: watches, leases: leases,
-            forwardToLeader: forwardToLeader, placement: placement)
+            forwardToLeader: forwardToLeader, placement: placement, largeWork: largeWork)
     }
 
     /// The newest revision that clients of this node have seen.

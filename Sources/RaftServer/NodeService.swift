@@ -240,7 +240,7 @@ public final class NodeService: Sendable {
             }
             let front = KeyValueFrontend(
                 node: node, KeyValueFrontend.Limits(configuration), forwardToLeader: forwardToLeader, spans: spans,
-                placement: placement
+                placement: placement, watchLoop: eventLoops.watches, largeWork: eventLoops.largeWork
             ) {
                 loop.now
             }
@@ -252,7 +252,7 @@ public final class NodeService: Sendable {
             } else {
                 let store = EtcdStore(
                     node: node, front, cluster: configuration.cluster,
-                    maximumValueBytes: configuration.maximumValueBytes, on: loop.eventLoop
+                    maximumValueBytes: configuration.maximumValueBytes, on: eventLoops.watches
                 ) { [weak transport] method, request, caller, leader, completion in
                     guard let transport, let address = leader.address else {
                         return completion(.failure(EtcdError.notLeader))
@@ -261,7 +261,9 @@ public final class NodeService: Sendable {
                         method, as: caller.principal, request, of: leader.id, at: address,
                         timeout: caller.timeout ?? EtcdStore.longestCall, completion: completion)
                 }
-                server.serveEtcd(store, maximumTransactionCount: configuration.maximumTransactionCount)
+                server.serveEtcd(
+                    store, maximumTransactionCount: configuration.maximumTransactionCount, on: eventLoops.clients,
+                    largeWork: eventLoops.largeWork)
             }
             let turns = BackupTurns()
             backups = (isWitness ? nil : configuration.backup).map {
@@ -334,7 +336,8 @@ private struct Listeners: Sendable {
             }
             if let path = configuration.health { health = try await HealthServer.start(at: path, on: eventLoops.node) }
             server = try RPCServer(
-                listen: configuration.listen, tls: tls, group: eventLoops.all, handshakes: eventLoops.handshakes,
+                listen: configuration.listen, tls: tls, group: eventLoops.ownProtocol,
+                handshakes: eventLoops.handshakes,
                 limits: limits, metrics: metrics?.metrics.backend ?? MetricsSystem.factory)
         } catch {
             await metrics?.stop()
@@ -349,32 +352,6 @@ private struct Listeners: Sendable {
         await metrics?.stop()
         await server.stop()
         await health?.stop()
-    }
-}
-
-/// The event loops of one node.
-private struct EventLoops: Sendable {
-    /// The first loop runs the node; connections are distributed over all loops. A second loop pays off only with
-    /// enough processors: the threads for the disk and the state already keep two of them busy. (With two processors
-    /// and one loop, puts of 64 clients cost 12 % less, and those of 1024 clients the same.)
-    let all = MultiThreadedEventLoopGroup(numberOfThreads: System.coreCount >= 4 ? 2 : 1)
-    /// Performs the TLS handshakes, so that a flood of them uses at most one thread and delays no other calls. Its
-    /// priority is not lowered, because reconnecting members use it too.
-    let handshakes = MultiThreadedEventLoopGroup(numberOfThreads: 1)
-    /// Sends and receives snapshots, with a lower priority than the other threads.
-    let bulk = MultiThreadedEventLoopGroup(numberOfThreads: 1)
-    /// The loop of the node itself, one of `all`.
-    let node: any EventLoop
-
-    init() {
-        node = all.next()
-        bulk.next().execute { ThreadLoop.lowerPriorityOfThisThread() }
-    }
-
-    func shutDown() async {
-        try? await all.shutdownGracefully()
-        try? await handshakes.shutdownGracefully()
-        try? await bulk.shutdownGracefully()
     }
 }
 

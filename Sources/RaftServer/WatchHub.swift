@@ -1,16 +1,21 @@
+internal import DequeModule
 internal import NIOCore
 internal import Raft
 internal import RaftClient
 internal import RaftKeyValue
 internal import RaftKeyValueModel
 internal import RaftTransport
+internal import Synchronization
 
 /// Serves all watches of one node.
 ///
 /// It receives the changes of every batch of commands as it is applied, and sends them immediately to the watches that
 /// keep up. For a watch that lags, it reads the history instead, one page at a time and only as fast as the watch
-/// accepts it. So a slow watch costs the node only the bytes in flight, and does not delay others. Both happen on the
-/// loop that applies commands, which keeps the changes in order.
+/// accepts it. So a slow watch costs the node only the bytes in flight, and does not delay others.
+///
+/// Events and pages come from the thread that applies commands, and pass through one ``WatchInbox``, which keeps them in
+/// order. Everything that grows with the number of watches happens behind it. Messages are sent outside the lock, because
+/// connections take it, too.
 final class WatchHub: Sendable {
     static let tick = Duration.seconds(5)
     /// A watch is ended if data waits for it and it has accepted nothing for this many ticks in a row.
@@ -18,6 +23,8 @@ final class WatchHub: Sendable {
     /// All watches are ended if this node has known no leader for this many ticks in a row, or was removed from the
     /// cluster, so that clients try another node.
     static let maximumLeaderlessTicks = 2
+    /// The most reads of the history that wait for the state machine at a time. Commands wait behind them.
+    static let maximumReadCount = 8
     private static let noLeader = RPCStatus(.unavailable, "this node knows no leader; try another node")
 
     private struct State {
@@ -25,9 +32,13 @@ final class WatchHub: Sendable {
         private(set) var watchers: [UInt64: Watcher] = [:]
         /// The numbers of all watches in ascending order, and of some that have ended.
         private var order: [UInt64] = []
-        /// The watches of a single key. All others are in ``ranges``. Both are in order of arrival.
-        var byKey: [[UInt8]: [Watcher]] = [:]
-        var ranges: [Watcher] = []
+        /// The lagging watches that wait for their turn to read, and the number of reads in progress.
+        var lagging = Deque<Watcher>()
+        var readCount = 0
+        /// The last pages that were sent. Watches that lag together get the same ones, and share them.
+        var recentPages = Deque<[UInt8]>()
+        /// The watches that wait to be told their position. One read serves all of them.
+        var reporting: [Watcher] = []
         /// All revisions up to this one are applied, and were sent to the live watches.
         var through: UInt64 = 0
         var leaderlessTicks = 0
@@ -38,6 +49,8 @@ final class WatchHub: Sendable {
         private var count: UInt64 = 0
         /// All watches in order of arrival. `order` avoids sorting, since the state is locked meanwhile.
         var all: [Watcher] { order.compactMap { watchers[$0] } }
+
+        func contains(_ watcher: Watcher) -> Bool { watchers[watcher.number] != nil }
 
         mutating func nextNumber() -> UInt64 {
             count += 1
@@ -59,6 +72,11 @@ final class WatchHub: Sendable {
         }
     }
     private let state = Locked(State())
+    /// All live watches, and some that have fallen behind. Its lock is taken before that of `state`.
+    private let index = Locked(WatchIndex<Watcher>())
+    /// Whether there is any watch. Without one, events are dropped at once.
+    private let hasWatchers = Atomic(false)
+    private let inbox: WatchInbox
     private let node: RaftNode<KeyValueMachine>
     private let maximumCount: Int
     /// A watch gets another message only while at most this many bytes sent to it are unacknowledged.
@@ -66,25 +84,62 @@ final class WatchHub: Sendable {
     /// The approximate maximum size of one message.
     private let pageBytes: Int
 
-    init(node: RaftNode<KeyValueMachine>, maximumCount: Int, windowBytes: UInt64, pageBytes: Int) {
+    /// - Parameter eventLoop: sends the messages; nil for the thread that applies commands.
+    init(
+        node: RaftNode<KeyValueMachine>, maximumCount: Int, windowBytes: UInt64, pageBytes: Int,
+        on eventLoop: (any EventLoop)?
+    ) {
+        inbox = WatchInbox(on: eventLoop)
         self.node = node
         self.maximumCount = maximumCount
         self.windowBytes = windowBytes
         self.pageBytes = pageBytes
     }
 
-    // MARK: Opening and ending
+    /// Runs work after all earlier events.
+    private func inOrder(_ work: @escaping @Sendable () -> Void) { inbox.perform(work) { [self] in process($0) } }
 
-    func offer(_ table: inout ServiceTable) {
-        table.registerStream(ClientMethods.watch) { [self] in accept($0) }
-        table.registerStream(ClientMethods.watchWithOptions) { [self] in accept($0) }
+    /// Sends a message that ends at `position`. Called in order.
+    ///
+    /// - Returns: false if the stream accepts no more messages.
+    @discardableResult
+    private func send(_ message: [UInt8], through position: ChangePosition, to watcher: Watcher) -> Bool {
+        state.withLock { _ in
+            watcher.work.sentBytes += UInt64(message.count)
+            watcher.work.position = position
+        }
+        if watcher.stream.send(message) { return true }
+        state.withLock { _ in watcher.work.phase = .behind(isRead: false) }
+        return false
     }
 
-    private func accept(_ stream: RPCStream) -> Watcher {
+    /// Lets a watch get changes as they are applied. Called in order.
+    private func makeLive(_ watcher: Watcher, applied: UInt64) {
+        index.withLock { index in
+            let isKnown = state.withLock { state in
+                watcher.work.phase = .live
+                // Not the position of the watch: another node may have sent it changes that are not applied here yet.
+                state.through = max(state.through, applied)
+                return state.contains(watcher)
+            }
+            if isKnown { index.insert(watcher, watcher.range, number: watcher.number) }
+        }
+    }
+
+    // MARK: Opening and ending
+
+    /// - Parameter hasRoom: see ``Watcher/hasRoom``.
+    func offer(_ table: inout ServiceTable, hasRoom: (@Sendable () -> Bool)? = nil) {
+        table.registerStream(ClientMethods.watch) { [self] in accept($0, hasRoom) }
+        table.registerStream(ClientMethods.watchWithOptions) { [self] in accept($0, hasRoom) }
+    }
+
+    private func accept(_ stream: RPCStream, _ hasRoom: (@Sendable () -> Bool)?) -> Watcher {
         let (watcher, isTaken) = state.withLock { state in
-            let watcher = Watcher(stream, self, number: state.nextNumber())
+            let watcher = Watcher(stream, self, number: state.nextNumber(), hasRoom: hasRoom)
             guard !state.isStopped, state.watchers.count < maximumCount else { return (watcher, false) }
             state.add(watcher)
+            hasWatchers.store(true, ordering: .sequentiallyConsistent)
             return (watcher, true)
         }
         if !isTaken {
@@ -98,15 +153,13 @@ final class WatchHub: Sendable {
     }
 
     func remove(_ watcher: Watcher) {
-        state.withLock { state in
-            guard state.remove(watcher) else { return }
-            if let key = watcher.work.range.onlyKey {
-                state.byKey[key]?.removeAll { $0 === watcher }
-                if state.byKey[key]?.isEmpty == true { state.byKey[key] = nil }
-            } else {
-                state.ranges.removeAll { $0 === watcher }
-            }
+        let range = state.withLock { state -> KeyRange? in
+            guard state.remove(watcher) else { return nil }
+            if state.watchers.isEmpty { hasWatchers.store(false, ordering: .sequentiallyConsistent) }
+            return watcher.range
         }
+        guard let range else { return }
+        inOrder { [self] in index.withLock { $0.remove(range, number: watcher.number) } }
     }
 
     private func end(_ watcher: Watcher, _ status: RPCStatus) {
@@ -144,16 +197,11 @@ final class WatchHub: Sendable {
         // Otherwise a client near several nodes without a leader would go from one of them to the next for ever.
         guard state.withLock({ $0.leaderlessTicks }) < Self.maximumLeaderlessTicks else { throw Self.noLeader }
         let isKnown = state.withLock { state in
-            guard state.watchers[watcher.number] != nil else { return false }
-            watcher.work.range = request.range
-            watcher.work.options = request.options
+            guard state.contains(watcher) else { return false }
+            watcher.range = request.range
+            watcher.options = request.options
             watcher.work.phase = .behind(isRead: true)
             watcher.work.position = request.position ?? ChangePosition(revision: 0, ordinal: 0)
-            if let key = request.range.onlyKey {
-                state.byKey[key, default: []].append(watcher)
-            } else {
-                state.ranges.append(watcher)
-            }
             return true
         }
         guard isKnown else { return }
@@ -161,10 +209,9 @@ final class WatchHub: Sendable {
         // Start with new changes only: after everything that any node acknowledged before this request.
         node.read(.linearizable, timeout: .seconds(5)) { [self] machine in
             let end = ChangePosition(revision: machine.lastApplied?.index.rawValue ?? 0)
-            state.withLock { state in
-                watcher.work.phase = .live
-                state.through = max(state.through, end.revision)
-                if !watcher.send(WatchPart(), end) { watcher.work.phase = .behind(isRead: false) }
+            inOrder { [self] in
+                makeLive(watcher, applied: end.revision)
+                send(WatchPart().message(end), through: end, to: watcher)
             }
         } completion: { [self] result in
             finish(result, watcher)
@@ -173,20 +220,38 @@ final class WatchHub: Sendable {
 
     /// Sends a live watch its position. A watch that lags gets it when it has caught up.
     private func report(to watcher: Watcher) {
+        let isFirst = state.withLock { state in
+            guard !watcher.work.wantsPosition else { return false }
+            watcher.work.wantsPosition = true
+            state.reporting.append(watcher)
+            return state.reporting.count == 1
+        }
+        guard isFirst else { return }
         node.read(.local) { [self] machine in
             let end = ChangePosition(revision: machine.lastApplied?.index.rawValue ?? 0)
-            state.withLock { _ in
-                guard watcher.work.phase == .live else { return }
-                if !watcher.send(WatchPart(), max(end, watcher.work.position)) {
-                    watcher.work.phase = .behind(isRead: false)
+            let watchers = takeReporting()
+            inOrder { [self] in
+                for watcher in watchers {
+                    let work = state.withLock { _ in watcher.work }
+                    let position = max(end, work.position)
+                    if work.phase == .live { send(WatchPart().message(position), through: position, to: watcher) }
                 }
             }
-        } completion: { _ in
+        } completion: { [self] result in
+            if case .failure = result { _ = takeReporting() }
+        }
+    }
+
+    private func takeReporting() -> [Watcher] {
+        state.withLock { state in
+            defer { state.reporting = [] }
+            for watcher in state.reporting { watcher.work.wantsPosition = false }
+            return state.reporting
         }
     }
 
     private func took(_ watcher: Watcher, _ byteCount: UInt64) throws(RPCStatus) {
-        let isReady = try state.withLock { _ throws(RPCStatus) in
+        try state.withLock { _ throws(RPCStatus) in
             guard byteCount >= watcher.work.takenBytes, byteCount <= watcher.work.sentBytes else {
                 throw RPCStatus(
                     .invalidArgument,
@@ -195,6 +260,15 @@ final class WatchHub: Sendable {
             }
             watcher.work.takenBytes = byteCount
             watcher.work.idleTicks = 0
+        }
+        wake(watcher)
+    }
+
+    // MARK: Lagging watches
+
+    /// Lets a lagging watch continue, if it was waiting for its reader and may be sent more.
+    private func wake(_ watcher: Watcher) {
+        let isReady = state.withLock { _ in
             guard watcher.work.phase == .behind(isRead: false), watcher.mayTake else { return false }
             watcher.work.phase = .behind(isRead: true)
             return true
@@ -202,52 +276,76 @@ final class WatchHub: Sendable {
         if isReady { read(watcher) }
     }
 
-    // MARK: Lagging watches
-
-    /// Sends pages of the history until the watch has caught up or accepts no more. There is one such read per watch.
+    /// Sends the next page of the history when it is this watch's turn. There is one such read per watch.
     private func read(_ watcher: Watcher) {
-        node.read(.local) { [self] machine in
-            try self.sendPages(watcher, machine)
-        } completion: { [self] result in
-            switch result {
-            case .success(.success(true)): read(watcher)
-            default: finish(result, watcher)
+        state.withLock { $0.lagging.append(watcher) }
+        inOrder { [self] in beginReads() }
+    }
+
+    private func beginReads() {
+        while let (watcher, position) = nextReader() {
+            guard watcher.hasRoom?() ?? true else {
+                state.withLock { state in
+                    state.readCount -= 1
+                    watcher.work.phase = .behind(isRead: false)
+                }
+                // The reader may have reported in between, when the watch was not waiting yet.
+                if watcher.hasRoom?() ?? true { wake(watcher) }
+                continue
+            }
+            node.read(.local) { [self] machine in
+                let page = try machine.changes(
+                    after: position, in: watcher.range, maximumBytes: pageBytes,
+                    includesPrevious: watcher.options.includesPrevious)
+                let applied = machine.lastApplied?.index.rawValue ?? 0
+                inOrder { [self] in send(page, to: watcher, applied: applied) }
+            } completion: { [self] result in
+                finish(result, watcher)
+                inOrder { [self] in
+                    state.withLock { $0.readCount -= 1 }
+                    beginReads()
+                }
             }
         }
     }
 
-    /// Sends one page of the history.
-    ///
-    /// - Returns: true if another page can be sent at once. It is sent in a new read, so that other work comes first.
-    private func sendPages(_ watcher: Watcher, _ machine: borrowing KeyValueMachine) throws -> Bool {
-        let work = state.withLock { _ in watcher.work }
-        let page = try machine.changes(
-            after: work.position, in: work.range, maximumBytes: pageBytes,
-            includesPrevious: work.options.includesPrevious)
-        let applied = machine.lastApplied?.index.rawValue ?? 0
+    private func nextReader() -> (Watcher, ChangePosition)? {
+        state.withLock { state in
+            while state.readCount < Self.maximumReadCount, let watcher = state.lagging.popFirst() {
+                guard state.contains(watcher) else { continue }
+                state.readCount += 1
+                return (watcher, watcher.work.position)
+            }
+            return nil
+        }
+    }
+
+    /// Sends one page of the history, and queues the watch again if it can get another one.
+    private func send(_ page: ChangePage, to watcher: Watcher, applied: UInt64) {
+        guard state.withLock({ $0.contains(watcher) }) else { return }
         var part = WatchPart()
         for change in page.changes where watcher.wants(change) { part.add(change, replaced: change.previous) }
-        return state.withLock { state in
-            guard state.watchers[watcher.number] != nil else { return false }
-            // Do not send an empty page, except for the last one: it tells the client the position that it has reached.
-            if part.isEmpty && !page.isComplete {
-                watcher.work.position = page.position
-            } else if !watcher.send(part, page.position) {
-                watcher.work.phase = .behind(isRead: false)
-                return false
-            }
-            if page.isComplete {
-                watcher.work.phase = .live
-                // Not the position of the watch: another node may have sent it changes that are not applied here yet.
-                state.through = max(state.through, applied)
-                return false
-            }
-            guard watcher.mayTake else {
-                watcher.work.phase = .behind(isRead: false)
-                return false
-            }
-            return true
+        // Do not send an empty page, except for the last one: it tells the client the position that it has reached.
+        if part.isEmpty && !page.isComplete {
+            state.withLock { _ in watcher.work.position = page.position }
+        } else if !send(shared(part.message(page.position)), through: page.position, to: watcher) {
+            return
         }
+        guard !page.isComplete else { return makeLive(watcher, applied: applied) }
+        state.withLock { state in
+            watcher.work.phase = .behind(isRead: watcher.mayTake)
+            if watcher.mayTake { state.lagging.append(watcher) }
+        }
+    }
+
+    /// Returns the storage of an equal page that was just sent, if there is one.
+    private func shared(_ page: [UInt8]) -> [UInt8] {
+        if let equal = state.withLock({ $0.recentPages }).last(where: { $0 == page }) { return equal }
+        state.withLock { state in
+            state.recentPages.append(page)
+            if state.recentPages.count > Self.maximumReadCount { state.recentPages.removeFirst() }
+        }
+        return page
     }
 
     /// Ends the watch if its read has failed.
@@ -264,84 +362,78 @@ final class WatchHub: Sendable {
 
     // MARK: Live watches
 
-    /// Handles a state event. Called in order, on the loop that applies commands.
+    /// Handles a state event. Called in order, on the thread that applies commands.
     func handle(_ event: StateEvent) {
-        switch event {
-        case .applied(let changes, let previous, let through): notify(changes, previous: previous, through: through)
-        case .replaced(let through):
-            // The state was replaced by a snapshot, so the changes in between were never applied here. The snapshot
-            // includes the history, from which they are read.
-            let behind = state.withLock { state in
-                defer { state.through = max(state.through, through) }
-                return state.all.filter { watcher in
-                    guard watcher.work.phase == .live else { return false }
-                    watcher.work.position = max(watcher.work.position, ChangePosition(revision: state.through))
-                    watcher.work.phase = .behind(isRead: true)
-                    return true
-                }
-            }
-            for watcher in behind { read(watcher) }
-        }
+        // A later watch begins with a read, which tells it what is applied.
+        guard hasWatchers.load(ordering: .sequentiallyConsistent) else { return }
+        inbox.post(event) { [self] in process($0) }
     }
 
-    private func notify(_ changes: [UInt8], previous: [UInt8], through: UInt64) {
-        let behind = state.withLock { state -> [Watcher] in
-            defer { state.through = max(state.through, through) }
-            guard !state.watchers.isEmpty else { return [] }
-            var parts: [ObjectIdentifier: (watcher: Watcher, part: WatchPart)] = [:]
-            var order: [ObjectIdentifier] = []
-            // Decoded only if a watch wants it.
-            lazy var replaced = Dictionary(
-                ((try? PreviousEntry.all(decoding: previous[...])) ?? []).map { ($0.position, $0.entry) }
-            ) { first, _ in first }
-            func give(_ watcher: Watcher, _ change: KeyChange) {
-                guard watcher.work.phase == .live, change.position > watcher.work.position, watcher.wants(change)
-                else { return }
-                let id = ObjectIdentifier(watcher)
-                if parts[id] == nil {
-                    parts[id] = (watcher, WatchPart())
-                    order.append(id)
-                }
-                parts[id]!.part.add(
-                    change, replaced: watcher.work.options.includesPrevious ? replaced[change.position] : nil)
-            }
-            // Decoding cannot fail: this process has just encoded these bytes.
-            for change in (try? KeyChange.all(decoding: changes[...])) ?? [] {
-                for watcher in state.byKey[change.key] ?? [] { give(watcher, change) }
-                for watcher in state.ranges where watcher.work.range.contains(change.key) { give(watcher, change) }
-            }
-            var behind: [Watcher] = []
-            for id in order {
-                guard let (watcher, part) = parts[id] else { continue }
-                if watcher.mayTake, part.byteCount <= pageBytes,
-                    watcher.send(part, ChangePosition(revision: through))
+    private func process(_ event: StateEvent) {
+        switch event {
+        case .applied(let changes, let previous, let through): notify(changes, previous: previous, through: through)
+        case .appliedWithoutPrevious(let changes, let through): notify(changes, previous: nil, through: through)
+        // The history has the changes in between, also after a snapshot.
+        case .replaced: for watcher in state.withLock({ $0.all }) { fallBehind(watcher, mayRead: true) }
+        }
+        state.withLock { $0.through = max($0.through, event.through) }
+        beginReads()
+    }
+
+    private func notify(_ changes: [UInt8], previous: [UInt8]?, through: UInt64) {
+        var fanOut = index.withLock {
+            WatchFanOut(changes, previous: previous, through: through, $0, pageBytes: pageBytes)
+        }
+        for share in fanOut.shares {
+            let watcher = share.watcher
+            let (work, mayTake) = state.withLock { _ in (watcher.work, watcher.mayTake) }
+            if work.phase == .live, let all = share.places {
+                let places = fanOut.places(all, after: work.position)
+                if places.isEmpty { continue }
+                if mayTake, watcher.hasRoom?() ?? true,
+                    let message = fanOut.message(places, includesPrevious: watcher.options.includesPrevious),
+                    send(message, through: ChangePosition(revision: through), to: watcher)
                 {
                     continue
                 }
-                watcher.work.position = max(watcher.work.position, ChangePosition(revision: state.through))
-                let isReady = watcher.mayTake && !watcher.stream.isEnded
-                watcher.work.phase = .behind(isRead: isReady)
-                if isReady { behind.append(watcher) }
             }
-            return behind
+            index.withLock { $0.remove(watcher.range, number: watcher.number) }
+            fallBehind(watcher, mayRead: mayTake)
         }
-        for watcher in behind { read(watcher) }
+    }
+
+    /// Lets a live watch continue with the history, from the start of the event that is being handled.
+    ///
+    /// - Parameter mayRead: whether to read at once, and not only when the client has accepted more.
+    private func fallBehind(_ watcher: Watcher, mayRead: Bool) {
+        state.withLock { state in
+            guard watcher.work.phase == .live else { return }
+            watcher.work.position = max(watcher.work.position, ChangePosition(revision: state.through))
+            let isReady = mayRead || watcher.mayTake
+            watcher.work.phase = .behind(isRead: isReady)
+            if isReady { state.lagging.append(watcher) }
+        }
     }
 
     // MARK: Periodic work
 
     /// Sends live watches their current position, and ends watches that accept nothing. Ends all watches if there is no
     /// leader. Called every ``tick``.
-    func check() {
+    func check() { inOrder { [self] in checkInOrder() } }
+
+    private func checkInOrder() {
         let status = node.status
         let hasLeader = status.leader != nil && !status.isRemoved
         let ending = state.withLock { state -> [(Watcher, RPCStatus)] in
             state.leaderlessTicks = hasLeader && !state.isCutOff ? 0 : state.leaderlessTicks + 1
+            state.recentPages = []
             return state.all.compactMap { watcher in
                 if state.leaderlessTicks >= Self.maximumLeaderlessTicks {
                     return (watcher, Self.noLeader)
                 }
                 guard watcher.work.phase == .behind(isRead: false) || watcher.work.phase == .silent else { return nil }
+                // It waits for other watches of its reader, and holds no memory.
+                if watcher.hasRoom != nil, watcher.mayTake { return nil }
                 watcher.work.idleTicks += 1
                 guard watcher.work.idleTicks >= Self.maximumIdleTicks else { return nil }
                 return (
@@ -357,12 +449,13 @@ final class WatchHub: Sendable {
         // A voter notices by itself that its leader is silent.
         node.read(status.role == .learner ? .linearizable : .local, timeout: Self.tick) { [self] machine in
             let end = ChangePosition(revision: machine.lastApplied?.index.rawValue ?? 0)
-            state.withLock { state in
-                for watcher in state.all
-                where watcher.work.phase == .live && watcher.mayTake && watcher.work.position < end {
-                    if !watcher.send(WatchPart(), end) { watcher.work.phase = .behind(isRead: false) }
+            inOrder { [self] in
+                let due = state.withLock { state in
+                    state.through = max(state.through, end.revision)
+                    return state.all.filter { $0.work.phase == .live && $0.mayTake && $0.work.position < end }
                 }
-                state.through = max(state.through, end.revision)
+                let message = WatchPart().message(end)
+                for watcher in due where watcher.hasRoom?() ?? true { send(message, through: end, to: watcher) }
             }
         } completion: { [self] result in
             let isCutOff = if case .failure = result { true } else { false }

@@ -8,7 +8,8 @@ internal import RaftTransport
 ///
 /// The hub's lock protects its mutable state.
 final class Watcher: @unchecked Sendable, RPCStreamHandler {
-    // @unchecked: `work` is touched under the hub's lock only; the rest is constant.
+    // @unchecked: `work` is touched under the hub's lock only; `range` and `options` are set once, before the watch gets
+    // any change; the rest is constant.
     enum Phase: Hashable {
         /// The stream is open, and the client has not sent its request yet.
         case silent
@@ -19,22 +20,29 @@ final class Watcher: @unchecked Sendable, RPCStreamHandler {
     }
     struct Work {
         var phase = Phase.silent
-        var range = KeyRange()
-        var options = WatchOptions()
         /// The position up to which all changes were sent.
         var position = ChangePosition(revision: 0, ordinal: 0)
         var sentBytes: UInt64 = 0
         var takenBytes: UInt64 = 0
         /// The number of ticks in a row at which data waited for the watch and it had accepted nothing.
         var idleTicks = 0
+        /// Whether the client waits to be told its position.
+        var wantsPosition = false
     }
     var work = Work()
+    var range = KeyRange() { didSet { isOfOneKey = range.onlyKey != nil } }
+    private(set) var isOfOneKey = false
+    var options = WatchOptions()
+    /// For a watch that shares its reader with others: returns false while too much waits for that reader, who then
+    /// reports its progress when there is room again. Must not be called under the hub's lock.
+    let hasRoom: (@Sendable () -> Bool)?
     let stream: RPCStream
     /// The sequence number of the watch at its hub.
     let number: UInt64
     private let hub: WatchHub
 
-    init(_ stream: RPCStream, _ hub: WatchHub, number: UInt64) {
+    init(_ stream: RPCStream, _ hub: WatchHub, number: UInt64, hasRoom: (@Sendable () -> Bool)?) {
+        self.hasRoom = hasRoom
         self.stream = stream
         self.hub = hub
         self.number = number
@@ -45,15 +53,7 @@ final class Watcher: @unchecked Sendable, RPCStreamHandler {
 
     /// Whether the watch gets this change, if it is in its range.
     func wants(_ change: KeyChange) -> Bool {
-        change.entry == nil ? work.options.includesDeletes : work.options.includesPuts
-    }
-
-    /// - Returns: false if the stream accepts no more messages.
-    func send(_ part: WatchPart, _ position: ChangePosition) -> Bool {
-        let message = WatchResponse(changes: part.changes, previous: part.previous, position: position).encoded()
-        work.sentBytes += UInt64(message.count)
-        work.position = position
-        return stream.send(message)
+        change.entry == nil ? options.includesDeletes : options.includesPuts
     }
 
     func streamReceived(_ message: [UInt8], on stream: RPCStream) {
@@ -70,7 +70,11 @@ struct WatchPart {
     private(set) var previous: [UInt8] = []
 
     var isEmpty: Bool { changes.isEmpty }
-    var byteCount: Int { changes.count + previous.count }
+
+    /// Returns the message that has these changes, and says that all others up to `position` were sent.
+    func message(_ position: ChangePosition) -> [UInt8] {
+        WatchResponse(changes: changes, previous: previous, position: position).encoded()
+    }
 
     /// - Parameter replaced: the state that the change has replaced; nil if there is none, or if it is not wanted.
     mutating func add(_ change: KeyChange, replaced: KeyValue?) {

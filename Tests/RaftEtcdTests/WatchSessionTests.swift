@@ -127,10 +127,70 @@ struct WatchSessionTests {
             watch.observer.watchBegan(at: 4)
             watch.observer.watchChanged(EtcdEventBatch(events: events, completeRevision: 5, byteCount: 1))
         }
+        for _ in 0..<3 { session.messageLeft() }
         #expect(try responses.filter { $0.id == 0 }.last?.keys.count == 3)
         let parts = try responses.filter { $0.id == 1 }.dropFirst()
         #expect(
             parts.map(\.isFragment) == [true, true, false] && parts.flatMap(\.keys) == [[97, 0], [97, 1], [97, 2]])
+    }
+
+    /// One event of a megabyte.
+    private func large(_ key: UInt8, at revision: Int64, through: Int64) -> EtcdEventBatch {
+        let entry = EtcdKeyValue(key: [97, key], value: [UInt8](repeating: 1, count: 1 << 20), modRevision: revision)
+        return EtcdEventBatch(events: [EtcdEvent(entry)], completeRevision: through, byteCount: 1 << 20)
+    }
+
+    private func readAll() { for _ in 0..<100 { session.messageLeft() } }
+
+    @Test("Fragments leave before their revision is complete, and nothing comes between them")
+    func earlyFragments() throws {
+        for _ in 0..<2 { try create(#","fragment":true"#) }
+        let watches = backend.watches
+        for watch in watches { watch.observer.watchBegan(at: 4) }
+        for key in UInt8(0)..<3 {
+            for watch in watches { watch.observer.watchChanged(large(key, at: 5, through: 4)) }
+        }
+        readAll()
+        #expect(try responses.dropFirst(2).map(\.id) == [0, 0])
+        #expect(watches.map(\.consumedBytes) == [3 << 20, 0])
+        for watch in watches { watch.observer.watchChanged(batch(through: 5)) }
+        readAll()
+        let parts = try responses.dropFirst(2)
+        #expect(parts.map(\.id) == [0, 0, 0, 1, 1, 1])
+        #expect(parts.map(\.isFragment) == [true, true, false, true, true, false])
+    }
+
+    @Test("A watch that is cancelled between two fragments says so first, and the others continue")
+    func cancelledFragments() throws {
+        for _ in 0..<2 { try create(#","fragment":true"#) }
+        let watches = backend.watches
+        for watch in watches { watch.observer.watchBegan(at: 4) }
+        for key in UInt8(0)..<2 { watches[0].observer.watchChanged(large(key, at: 5, through: 4)) }
+        watches[1].observer.watchChanged(batch(5, through: 5))
+        try ask(#"{"cancel_request":{"watch_id":"0"}}"#)
+        readAll()
+        #expect(try responses.dropFirst(2).map(\.id) == [0, 0, 1])
+        #expect(try responses.dropFirst(2).map(\.isCancelled) == [false, true, false])
+    }
+
+    @Test("For a client that reads nothing, one response is encoded and the watches pause; then all continue")
+    func paused() throws {
+        for _ in 0..<20 { try create() }
+        let watches = backend.watches
+        for watch in watches { watch.observer.watchBegan(at: 4) }
+        var paused: [MemoryBackend.Watch] = []
+        for watch in watches {
+            if watch.observer.hasRoom() {
+                watch.observer.watchChanged(large(0, at: 5, through: 5))
+            } else {
+                paused.append(watch)
+            }
+        }
+        #expect(sent.messages.count == 21)
+        #expect(paused.count == 11 && paused.allSatisfy { $0.progressCount == 0 })
+        readAll()
+        #expect(sent.messages.count == 29)
+        #expect(paused.allSatisfy { $0.progressCount == 1 && $0.observer.hasRoom() })
     }
 
     @Test("A cancelled watch sends nothing more, and its number can be used again")

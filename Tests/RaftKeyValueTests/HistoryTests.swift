@@ -207,6 +207,7 @@ struct HistoryTests {
             case .applied(let bytes, _, let through):
                 let changes = (try? KeyChange.all(decoding: bytes[...])) ?? []
                 heard.withLock { $0.append("\(changes.map(\.revision)) \(through)") }
+            case .appliedWithoutPrevious: Issue.record("a small batch has its previous states")
             case .replaced(let through): heard.withLock { $0.append("replaced \(through)") }
             }
         }

@@ -36,10 +36,11 @@ struct EtcdLab {
                 }))
         let limits = KeyValueFrontend.Limits(
             ServerConfiguration(id: 1, cluster: "c", listen: "", data: "", certificate: "", key: "", ca: ""))
-        front = KeyValueFrontend(node: node, limits) { loops.loop.now }
+        let watchLoop = MultiThreadedEventLoopGroup.singleton.next()
+        front = KeyValueFrontend(node: node, limits, watchLoop: watchLoop) { loops.loop.now }
         relay.set(front)
         store = EtcdStore(
-            node: node, front, cluster: "c", maximumValueBytes: 100, on: MultiThreadedEventLoopGroup.singleton.next()
+            node: node, front, cluster: "c", maximumValueBytes: 100, on: watchLoop
         ) { [leaderCalls] method, _, _, _, completion in
             leaderCalls.withLock { $0.append(method.name) }
             completion(.failure(RPCStatus(RaftError(.unknownNode, "it is not a member"))))
@@ -120,6 +121,8 @@ final class SeenEvents: EtcdWatchObserver {
     func watchBegan(at revision: Int64) { state.withLock { $0.begin = revision } }
     func watchChanged(_ batch: EtcdEventBatch) { state.withLock { $0.batches.append(batch) } }
     func watchEnded(_ reason: EtcdWatchEnd) { state.withLock { $0.end = reason } }
+    let isFull = Locked(false)
+    func hasRoom() -> Bool { !isFull.withLock { $0 } }
     var begin: Int64? { state.withLock { $0.begin } }
     var events: [EtcdEvent] { state.withLock { $0.batches.flatMap(\.events) } }
     var completeRevision: Int64 { state.withLock { $0.batches.last?.completeRevision ?? 0 } }

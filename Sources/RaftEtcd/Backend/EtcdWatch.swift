@@ -50,6 +50,13 @@ package protocol EtcdWatchObserver: AnyObject, Sendable {
     func watchChanged(_ batch: EtcdEventBatch)
     /// The store has ended the watch. Not called after ``EtcdWatch/cancel()``.
     func watchEnded(_ reason: EtcdWatchEnd)
+    /// Whether the watch may get another batch of events. After false, the store sends none until
+    /// ``EtcdWatch/requestProgress()`` or ``EtcdWatch/consumed(_:)``. Called on any thread.
+    func hasRoom() -> Bool
+}
+
+extension EtcdWatchObserver {
+    package func hasRoom() -> Bool { true }
 }
 
 package enum EtcdWatchEnd: Hashable, Sendable {

@@ -12,7 +12,9 @@ enum Base64 {
     }()
 
     static func encode(_ bytes: ArraySlice<UInt8>, into text: inout [UInt8]) {
-        text.reserveCapacity(text.count + (bytes.count + 2) / 3 * 4)
+        // Reserving the exact size would copy the whole text for each value of a range.
+        let needed = text.count + (bytes.count + 2) / 3 * 4
+        if needed > text.capacity { text.reserveCapacity(max(needed, 2 * text.capacity)) }
         var start = bytes.startIndex
         while start < bytes.endIndex {
             let count = min(3, bytes.endIndex - start)

@@ -30,6 +30,8 @@ struct GatewayRequest: Sendable {
 struct Gateway: Sendable {
     let services: EtcdServices
     let eventLoop: any EventLoop
+    /// How many messages of a body are handled in a row.
+    private static let fedCount = 256
 
     /// Begins to answer a request.
     ///
@@ -63,7 +65,8 @@ struct Gateway: Sendable {
             return nil
         }
         do throws(RPCStatus) {
-            return try call(entry, request, connection, deliver)
+            let printer = GatewayPrinter(services.largeWork, deliver: deliver)
+            return try call(entry, request, connection) { printer.send($0) }
         } catch {
             connection.ended(entry.method, error.code)
             deliver(.failure(error))
@@ -76,17 +79,25 @@ struct Gateway: Sendable {
         _ deliver: @escaping @Sendable (GatewayAnswer) -> Void
     ) throws(RPCStatus) -> (any MessageStreamHandler)? {
         let arrival = NIODeadline.now()
-        var reader = JSONReader(request.body)
-        var messages: [[UInt8]] = []
-        while let message = try reader.next(entry.request) { messages.append(message) }
         let slot = try services.admit(entry.method, connection, requiresLeader: request.requiresLeader)
         let caller = EtcdCaller(
             connection.principal, timeout: request.timeout, requiresLeader: request.requiresLeader)
         let shape = entry.response
+        /// Parses the body, and calls `use` with its messages, on the connection's event loop.
+        func parse(_ use: @escaping @Sendable ([[UInt8]]) -> Void) {
+            self.parse(request.body, entry.request) { result in
+                switch result {
+                case .success(let messages): use(messages)
+                case .failure(let error):
+                    connection.ended(entry.method, error.code)
+                    deliver(.failure(error))
+                }
+            }
+        }
         switch entry.service {
         case .unary(let handler):
-            handler(
-                UnaryCall(caller, request: messages.first ?? [], slot: slot) { result in
+            parse { messages in
+                let call = UnaryCall(caller, request: messages.first ?? [], slot: slot) { result in
                     switch result {
                     case .success(let response):
                         connection.ended(entry.method, .ok)
@@ -96,7 +107,9 @@ struct Gateway: Sendable {
                         connection.ended(entry.method, status.code)
                         deliver(.failure(status))
                     }
-                })
+                }
+                handler(call)
+            }
             return nil
         case .waiting(let open):
             let stream = MessageStream(caller, slot: slot, on: eventLoop) { output in
@@ -109,7 +122,7 @@ struct Gateway: Sendable {
                 }
             }
             let handler = open(stream)
-            handler.received(messages.first ?? [])
+            parse { handler.received($0.first ?? []) }
             return handler
         case .stream(let open):
             let stream = MessageStream(caller, slot: slot, on: eventLoop) { output in
@@ -121,9 +134,40 @@ struct Gateway: Sendable {
                 }
             }
             let handler = open(stream)
-            for message in messages { handler.received(message) }
-            handler.receivedAll()
+            parse { feed($0[...], to: handler, of: stream) }
             return handler
+        }
+    }
+
+    /// Returns the messages of a body on the connection's event loop: at once, unless the body is large.
+    private func parse(
+        _ body: [UInt8], _ shape: MessageShape, _ completion: @escaping @Sendable (Result<[[UInt8]], RPCStatus>) -> Void
+    ) {
+        @Sendable func messages() -> Result<[[UInt8]], RPCStatus> {
+            var reader = JSONReader(body)
+            var messages: [[UInt8]] = []
+            do throws(RPCStatus) {
+                while let message = try reader.next(shape) { messages.append(message) }
+                return .success(messages)
+            } catch {
+                return .failure(error)
+            }
+        }
+        guard services.largeWork.isLarge(body.count) else { return completion(messages()) }
+        services.largeWork.run {
+            let result = messages()
+            eventLoop.execute { completion(result) }
+        }
+    }
+
+    /// Gives a handler its messages in parts, so that other connections are served in between.
+    private func feed(_ messages: ArraySlice<[UInt8]>, to handler: any MessageStreamHandler, of stream: MessageStream) {
+        guard !stream.isEnded else { return }
+        for message in messages.prefix(Self.fedCount) { handler.received(message) }
+        guard messages.count > Self.fedCount else { return handler.receivedAll() }
+        // Not `execute`: the loop would run such tasks in a row, without looking at its sockets.
+        eventLoop.scheduleTask(in: .microseconds(100)) {
+            feed(messages.dropFirst(Self.fedCount), to: handler, of: stream)
         }
     }
 

@@ -26,13 +26,15 @@ struct GatewayPage: Sendable {
     }
 }
 
-/// A part of what the gateway answers to one request. It becomes JSON only on the connection's event loop, because the
-/// thread that has the answer may be the one that applies commands.
+/// A part of what the gateway answers to one request. It becomes JSON on the connection's event loop, or in a
+/// ``GatewayPrinter``, because the thread that has the answer may be the one that applies commands.
 enum GatewayAnswer: Sendable {
     case page(GatewayPage)
     case response([UInt8], MessageShape)
     case failure(RPCStatus)
     case message([UInt8], MessageShape)
+    /// A message that is JSON already.
+    case line([UInt8])
     case end(RPCStatus?)
 
     enum Part {
@@ -48,6 +50,7 @@ enum GatewayAnswer: Sendable {
         var text = JSONPrinter()
         switch self {
         case .page(let page): return .page(page)
+        case .line(let line): return .line(line)
         case .response(let message, let shape):
             text.put(message[...], shape)
             return .page(GatewayPage(200, text.bytes, type: GatewayPage.json))

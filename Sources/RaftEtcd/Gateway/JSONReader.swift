@@ -40,7 +40,7 @@ struct JSONReader {
         guard !take(UInt8(ascii: "}")) else { return }
         repeat {
             skipSpace()
-            let name = String(decoding: try readString(), as: UTF8.self)
+            let name = try readString()
             try expect(UInt8(ascii: ":"))
             if let field = shape.field(named: name), let kind = field.kind {
                 try readField(field, kind, into: &writer, depth: depth + 1)

@@ -69,11 +69,16 @@ struct MessageShape: @unchecked Sendable {
     func field(_ number: UInt32) -> Field? { find { $0.id == number } }
 
     /// Finds a field by its name, or by the same name in camel case.
-    func field(named name: String) -> Field? {
-        find { field in
-            let own = String(cString: field.name)
-            return own == name || own.contains("_") && Self.camelCase(own) == name
+    func field(named name: [UInt8]) -> Field? {
+        guard let first = name.first, var field = description.pointee.fields else { return nil }
+        let end = field + Int(description.pointee.n_fields)
+        while field < end {
+            if let own = field.pointee.name, own.pointee == first, Self.isName(name, of: own) {
+                return Field(description: field)
+            }
+            field += 1
         }
+        return nil
     }
 
     private func find(_ isWanted: (ProtobufCFieldDescriptor) -> Bool) -> Field? {
@@ -81,17 +86,23 @@ struct MessageShape: @unchecked Sendable {
         return Field(description: start + position)
     }
 
-    private static func camelCase(_ name: String) -> String {
-        var result = ""
-        var isUpper = false
-        for letter in name {
-            if letter == "_" {
-                isUpper = true
-            } else {
-                result += isUpper ? letter.uppercased() : String(letter)
-                isUpper = false
+    /// Compares without allocating: a body can have a million fields.
+    private static func isName(_ name: [UInt8], of field: UnsafePointer<CChar>) -> Bool {
+        func matches(isCamelCase: Bool) -> Bool {
+            var own = UnsafeRawPointer(field).assumingMemoryBound(to: UInt8.self)
+            var place = 0
+            while own.pointee != 0 {
+                var letter = own.pointee
+                if isCamelCase, letter == 0x5F, own[1] != 0 {
+                    own += 1
+                    letter = own.pointee >= 0x61 ? own.pointee - 0x20 : own.pointee
+                }
+                guard place < name.count, name[place] == letter else { return false }
+                place += 1
+                own += 1
             }
+            return place == name.count
         }
-        return result
+        return matches(isCamelCase: false) || matches(isCamelCase: true)
     }
 }

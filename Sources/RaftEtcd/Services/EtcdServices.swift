@@ -8,12 +8,14 @@ struct EtcdServices: Sendable {
 
     let calls: CallTable
     let backend: any EtcdBackend
+    let largeWork: LargeWork
 
     /// - Parameter maximumTransactionCount: the maximum number of comparisons in a transaction, and of operations in
     ///   each of its lists.
-    init(_ backend: any EtcdBackend, maximumTransactionCount: Int) {
+    init(_ backend: any EtcdBackend, maximumTransactionCount: Int, largeWork: LargeWork = LargeWork()) {
         var calls = CallTable()
-        KeyValueService(backend: backend, maximumTransactionCount: maximumTransactionCount).offer(&calls)
+        KeyValueService(backend: backend, maximumTransactionCount: maximumTransactionCount, largeWork: largeWork)
+            .offer(&calls)
         WatchService(backend: backend).offer(&calls)
         LeaseService(backend: backend).offer(&calls)
         ClusterService(backend: backend).offer(&calls)
@@ -24,6 +26,7 @@ struct EtcdServices: Sendable {
         ElectionService(backend: backend).offer(&calls)
         self.calls = calls
         self.backend = backend
+        self.largeWork = largeWork
     }
 
     /// The message for a client that calls a method which does not exist here.

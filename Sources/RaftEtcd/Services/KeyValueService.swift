@@ -5,6 +5,7 @@ internal import RaftTransport
 struct KeyValueService {
     let backend: any EtcdBackend
     let maximumTransactionCount: Int
+    let largeWork: LargeWork
 
     func offer(_ calls: inout CallTable) {
         calls.register(
@@ -40,17 +41,8 @@ struct KeyValueService {
         calls.register(
             "etcdserverpb.KV/Txn", Callers.readers, pages: ["kv/txn"],
             MessageShape(etcd__txn_request__init), MessageShape(etcd__txn_response__init),
-            .unary { [backend, maximumTransactionCount] call in
-                call.answering { () throws(RPCStatus) in
-                    let transaction = try EtcdTransaction(
-                        decoding: call.request, maximumCount: maximumTransactionCount)
-                    guard transaction.isReadOnly || Callers.writers.contains(call.caller.principal.role) else {
-                        throw EtcdError.permissionDenied
-                    }
-                    backend.transact(transaction, for: call.caller) { result in
-                        call.answer(result.map { backend.header.response($0) })
-                    }
-                }
+            .unary { call in
+                if largeWork.isLarge(call.request.count) { largeWork.run { transact(call) } } else { transact(call) }
             })
         calls.register(
             "etcdserverpb.KV/Compact", Callers.writers, pages: ["kv/compaction"],
@@ -62,5 +54,17 @@ struct KeyValueService {
                     }
                 }
             })
+    }
+
+    private func transact(_ call: UnaryCall) {
+        call.answering { () throws(RPCStatus) in
+            let transaction = try EtcdTransaction(decoding: call.request, maximumCount: maximumTransactionCount)
+            guard transaction.isReadOnly || Callers.writers.contains(call.caller.principal.role) else {
+                throw EtcdError.permissionDenied
+            }
+            backend.transact(transaction, for: call.caller) { result in
+                call.answer(result.map { backend.header.response($0) })
+            }
+        }
     }
 }

@@ -1,4 +1,5 @@
 internal import CRaftProtos
+internal import DequeModule
 internal import RaftTransport
 
 /// `etcdserverpb.Watch`: any number of watches on one stream.
@@ -25,10 +26,13 @@ final class SessionWatch: EtcdWatchObserver, @unchecked Sendable {
     /// Whether the client knows that the watch exists. It must hear that before anything else about it.
     var isAnnounced = false
     var beganAt: Int64?
-    /// What has arrived before the watch was announced.
-    var early: [EtcdEventBatch] = []
-    /// Events of a revision that is not complete yet.
+    /// The batches that wait for their turn on the stream.
+    var pending = Deque<EtcdEventBatch>()
+    /// Events of a revision that is not complete yet, and their size.
     var partial: [EtcdEvent] = []
+    var partialBytes = 0
+    /// Whether the store was told to send nothing more for now.
+    var isPaused = false
     var end: EtcdWatchEnd?
     /// Whether the client has cancelled the watch before it was announced.
     var isCancelled = false
@@ -41,5 +45,6 @@ final class SessionWatch: EtcdWatchObserver, @unchecked Sendable {
 
     func watchBegan(at revision: Int64) { session.began(self, at: revision) }
     func watchChanged(_ batch: EtcdEventBatch) { session.changed(self, batch) }
+    func hasRoom() -> Bool { session.hasRoom(for: self) }
     func watchEnded(_ reason: EtcdWatchEnd) { session.ended(self, reason) }
 }

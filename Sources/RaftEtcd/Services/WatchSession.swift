@@ -6,10 +6,26 @@ internal import RaftTransport
 ///
 /// It turns the batches of the store into responses that contain whole revisions: a client that reconnects continues
 /// after the last revision of which it has an event.
+///
+/// Batches wait here as they came, and share their events with other watches. A response is encoded only when the earlier
+/// ones have nearly left. If too many batches wait, the store pauses the watches, and reads their events from its history
+/// later. So the memory of a stream does not grow with the number of its watches.
 final class WatchSession: MessageStreamHandler {
     /// With `fragment`, the approximate maximum size of a response: etcd's default for a request.
     static let fragmentBytes = 3 << 19
+    /// No response is encoded while this much has not left the process.
+    static let maximumUnsentBytes = 256 << 10
+    /// Watches are paused while their waiting batches have this size.
+    static let maximumPendingBytes = 8 << 20
+    /// The stream ends if a client asks for this many responses without reading them.
+    static let maximumQueuedCount = 1 << 18
 
+    /// What waits for the stream.
+    private enum Item {
+        case response(WatchResponse, revision: Int64)
+        /// The next batch of the watch, or its end after the last one.
+        case turn(SessionWatch)
+    }
     /// A request to create a watch, which is answered in the order of the requests.
     private enum Creating {
         case watch(SessionWatch)
@@ -29,8 +45,15 @@ final class WatchSession: MessageStreamHandler {
         var watches: [Int64: SessionWatch] = [:]
         var nextID: Int64 = 0
         var creating = Deque<Creating>()
-        /// For each message that has not left this process: what the store gets back then.
-        var leaving = Deque<(watch: SessionWatch, byteCount: Int)?>()
+        var queue = Deque<Item>()
+        /// The watch that is in the middle of a large revision. Nothing else is sent meanwhile: clients of etcd drop what
+        /// comes between two fragments, and only one such revision at a time shall be in memory.
+        var holder: SessionWatch?
+        var pendingBytes = 0
+        var paused = Deque<SessionWatch>()
+        /// For each message that has not left this process: its size, and what the store gets back then.
+        var leaving = Deque<(size: Int, consuming: (watch: SessionWatch, byteCount: Int)?)>()
+        var unsentBytes = 0
         /// The watches that have not reported since the client asked for the progress of all; nil if it has not.
         var silent: Set<Int64>?
         /// The lowest revision that the others have reported.
@@ -56,6 +79,11 @@ final class WatchSession: MessageStreamHandler {
             case .release(let watch): _ = release(watch)
             }
         }
+    }
+
+    /// Changes the state, sends what can be sent, and then tells the store what it must know.
+    private func update(_ change: (inout State) -> [Order]) {
+        perform(state.withLock { state in change(&state) + sendQueued(&state) })
     }
 
     private func source(of watch: SessionWatch) -> (any EtcdWatch)? { state.withLock { _ in watch.source } }
@@ -86,9 +114,12 @@ final class WatchSession: MessageStreamHandler {
     private func create(_ creation: WatchCreation) {
         let watch = state.withLock { state -> SessionWatch? in
             guard !state.hasEnded else { return nil }
+            guard state.queue.count + state.creating.count < Self.maximumQueuedCount else {
+                stream.end(EtcdError.tooManyRequests)
+                return nil
+            }
             if let reason = Self.refusal(creation, state) {
                 state.creating.append(.refused(reason))
-                answerCreations(&state)
                 return nil
             }
             var id = creation.id
@@ -102,7 +133,7 @@ final class WatchSession: MessageStreamHandler {
             state.creating.append(.watch(watch))
             return watch
         }
-        guard let watch else { return }
+        guard let watch else { return update(answerCreations) }
         let source = backend.watch(creation.request, for: stream.caller, watch)
         state.withLock { _ in watch.source = source }
         perform([.begin(watch)])
@@ -115,17 +146,15 @@ final class WatchSession: MessageStreamHandler {
     }
 
     private func cancel(_ id: Int64) {
-        let orders = state.withLock { state -> [Order] in
+        update { state in
             guard let watch = state.watches[id] else { return [] }
             guard watch.isAnnounced else {
                 watch.isCancelled = true
                 return []
             }
-            send(WatchResponse(id: id, isCancelled: true), at: backend.header.revision, &state)
-            remove(watch, &state)
+            remove(watch, with: WatchResponse(id: id, isCancelled: true), at: backend.header.revision, &state)
             return [.cancel(watch)]
         }
-        perform(orders)
     }
 
     private func reportProgress() {
@@ -142,8 +171,11 @@ final class WatchSession: MessageStreamHandler {
     func receivedAll() {}
 
     func messageLeft() {
-        let left = state.withLock { $0.leaving.popFirst() ?? nil }
-        if let left { perform([.consumed(left.watch, left.byteCount)]) }
+        update { state in
+            guard let left = state.leaving.popFirst() else { return [] }
+            state.unsentBytes -= left.size
+            return left.consuming.map { [.consumed($0.watch, $0.byteCount)] } ?? []
+        }
     }
 
     func ended() {
@@ -157,38 +189,44 @@ final class WatchSession: MessageStreamHandler {
     // MARK: News of the store
 
     func began(_ watch: SessionWatch, at revision: Int64) {
-        let orders = state.withLock { state in
+        update { state in
             watch.beganAt = revision
             return answerCreations(&state)
         }
-        perform(orders)
     }
 
     func changed(_ watch: SessionWatch, _ batch: EtcdEventBatch) {
-        let orders = state.withLock { state -> [Order] in
+        update { state in
             guard state.watches[watch.id] === watch else { return [] }
-            guard watch.isAnnounced else {
-                watch.early.append(batch)
-                return []
-            }
-            return deliver(batch, to: watch, &state)
+            watch.pending.append(batch)
+            state.pendingBytes += batch.memoryBytes
+            if watch.isAnnounced { state.queue.append(.turn(watch)) }
+            return []
         }
-        perform(orders)
     }
 
     func ended(_ watch: SessionWatch, _ reason: EtcdWatchEnd) {
-        let orders = state.withLock { state -> [Order] in
+        update { state in
             guard state.watches[watch.id] === watch else { return [] }
             watch.end = reason
-            return watch.isAnnounced ? finish(watch, reason, &state) : answerCreations(&state)
+            guard watch.isAnnounced else { return answerCreations(&state) }
+            state.queue.append(.turn(watch))
+            return []
         }
-        perform(orders)
+    }
+
+    func hasRoom(for watch: SessionWatch) -> Bool {
+        state.withLock { state in
+            if state.pendingBytes < Self.maximumPendingBytes || state.holder === watch { return true }
+            if !watch.isPaused { state.paused.append(watch) }
+            watch.isPaused = true
+            return false
+        }
     }
 
     // MARK: Responses. The lock is held, so that they are sent in the right order.
 
     /// Answers the first requests for watches, as far as the store has decided about them.
-    @discardableResult
     private func answerCreations(_ state: inout State) -> [Order] {
         var orders: [Order] = []
         while let first = state.creating.first {
@@ -206,9 +244,9 @@ final class WatchSession: MessageStreamHandler {
     }
 
     private func refuse(_ reason: String, _ state: inout State) {
-        send(
-            WatchResponse(id: WatchResponse.noWatch, isCreated: true, isCancelled: true, cancelReason: reason),
-            at: backend.header.revision, &state)
+        let response = WatchResponse(
+            id: WatchResponse.noWatch, isCreated: true, isCancelled: true, cancelReason: reason)
+        state.queue.append(.response(response, revision: backend.header.revision))
     }
 
     private func announce(_ watch: SessionWatch, _ state: inout State) -> [Order] {
@@ -219,65 +257,119 @@ final class WatchSession: MessageStreamHandler {
             return [.release(watch)]
         }
         watch.isAnnounced = true
-        send(WatchResponse(id: watch.id, isCreated: true), at: watch.beganAt ?? backend.header.revision, &state)
-        var orders: [Order] = []
-        for batch in watch.early { orders += deliver(batch, to: watch, &state) }
-        watch.early = []
-        if let end = watch.end { return orders + finish(watch, end, &state) }
-        guard watch.isCancelled else { return orders }
-        send(WatchResponse(id: watch.id, isCancelled: true), at: backend.header.revision, &state)
-        remove(watch, &state)
-        return orders + [.cancel(watch)]
+        let revision = watch.beganAt ?? backend.header.revision
+        state.queue.append(.response(WatchResponse(id: watch.id, isCreated: true), revision: revision))
+        for _ in 0..<watch.pending.count + (watch.end == nil ? 0 : 1) { state.queue.append(.turn(watch)) }
+        guard watch.isCancelled, watch.end == nil else { return [] }
+        remove(watch, with: WatchResponse(id: watch.id, isCancelled: true), at: backend.header.revision, &state)
+        return [.cancel(watch)]
     }
 
     private func finish(_ watch: SessionWatch, _ reason: EtcdWatchEnd, _ state: inout State) -> [Order] {
-        remove(watch, &state)
         switch reason {
         case .compacted(let first):
-            send(WatchResponse(id: watch.id, isCancelled: true, compactRevision: first), at: 0, &state)
-        case .failed(let status) where status.code == .unavailable: stream.end(status)
+            remove(watch, with: WatchResponse(id: watch.id, isCancelled: true, compactRevision: first), at: 0, &state)
+        case .failed(let status) where status.code == .unavailable:
+            remove(watch, &state)
+            stream.end(status)
         case .failed(let status):
-            send(
-                WatchResponse(id: watch.id, isCancelled: true, cancelReason: status.message),
-                at: backend.header.revision, &state)
+            let response = WatchResponse(id: watch.id, isCancelled: true, cancelReason: status.message)
+            remove(watch, with: response, at: backend.header.revision, &state)
         }
         return [.release(watch)]
     }
 
-    private func remove(_ watch: SessionWatch, _ state: inout State) {
+    /// - Parameter response: the last one of the watch.
+    private func remove(
+        _ watch: SessionWatch, with response: WatchResponse? = nil, at revision: Int64 = 0, _ state: inout State
+    ) {
+        if let response {
+            // After a fragment, the client must hear of this watch first.
+            let place = state.holder === watch ? 0 : state.queue.count
+            state.queue.insert(.response(response, revision: revision), at: place)
+        }
+        if state.holder === watch { state.holder = nil }
         state.watches[watch.id] = nil
+        for batch in watch.pending { state.pendingBytes -= batch.memoryBytes }
+        (watch.pending, watch.partial) = ([], [])
         note(progressOf: watch, .max, &state)
     }
 
-    private func deliver(_ batch: EtcdEventBatch, to watch: SessionWatch, _ state: inout State) -> [Order] {
-        let events = watch.partial + batch.events
-        let complete = events.prefix { $0.entry.modRevision <= batch.completeRevision }
-        watch.partial = Array(events.dropFirst(complete.count))
-        defer { note(progressOf: watch, batch.completeRevision, &state) }
-        if complete.isEmpty {
-            if batch.events.isEmpty, watch.creation.wantsProgress {
-                send(WatchResponse(id: watch.id), at: batch.completeRevision, &state)
+    /// Sends what waits, as far as the stream has room.
+    private func sendQueued(_ state: inout State) -> [Order] {
+        var orders: [Order] = []
+        while state.unsentBytes < Self.maximumUnsentBytes {
+            if let holder = state.holder, holder.pending.isEmpty, holder.end == nil { break }
+            guard let item = state.holder.map(Item.turn) ?? state.queue.popFirst() else { break }
+            switch item {
+            case .response(let response, let revision): send(response, at: revision, &state)
+            case .turn(let watch):
+                guard state.watches[watch.id] === watch else { continue }
+                if let batch = watch.pending.popFirst() {
+                    state.pendingBytes -= batch.memoryBytes
+                    orders += deliver(batch, to: watch, &state)
+                } else if let end = watch.end {
+                    orders += finish(watch, end, &state)
+                }
             }
+        }
+        // Each of them brings a batch, which lets the next ones continue. All at once would only be paused again.
+        var resumedCount = 0
+        while resumedCount < 2, state.pendingBytes < Self.maximumPendingBytes, let watch = state.paused.popFirst() {
+            watch.isPaused = false
+            guard state.watches[watch.id] === watch else { continue }
+            orders.append(.progress(watch))
+            resumedCount += 1
+        }
+        return orders
+    }
+
+    private func deliver(_ batch: EtcdEventBatch, to watch: SessionWatch, _ state: inout State) -> [Order] {
+        defer { note(progressOf: watch, batch.completeRevision, &state) }
+        watch.partial += batch.events
+        watch.partialBytes += batch.events.reduce(0) { $0 + $1.byteCount }
+        let completeCount = watch.partial.prefix { $0.entry.modRevision <= batch.completeRevision }.count
+        if completeCount > 0 {
+            state.holder = nil
+            send(first: completeCount, of: watch, at: batch.completeRevision, isComplete: true, batch, &state)
+            return []
+        }
+        guard let revision = watch.partial.first?.entry.modRevision else {
+            if watch.creation.wantsProgress { send(WatchResponse(id: watch.id), at: batch.completeRevision, &state) }
             return [.consumed(watch, batch.byteCount)]
         }
-        var rest = complete[...]
+        // The others may have filled the queue, but they wait for this watch from here on.
+        let resumption: [Order] = state.holder == nil && watch.isPaused ? [.progress(watch)] : []
+        state.holder = watch
+        guard watch.creation.acceptsFragments, watch.partialBytes > Self.fragmentBytes, watch.partial.count > 1 else {
+            return [.consumed(watch, batch.byteCount)] + resumption
+        }
+        // One event stays for the response that completes the revision.
+        send(first: watch.partial.count - 1, of: watch, at: revision, isComplete: false, batch, &state)
+        return resumption
+    }
+
+    /// Sends the first events that a watch has collected. The store gets `batch` back when they have left.
+    private func send(
+        first count: Int, of watch: SessionWatch, at revision: Int64, isComplete: Bool, _ batch: EtcdEventBatch,
+        _ state: inout State
+    ) {
+        var rest = watch.partial[..<count]
+        watch.partial = Array(watch.partial[count...])
+        watch.partialBytes = watch.partial.reduce(0) { $0 + $1.byteCount }
         while !rest.isEmpty {
             let part = watch.creation.acceptsFragments ? Self.fragment(rest) : rest
             rest = rest.dropFirst(part.count)
-            let response = WatchResponse(id: watch.id, isFragment: !rest.isEmpty, events: Array(part))
-            send(
-                response, at: batch.completeRevision, &state,
-                consuming: rest.isEmpty ? (watch, batch.byteCount) : nil)
+            let response = WatchResponse(id: watch.id, isFragment: !rest.isEmpty || !isComplete, events: Array(part))
+            send(response, at: revision, &state, consuming: rest.isEmpty ? (watch, batch.byteCount) : nil)
         }
-        return []
     }
 
     /// The first events that fit into one response, but at least one.
     private static func fragment(_ events: ArraySlice<EtcdEvent>) -> ArraySlice<EtcdEvent> {
         var byteCount = 0
         let end = events.firstIndex { event in
-            byteCount += event.entry.key.count + event.entry.value.count + 64
-            byteCount += event.previous.map { $0.key.count + $0.value.count + 64 } ?? 0
+            byteCount += event.byteCount
             return byteCount > fragmentBytes
         }
         return events[..<max(end ?? events.endIndex, events.startIndex + 1)]
@@ -291,14 +383,28 @@ final class WatchSession: MessageStreamHandler {
         state.silent = nil
         // If every watch has ended meanwhile, there is nothing to tell.
         guard state.progress != .max else { return }
-        send(WatchResponse(id: WatchResponse.noWatch), at: state.progress, &state)
+        state.queue.append(.response(WatchResponse(id: WatchResponse.noWatch), revision: state.progress))
     }
 
     private func send(
         _ response: WatchResponse, at revision: Int64, _ state: inout State,
         consuming: (watch: SessionWatch, byteCount: Int)? = nil
     ) {
-        state.leaving.append(consuming)
-        stream.send(response.encoded(backend.header.at(revision)))
+        let message = response.encoded(backend.header.at(revision))
+        state.leaving.append((message.count, consuming))
+        state.unsentBytes += message.count
+        stream.send(message)
     }
+}
+
+extension EtcdEvent {
+    /// The approximate size in a response.
+    fileprivate var byteCount: Int {
+        entry.key.count + entry.value.count + 64 + (previous.map { $0.key.count + $0.value.count + 64 } ?? 0)
+    }
+}
+
+extension EtcdEventBatch {
+    /// The approximate size in memory, if no other watch shares the events.
+    fileprivate var memoryBytes: Int { byteCount + 128 * (events.count + 1) }
 }

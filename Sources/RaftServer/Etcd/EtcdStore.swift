@@ -29,6 +29,8 @@ final class EtcdStore: EtcdBackend {
     let callLeader: LeaderCall
     /// The size of the requests that wait for a leader.
     let waitingBytes = Atomic(0)
+    /// The last message of a watch, decoded. Many watches in a row get the same one, and share its events.
+    let lastWatchMessage = Locked<EtcdStoreWatch.Decoded?>(nil)
     private let clusterID: UInt64
     /// The caller of the last write. Writes come in runs, and building its name anew is 6 % of the cost of a put.
     private let lastWriter = Locked<(principal: Principal, caller: ForwardedCaller)?>(nil)

@@ -22,6 +22,12 @@ final class EtcdStoreWatch: EtcdWatch {
     /// Consumed bytes are given back in steps of this size: a quarter of what the node sends ahead.
     private static let returnedBytes: UInt64 = 32 << 10
 
+    /// A message of the node's watch, with its content.
+    struct Decoded {
+        let message: [UInt8]
+        let position: ChangePosition
+        let events: [EtcdEvent]
+    }
     private struct State {
         /// The node's watch; nil before the beginning, after the end, and while this one waits for its reader.
         var stream: DirectStream?
@@ -77,7 +83,9 @@ final class EtcdStoreWatch: EtcdWatch {
             WatchOptions(
                 includesPrevious: request.wantsPrevious, includesPuts: !request.skipsPuts,
                 includesDeletes: !request.skipsDeletions))
-        let stream = DirectService(store.table, principal: caller.principal).open(order.method) { [self] message in
+        var table = ServiceTable()
+        store.front.watches.offer(&table) { [observer] in observer.hasRoom() }
+        let stream = DirectService(table, principal: caller.principal).open(order.method) { [self] message in
             received(message)
         } end: { [self] status in
             ended(status)
@@ -93,12 +101,19 @@ final class EtcdStoreWatch: EtcdWatch {
         }
     }
 
-    /// Called on the loop that applies commands. The node's watches are locked meanwhile, so nothing here may call
-    /// them.
+    private func decode(_ message: [UInt8]) -> Decoded? {
+        // Arrays with the same storage are compared in constant time.
+        if let last = store.lastWatchMessage.withLock({ $0 }), last.message == message { return last }
+        guard let response = try? WatchResponse(decoding: message), let changes = try? response.decodedChanges()
+        else { return nil }
+        let decoded = Decoded(message: message, position: response.position, events: changes.map { EtcdEvent($0) })
+        store.lastWatchMessage.withLock { $0 = decoded }
+        return decoded
+    }
+
+    /// Called on the loop of the node's watches, in the middle of their work. So nothing here may call them.
     private func received(_ message: [UInt8]) {
-        guard let response = try? WatchResponse(decoding: message),
-            let changes = try? response.decodedChanges()
-        else { return }
+        guard let response = decode(message) else { return }
         let complete = Self.completeRevision(response.position)
         let isFirst = state.withLock { state in
             state.position = max(state.position ?? response.position, response.position)
@@ -108,10 +123,9 @@ final class EtcdStoreWatch: EtcdWatch {
         }
         if isFirst { observer.watchBegan(at: complete) }
         // With a start in the future, the node also sends what comes before it.
-        let wanted = changes.filter { Int64(clamping: $0.revision) >= request.startRevision }
+        let wanted = response.events.drop { $0.entry.modRevision < request.startRevision }
         observer.watchChanged(
-            EtcdEventBatch(
-                events: wanted.map { EtcdEvent($0) }, completeRevision: complete, byteCount: message.count))
+            EtcdEventBatch(events: Array(wanted), completeRevision: complete, byteCount: message.count))
     }
 
     private static func completeRevision(_ position: ChangePosition) -> Int64 {

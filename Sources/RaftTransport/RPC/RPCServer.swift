@@ -24,8 +24,8 @@ public final class RPCServer: Sendable {
         /// Serves the connections of a protocol that is not ours.
         var open: AcceptedConnection.Opener?
         let roles: Set<Role>
-        /// The event loop of the service's connections; nil to leave them where they were accepted.
-        let eventLoop: (any EventLoop)?
+        /// The event loops of the service's connections; nil to leave them where they were accepted.
+        let eventLoop: (any EventLoopGroup)?
     }
     private struct State {
         var services: [ApplicationProtocol: Service] = [:]
@@ -122,9 +122,13 @@ public final class RPCServer: Sendable {
     ///
     /// - Parameters:
     ///   - name: the protocol's name in the TLS handshake (ALPN). `http/1.1` also gets the clients that name none.
+    ///   - eventLoops: the event loops of its connections; nil for those of the server.
     ///   - open: called for each connection after its handshake.
-    package func serve(protocol name: String, to roles: Set<Role>, open: @escaping AcceptedConnection.Opener) {
-        offer(Service(open: open, roles: roles, eventLoop: nil), for: ApplicationProtocol(name: name))
+    package func serve(
+        protocol name: String, to roles: Set<Role>, on eventLoops: (any EventLoopGroup)? = nil,
+        open: @escaping AcceptedConnection.Opener
+    ) {
+        offer(Service(open: open, roles: roles, eventLoop: eventLoops), for: ApplicationProtocol(name: name))
     }
 
     private func offer(_ service: Service, for name: ApplicationProtocol) {
@@ -162,7 +166,7 @@ public final class RPCServer: Sendable {
 
     /// Returns the event loop that a connection moves to after its handshake; nil to leave it where it is.
     func home(of service: Service) -> (any EventLoop)? {
-        service.eventLoop ?? (handshakes == nil ? nil : group.next())
+        service.eventLoop?.next() ?? (handshakes == nil ? nil : group.next())
     }
 
     /// Starts accepting connections. Further calls do nothing.
