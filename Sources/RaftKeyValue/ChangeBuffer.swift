@@ -8,6 +8,14 @@ final class ChangeBuffer {
     @exclusivity(unchecked) private(set) var changes = RowBuffer()
     /// The replaced states, as encoded by ``RaftKeyValueModel/PreviousEntry``, at the positions of the changes.
     @exclusivity(unchecked) private(set) var previous = RowBuffer()
+    /// The number of replaced states that were written to the history early, and are no longer in ``previous``.
+    @exclusivity(unchecked) private(set) var spilledPreviousCount = 0
+    /// Whether some changes were written early, too.
+    @exclusivity(unchecked) private(set) var hasSpilledChanges = false
+
+    /// The most that is kept in memory. Changes get more, because without them every watch must read the history.
+    static let maximumPreviousBytes = 8 << 20
+    static let maximumChangeBytes = 32 << 20
 
     /// A point to which the buffer can be truncated.
     struct Mark {
@@ -25,6 +33,33 @@ final class ChangeBuffer {
     func removeAll() {
         changes.removeAll()
         previous.removeAll()
+        spilledPreviousCount = 0
+        hasSpilledChanges = false
+    }
+
+    /// Moves what exceeds the limits to the history, so that a change of any size needs little memory.
+    ///
+    /// - Returns: whether something was moved. Earlier marks are invalid then.
+    func spill(to writer: StateWriter) throws -> Bool {
+        let hasManyChanges = changes.bytes.count > Self.maximumChangeBytes
+        guard hasManyChanges || previous.bytes.count > Self.maximumPreviousBytes else { return false }
+        try PositionRows(transaction: writer.transaction, database: writer.databases.previous).append(previous)
+        spilledPreviousCount += previous.count
+        previous.removeAll()
+        guard hasManyChanges else { return true }
+        try PositionRows(transaction: writer.transaction, database: writer.databases.history).append(changes)
+        hasSpilledChanges = true
+        changes.removeAll()
+        return true
+    }
+
+    /// What watches must hear after the batch; nil if nothing has changed.
+    func event(through: UInt64) -> StateEvent? {
+        if hasSpilledChanges { return .replaced(through: through) }
+        guard changes.count > 0 else { return nil }
+        return spilledPreviousCount > 0
+            ? .appliedWithoutPrevious(changes.bytes, through: through)
+            : .applied(changes.bytes, previous: previous.bytes, through: through)
     }
 
     /// Adds a change of a key.

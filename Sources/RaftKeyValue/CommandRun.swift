@@ -10,7 +10,7 @@ struct CommandRun {
     /// The last revision whose history is deleted.
     private(set) var compacted: UInt64
     /// The changed keys with their previous state, to revert a transaction that is refused halfway; nil if the
-    /// transaction cannot be refused any more.
+    /// transaction cannot be refused, or if a part of it is in the history already.
     private var undo: [(key: [UInt8], before: KeyValue?)]?
     /// The leases that a transaction has granted, to revert it.
     private var granted: [UInt64] = []
@@ -18,10 +18,22 @@ struct CommandRun {
     private var resultBytes = 0
 
     private var deletedCount = 0
-    private var undoBytes = 0
+    private var replacedBytes = 0
+    /// Whether the limits for deleted keys and for replaced bytes apply.
+    private var limitsDeletions = true
+    private var limitsReplacedBytes = false
+    /// How many keys of a range an unbounded transaction collects before it deletes them.
+    private static let deletionStepCount = 4096
 
     /// Thrown inside a transaction, whose changes are then reverted.
     struct Refusal: Error {
+        let reason: String
+    }
+
+    /// Thrown if a transaction is refused that is too large to revert. The caller aborts its write transaction, and
+    /// repeats it without this command.
+    struct LateRefusal: Error {
+        let revision: UInt64
         let reason: String
     }
 
@@ -64,7 +76,8 @@ struct CommandRun {
         case .revoke(let lease):
             guard try writer.leaseTime(lease) != nil else { return .revoked(wasThere: false, keyCount: 0) }
             let keys = try writer.leaseReader.keys(lease)
-            for key in keys { try remove(key, of: lease) }
+            try writer.detachAll(from: lease)
+            for key in keys { try remove(key, of: 0) }
             try writer.end(lease)
             return .revoked(wasThere: true, keyCount: UInt64(keys.count))
         }
@@ -78,6 +91,7 @@ struct CommandRun {
         if lease != 0 { try writer.detach(key, from: lease) }
         try writer.delete(key) { [changes] in changes.append(position, key, replaced: $0) }
         changes.append(position, key, nil)
+        if try changes.spill(to: writer) { undo = nil }
     }
 
     /// Returns the position of the next change in the history.
@@ -101,12 +115,14 @@ struct CommandRun {
             if let lease { try writer.attach(key, to: lease) }
         }
         changes.append(position, key, (value, now.created, now.version, now.lease))
+        if try changes.spill(to: writer) { undo = nil }
         return before
     }
 
     // MARK: Transactions
 
     private mutating func apply(_ transaction: KeyValueTransaction) throws -> KeyValueOutput {
+        limitsDeletions = !transaction.isUnbounded
         if let nested = transaction.nested { return try apply(nested) }
         let succeeded = try transaction.holds(writer.reader)
         let list = succeeded ? transaction.then : transaction.otherwise
@@ -125,11 +141,11 @@ struct CommandRun {
         mayBeRefused: Bool, _ body: (inout CommandRun) throws -> TransactionResult
     ) throws -> KeyValueOutput {
         undo = mayBeRefused ? [] : nil
+        limitsReplacedBytes = mayBeRefused && limitsDeletions
         let mark = changes.mark
         do { return .transaction(try body(&self)) } catch let refusal as Refusal {
-            for (key, before) in (undo ?? []).reversed() {
-                try restore(key, before)
-            }
+            guard let undo else { throw LateRefusal(revision: revision, reason: refusal.reason) }
+            for (key, before) in undo.reversed() { try restore(key, before) }
             for lease in granted { try writer.end(lease) }
             changes.cut(to: mark)
             return .refused(refusal.reason)
@@ -150,40 +166,52 @@ struct CommandRun {
         switch operation {
         case .put(let key, let value, let returnsPrevious, let lease):
             // Read the previous value once, for the result and for a possible revert.
-            let before = undo == nil ? nil : try writer.reader.get(key) { $0.entry(key) }
+            let before = returnsPrevious || needsPrevious ? try writer.reader.get(key) { $0.entry(key) } : nil
             if returnsPrevious { try count(before) }
             try keep(key, before)
             try put(key, value, lease: lease)
             hasChanged = true
             return .put(previous: returnsPrevious ? before : nil)
-        case .delete(let range, let returnsPrevious):
-            var keys: [(key: [UInt8], lease: UInt64)] = []
-            var previous: [KeyValue] = []
-            try writer.reader.forEach(in: range) { key, stored in
-                let before = stored.entry(Array(key))
-                deletedCount += 1
-                guard deletedCount <= KeyValueLimits.maximumDeletedCount else {
-                    throw Refusal(reason: KeyValueLimits.deletionRefusal)
-                }
-                if returnsPrevious {
-                    try count(before)
-                    previous.append(before)
-                }
-                keys.append((before.key, stored.lease))
-                return true
-            }
-            let reader = writer.reader
-            for (key, lease) in keys {
-                try keep(key, reader.get(key) { $0.entry(key) })
-                try remove(key, of: lease)
-            }
-            if !keys.isEmpty { hasChanged = true }
-            return .deleted(count: UInt64(keys.count), previous: previous)
+        case .delete(let range, let returnsPrevious): return try delete(range, returnsPrevious: returnsPrevious)
         case .range(let range, let limit):
             let page = try writer.reader.page(range, limit: limit)
             for entry in page.entries { try count(entry) }
             return .range(page)
         }
+    }
+
+    private mutating func delete(_ range: KeyRange, returnsPrevious: Bool) throws -> OperationResult {
+        let reader = writer.reader
+        // A bounded transaction looks at all keys first: that decides which limit refuses it, in every version alike.
+        let stepCount = limitsDeletions ? Int.max : Self.deletionStepCount
+        let earlierCount = deletedCount
+        var rest = range
+        var previous: [KeyValue] = []
+        while true {
+            var keys: [(key: [UInt8], lease: UInt64)] = []
+            try reader.forEach(in: rest) { name, stored in
+                let key = Array(name)
+                deletedCount += 1
+                guard !limitsDeletions || deletedCount <= KeyValueLimits.maximumDeletedCount else {
+                    throw Refusal(reason: KeyValueLimits.deletionRefusal)
+                }
+                if returnsPrevious {
+                    let before = stored.entry(key)
+                    try count(before)
+                    previous.append(before)
+                }
+                keys.append((key, stored.lease))
+                return keys.count < stepCount
+            }
+            for (key, lease) in keys {
+                try keep(key, reader.get(key) { $0.entry(key) })
+                try remove(key, of: lease)
+                hasChanged = true
+            }
+            guard keys.count == stepCount, let last = keys.last else { break }
+            rest.from = last.key
+        }
+        return .deleted(count: UInt64(deletedCount - earlierCount), previous: previous)
     }
 
     /// Creates a lease with an id that a client has chosen.
@@ -199,12 +227,14 @@ struct CommandRun {
         if resultBytes > KeyValueLimits.maximumResultBytes { throw Refusal(reason: KeyValueLimits.resultRefusal) }
     }
 
+    private var needsPrevious: Bool { undo != nil || limitsReplacedBytes }
+
     /// Saves the state of a key that is about to change, if the transaction can still be refused.
     private mutating func keep(_ key: [UInt8], _ before: @autoclosure () throws -> KeyValue?) throws {
-        guard undo != nil else { return }
+        guard needsPrevious else { return }
         let before = try before()
-        undoBytes += key.count + (before?.resultBytes ?? 0)
-        guard undoBytes <= KeyValueLimits.maximumReplacedBytes else {
+        replacedBytes += key.count + (before?.resultBytes ?? 0)
+        guard !limitsReplacedBytes || replacedBytes <= KeyValueLimits.maximumReplacedBytes else {
             throw Refusal(reason: KeyValueLimits.replacedRefusal)
         }
         undo?.append((key, before))

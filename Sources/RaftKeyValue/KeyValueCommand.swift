@@ -21,11 +21,14 @@ public enum KeyValueCommand: Hashable, Sendable {
     case revoke(lease: UInt64)
 
     /// The newest version of these commands and their state. 1 adds nested transactions, 2 adds snapshots that do not
-    /// repeat the values of their history.
-    package static let newestVersion: UInt32 = 2
+    /// repeat the values of their history, 3 adds transactions that delete and replace any amount of data.
+    package static let newestVersion: UInt32 = 3
+    /// The first version with unbounded transactions.
+    package static let versionOfUnbounded: UInt32 = 3
 
     public var requiredVersion: UInt32 {
-        if case .transaction(let transaction) = self, transaction.nested != nil { 1 } else { 0 }
+        guard case .transaction(let transaction) = self else { return 0 }
+        return transaction.isUnbounded ? Self.versionOfUnbounded : transaction.nested == nil ? 0 : 1
     }
 
     /// The condition of a compare-and-swap.

@@ -20,9 +20,11 @@ public enum KeyValueLimits {
     /// The maximum size of a transaction's result, which must fit into one message. Each entry counts as its key, its
     /// value and 40 bytes. A transaction with a larger result is refused.
     public static let maximumResultBytes = 15 << 18
-    /// The maximum number of keys that one transaction deletes.
+    /// The maximum number of keys that one transaction deletes. A server lifts this limit once every member has version
+    /// 3 of the commands.
     public static let maximumDeletedCount = 100_000
     /// The maximum size of the keys and values that a transaction replaces or deletes, if it may have to be reverted.
+    /// A server lifts it like ``maximumDeletedCount``.
     public static let maximumReplacedBytes = 64 << 20
 
     /// The valid times of a lease in milliseconds: from one second to one year.

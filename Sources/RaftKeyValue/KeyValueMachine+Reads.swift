@@ -101,8 +101,10 @@ extension KeyValueMachine {
         }
     }
 
-    /// Returns the ids and times of all leases.
-    package func leaseTimes() throws -> [(id: UInt64, milliseconds: UInt64)] { try opened().makeLeaseReader().all() }
+    /// Returns the ids and times of the leases from an id on, sorted by id.
+    package func leaseTimes(from first: UInt64 = 0, limit: Int = .max) throws -> [(id: UInt64, milliseconds: UInt64)] {
+        try opened().makeLeaseReader().all(from: first, limit: limit)
+    }
 
     /// Returns the time of a lease in milliseconds; nil if it does not exist.
     public func leaseMilliseconds(_ id: UInt64) throws -> UInt64? { try opened().makeLeaseReader().time(id) }

@@ -150,11 +150,10 @@ public final class KeyValueMachine: StateMachine {
     public func open(logEnd: LogID) throws { try discard(ifAbove: logEnd) }
 
     public func apply(_ command: KeyValueCommand, at id: LogID) throws -> KeyValueOutput {
-        let (output, compacted) = try opened().write { [compacted] writer in
-            changes.removeAll()
+        let (output, compacted) = try write { [compacted] writer, refusals in
             try writer.setApplied(id)
             var run = CommandRun(writer, revision: id.index.rawValue, changes, compacted: compacted)
-            let output = try run.apply(command)
+            let output = try refusals[run.revision] ?? run.apply(command)
             try writer.append(changes)
             return (output, run.compacted)
         }
@@ -162,14 +161,28 @@ public final class KeyValueMachine: StateMachine {
         return output
     }
 
+    /// Runs `body` in a write transaction. If a command is refused too late to revert it, `body` runs again, and gets the
+    /// outputs of such commands by their revision.
+    private func write<Result>(_ body: (StateWriter, [UInt64: KeyValueOutput]) throws -> Result) throws -> Result {
+        var refusals: [UInt64: KeyValueOutput] = [:]
+        while true {
+            do {
+                return try opened().write { writer in
+                    changes.removeAll()
+                    return try body(writer, refusals)
+                }
+            } catch let refusal as CommandRun.LateRefusal {
+                refusals[refusal.revision] = .refused(refusal.reason)
+            }
+        }
+    }
+
     private func applied(through id: LogID, compacted: UInt64) {
         lastApplied = id
         self.compacted = compacted
-        let replacedCount = changes.previous.count
+        let replacedCount = changes.previous.count + changes.spilledPreviousCount
         unindexedCount = unindexedCount > .max - replacedCount ? .max : unindexedCount + replacedCount
-        guard let observer, changes.changes.count > 0 else { return }
-        observer(
-            .applied(changes.changes.bytes, previous: changes.previous.bytes, through: id.index.rawValue))
+        if let observer, let event = changes.event(through: id.index.rawValue) { observer(event) }
     }
 
     /// Applies the whole batch in one transaction, which also stores the position of its last entry.
@@ -184,15 +197,14 @@ public final class KeyValueMachine: StateMachine {
         keeping changes: ([KeyValueOutput]) -> [SessionRecord]
     ) throws {
         let start = outputs.count
-        let compacted = try opened().write { [compacted] writer in
+        let compacted = try write { [compacted] writer, refusals in
             outputs.removeSubrange(start...)
-            self.changes.removeAll()
             var compacted = compacted
             // Not a for loop: the commands of a batch are decoded one by one.
             // swift-format-ignore: ReplaceForEachWithForLoop
             try batch.forEachCommand { command, id in
                 var run = CommandRun(writer, revision: id.index.rawValue, self.changes, compacted: compacted)
-                outputs.append(try run.apply(command))
+                outputs.append(try refusals[run.revision] ?? run.apply(command))
                 compacted = run.compacted
             }
             try writer.append(self.changes)

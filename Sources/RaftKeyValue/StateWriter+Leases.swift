@@ -47,6 +47,14 @@ extension StateWriter {
         }
     }
 
+    /// Detaches all keys of a lease. LMDB frees their pages as a whole, without a search for each key.
+    func detachAll(from id: UInt64) throws {
+        for database in [databases.leaseKeys, databases.longLeaseKeys] {
+            let code = LeaseReader.withKey(id) { mdb_del(transaction, database, &$0, nil) }
+            if code != MDB_NOTFOUND { try Environment.check(code, "detach the keys of a lease") }
+        }
+    }
+
     /// Detaches a key from its lease. The key must still exist.
     func detach(_ key: [UInt8], from id: UInt64) throws {
         let longKeys = LongKeys(transaction: transaction, databases: databases)
@@ -161,16 +169,20 @@ struct LeaseReader {
         return keys
     }
 
-    /// Returns all leases, sorted by id.
-    func all() throws -> [(id: UInt64, milliseconds: UInt64)] {
+    /// Returns the leases from an id on, sorted by id.
+    func all(from first: UInt64 = 0, limit: Int = .max) throws -> [(id: UInt64, milliseconds: UInt64)] {
         var cursor: OpaquePointer?
         try Environment.check(mdb_cursor_open(transaction, databases.leases, &cursor), "open a cursor")
         defer { mdb_cursor_close(cursor) }
         var found: [(UInt64, UInt64)] = []
         var key = MDB_val()
         var data = MDB_val()
-        var code = mdb_cursor_get(cursor, &key, &data, MDB_FIRST)
-        while code != MDB_NOTFOUND {
+        var code = Self.withKey(first) { start in
+            // LMDB replaces the key with the one that it finds.
+            defer { key = start }
+            return mdb_cursor_get(cursor, &start, &data, MDB_SET_RANGE)
+        }
+        while code != MDB_NOTFOUND, found.count < limit {
             try Environment.check(code, "read the leases")
             found.append((try Self.id(UnsafeRawBufferPointer(key)), try Self.milliseconds(data)))
             code = mdb_cursor_get(cursor, &key, &data, MDB_NEXT)

@@ -18,14 +18,17 @@ package import Raft
 //   none)
 //
 // Form 2 of a transaction and form 3 of a result are those of nested ones: NestedTransaction+Coding.swift.
+// Form 3 of a transaction is an unbounded one: u8 form (3) · a transaction of form 1 or 2.
 //
 // The meaning of a released form, and of the numbers in it, must never change, because existing logs contain them.
 
 extension KeyValueTransaction {
     private static let form: UInt8 = 1
+    private static let unboundedForm: UInt8 = 3
 
     /// Appends the encoded transaction to `bytes`.
     package func encode(into bytes: inout [UInt8]) {
+        if isUnbounded { bytes.append(Self.unboundedForm) }
         if let nested {
             bytes.append(NestedTransaction.form)
             return nested.encodeBody(into: &bytes)
@@ -42,6 +45,12 @@ extension KeyValueTransaction {
     /// - Throws: ``RaftError/Code/corrupt`` if the bytes are not a transaction, or contain anything that this version
     ///   does not know.
     package init(decoding bytes: ArraySlice<UInt8>) throws(RaftError) {
+        let isUnbounded = bytes.first == Self.unboundedForm
+        try self.init(bounded: bytes.dropFirst(isUnbounded ? 1 : 0))
+        self.isUnbounded = isUnbounded
+    }
+
+    private init(bounded bytes: ArraySlice<UInt8>) throws(RaftError) {
         var rest = ByteReader(bytes, of: "transaction")
         if bytes.first == NestedTransaction.form {
             _ = try rest.take(UInt8.self)

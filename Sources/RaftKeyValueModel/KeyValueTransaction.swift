@@ -12,6 +12,8 @@ public struct KeyValueTransaction: Hashable, Sendable {
     /// A transaction that this type cannot express. The lists above are empty then. It is here, and not in a type of its
     /// own, because callers switch over the commands of the state machine.
     package private(set) var nested: NestedTransaction?
+    /// Whether the transaction may delete and replace any amount of data. The server sets it once every member knows it.
+    package var isUnbounded = false
 
     /// - Parameters:
     ///   - comparisons: the conditions, which must all hold.

@@ -48,8 +48,13 @@ final class GroundTruth: @unchecked Sendable {
                 store.pass(index)
                 continue
             }
-            guard let command = try? KeyValueCommand(decoding: entry.payload[...]) else {
+            guard var command = try? KeyValueCommand(decoding: entry.payload[...]) else {
                 return fail("I5", "entry \(id) is committed, but cannot be decoded as a key-value command")
+            }
+            if case .transaction(var transaction) = command {
+                // The server adds this mark. Commands are looked up as their clients sent them.
+                transaction.isUnbounded = false
+                command = .transaction(transaction)
             }
             store.apply(command, at: index)
             term = id.term

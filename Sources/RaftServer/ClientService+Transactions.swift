@@ -10,7 +10,7 @@ extension ClientService {
             let request = try TxnRequest(decoding: call.request)
             let transaction = request.transaction
             try check(transaction)
-            let form = TransactionForm(transaction, after: newest.revision(of: node))
+            let form = TransactionForm(transaction, after: newest.revision(of: node), on: node)
             guard !transaction.isReadOnly else {
                 return read(.linearizable, call, at: transaction.nested?.earliestRevision) { machine in
                     switch try machine.read(form.command) {

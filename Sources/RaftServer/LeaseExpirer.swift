@@ -17,6 +17,13 @@ struct LeaseExpiryRules {
     let maximumClockDrift: Int
     private var term: UInt64?
     private var courses: [UInt64: Course] = [:]
+    /// The leases are checked in passes, page by page. This is the first id of the next page; 0 between two passes.
+    private(set) var nextID: UInt64 = 0
+    /// The ids of the courses, to remove those of ended leases: the sorted ones that this pass has not reached, the ones
+    /// that it has seen, and the ones that began with a keep-alive.
+    private var unreached: ArraySlice<UInt64> = []
+    private var seen: [UInt64] = []
+    private var unseen: [UInt64] = []
     /// If the lease still exists after this time, its end is proposed again.
     static let retryInterval = Duration.seconds(5)
 
@@ -30,25 +37,40 @@ struct LeaseExpiryRules {
     /// Sets the term in which this node leads, or nil. A change discards all deadlines.
     mutating func lead(_ term: UInt64?) {
         guard term != self.term else { return }
+        (nextID, unreached, seen, unseen) = (0, [], [], [])
         self.term = term
         courses = [:]
     }
 
-    /// - Parameter leases: all existing leases.
+    /// - Parameters:
+    ///   - leases: the existing leases from ``nextID`` on, sorted by id.
+    ///   - hasMore: whether others may follow the last one.
     /// - Returns: the leases whose end must be proposed, in the given order.
-    mutating func ending(_ leases: [(id: UInt64, milliseconds: UInt64)], now: Duration) -> [UInt64] {
+    mutating func ending(
+        _ leases: [(id: UInt64, milliseconds: UInt64)], hasMore: Bool = false, now: Duration
+    ) -> [UInt64] {
         guard term != nil else { return [] }
+        if nextID == 0 {
+            unreached = (unseen.isEmpty ? seen : (seen + unseen).sorted())[...]
+            (seen, unseen) = ([], [])
+        }
         var ending: [UInt64] = []
-        var seen: [UInt64: Course] = [:]
         for (id, milliseconds) in leases {
+            while let earlier = unreached.first, earlier <= id {
+                if earlier < id { courses[earlier] = nil }
+                unreached = unreached.dropFirst()
+            }
             var course = courses[id] ?? Course(deadline: now + stretched(milliseconds))
             if course.deadline <= now, course.endsSince.map({ now - $0 >= Self.retryInterval }) ?? true {
                 course.endsSince = now
                 ending.append(id)
             }
-            seen[id] = course
+            courses[id] = course
+            seen.append(id)
         }
-        courses = seen
+        // After the highest possible id, the next one is 0, too.
+        nextID = hasMore ? (leases.last?.id ?? .max) &+ 1 : 0
+        if nextID == 0 { for id in unreached { courses[id] = nil } }
         return ending
     }
 
@@ -61,7 +83,7 @@ struct LeaseExpiryRules {
     mutating func keepAlive(_ id: UInt64, milliseconds: UInt64, in term: UInt64, now: Duration) -> KeepAlive {
         guard term == self.term else { return .notLeading }
         guard courses[id]?.endsSince == nil else { return .ending }
-        courses[id] = Course(deadline: now + stretched(milliseconds))
+        if courses.updateValue(Course(deadline: now + stretched(milliseconds)), forKey: id) == nil { unseen.append(id) }
         return .kept
     }
 
@@ -87,6 +109,8 @@ struct LeaseExpiryRules {
 /// Ends expired leases while this node leads.
 final class LeaseExpirer: Sendable {
     static let tick = Duration.milliseconds(500)
+    /// The number of leases that one read checks. Commands are applied between two reads.
+    static let pageCount = 2048
 
     private let node: RaftNode<KeyValueMachine>
     private let rules: Locked<LeaseExpiryRules>
@@ -109,16 +133,26 @@ final class LeaseExpirer: Sendable {
     func check() {
         let term = term
         rules.withLock { $0.lead(term?.rawValue) }
-        guard let term else { return }
+        if let term { checkPage(in: term) }
+    }
+
+    private func checkPage(in term: Term) {
+        let first = rules.withLock { $0.nextID }
         node.read(.local) { machine in
-            try machine.leaseTimes()
+            try machine.leaseTimes(from: first, limit: Self.pageCount)
         } completion: { [self] result in
             guard case .success(.success(let leases)) = result, self.term == term else { return }
-            let ending = rules.withLock { $0.ending(leases, now: now()) }
+            let (ending, continues) = rules.withLock { rules -> ([UInt64], Bool) in
+                // A pass that takes longer than a tick is continued by only one of the two.
+                guard rules.nextID == first else { return ([], false) }
+                let ending = rules.ending(leases, hasMore: leases.count == Self.pageCount, now: now())
+                return (ending, rules.nextID != 0)
+            }
             // Only in this term: a new leader restarts the time of all leases.
             for id in ending {
                 node.propose(.revoke(lease: id), onlyInTerm: term, within: nil) { _ in }
             }
+            if continues { checkPage(in: term) }
         }
     }
 

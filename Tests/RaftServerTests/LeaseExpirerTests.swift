@@ -19,6 +19,21 @@ struct LeaseRulesTests {
         #expect(rules.ending([leases[1]], now: .seconds(122)) == [2])
     }
 
+    @Test("Leases are checked page by page, and one that has ended is forgotten wherever it was")
+    func pages() {
+        func page(_ ids: UInt64...) -> [(id: UInt64, milliseconds: UInt64)] { ids.map { ($0, 10_000) } }
+        var rules = LeaseExpiryRules(maximumClockDrift: 0)
+        rules.lead(3)
+        #expect(rules.ending(page(1, 2), hasMore: true, now: .seconds(100)) == [])
+        #expect(rules.nextID == 3)
+        #expect(rules.ending(page(3, 4, 6), now: .seconds(100)) == [])
+        #expect(rules.keepAlive(5, milliseconds: 10_000, in: 3, now: .seconds(100)) == .kept)
+        #expect(rules.ending(page(2), hasMore: true, now: .seconds(110)) == [2])
+        #expect(rules.ending(page(4), now: .seconds(110)) == [4])
+        // New leases with the ids of ended ones get their full time.
+        #expect(rules.ending(page(1, 3, 5, 6), now: .seconds(111)) == [])
+    }
+
     @Test("Keeping a lease alive restarts its full time, unless its end was already proposed")
     func keptAlive() {
         var rules = LeaseExpiryRules(maximumClockDrift: 0)

@@ -10,7 +10,7 @@ struct SemanticsTests {
         "put": ("RaftKeyValueTests/KeyValueMachineTests.swift", "put"),
         "put with previous value": ("RaftServerTests/TransactionTests.swift", "done"),
         "delete": ("RaftKeyValueTests/KeyValueMachineTests.swift", "delete"),
-        "delete of a range": ("RaftKeyValueTests/TransactionTests.swift", "tooMany"),
+        "delete of a range": ("RaftKeyValueTests/LargeChangeTests.swift", "manyKeys"),
         "range read": ("RaftKeyValueTests/KeyValueMachineTests.swift", "byteLimit"),
         "empty key": ("RaftKeyValueTests/KeyValueMachineTests.swift", "keyLimit"),
         "sort orders, filters by revision, keys only, count only": ("RaftKeyValueTests/PastTests.swift", "queries"),

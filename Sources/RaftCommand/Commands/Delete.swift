@@ -7,7 +7,7 @@ struct Delete: AsyncParsableCommand, TakesBytes {
     static let configuration = CommandConfiguration(
         abstract: "Delete a key, or all keys of a range atomically.",
         discussion: """
-            The exit code is 3 if there was nothing to delete. A range may have at most 100,000 keys.
+            The exit code is 3 if there was nothing to delete.
 
             \(Failure.exitCodeHelp)
             """)

@@ -163,7 +163,7 @@ final class EtcdStore: EtcdBackend {
             }
         }
         guard request.largestValueBytes <= maximumValueBytes else { return answer(.failure(EtcdError.requestTooLarge)) }
-        let form = TransactionForm(KeyValueTransaction(transaction), after: front.newest.revision(of: node))
+        let form = TransactionForm(KeyValueTransaction(transaction), after: front.newest.revision(of: node), on: node)
         if let reason = KeyValueLimits.refusal(form.command) {
             return answer(.failure(RPCStatus(etcdRefusal: reason)))
         }
