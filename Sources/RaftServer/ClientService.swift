@@ -17,6 +17,7 @@ struct ClientService: Sendable {
     let forwardToLeader: ForwardToLeader?
     /// Nil unless leadership follows the writes.
     let placement: LeaderPlacement?
+    let largeWork: LargeWork
     let newest = NewestRevision()
 
     /// The timeout of a read whose caller gives none.
@@ -30,7 +31,9 @@ struct ClientService: Sendable {
         table.register(ClientMethods.get) { get($0) }
         table.register(ClientMethods.range) { range($0) }
         table.register(ClientMethods.query) { query($0) }
-        table.register(ClientMethods.txn) { transact($0) }
+        table.register(ClientMethods.txn) { call in
+            if largeWork.isLarge(call.request.count) { largeWork.run { transact(call) } } else { transact(call) }
+        }
         table.register(ClientMethods.compact) { compact($0) }
         table.register(ClientMethods.awaitCopies) { awaitCopies($0) }
         table.register(ClientMethods.reportWrites) { reportWrites($0) }
@@ -193,10 +196,13 @@ struct ClientService: Sendable {
 
     /// Reads the state, and answers the call with the result of `body`.
     ///
+    /// An answer for which there is no memory is discarded, and read again when there is. The state only gets newer
+    /// meanwhile, so a local read keeps the promise of the first one.
+    ///
     /// - Parameter revision: the past revision that `body` reads, if any. What must precede that is done in parts, so that
     ///   commands and other reads do not wait for all of it.
     func read(
-        _ consistency: Consistency, _ call: ServerCall, at revision: UInt64? = nil,
+        _ consistency: Consistency, _ call: ServerCall, at revision: UInt64? = nil, turn: MemoryTurn? = nil,
         _ body: @escaping @Sendable (borrowing KeyValueMachine) throws -> [UInt8]
     ) {
         let promise: ReadConsistency =
@@ -209,13 +215,26 @@ struct ClientService: Sendable {
             }
         // Without a timeout, reads of callers that have given up would accumulate.
         node.look(promise, timeout: call.timeout ?? Self.longestRead) { machine in
+            defer { turn?.end() }
             do {
                 if let revision, try !machine.prepare(revision) { return read(.local, call, at: revision, body) }
-                call.respond(try body(machine))
+                let room = AnswerRoom(call.answerMemory, turn: turn)
+                try room.check(0)
+                let answer = try body(machine)
+                try room.check(answer.count)
+                call.respond(answer)
+            } catch is AnswerRoom.Exceeded {
+                call.answerMemory?.wait(call: call.stream, timeout: call.timeout) { result in
+                    switch result {
+                    case .success(let turn): read(.local, call, at: revision, turn: turn, body)
+                    case .failure(let status): call.fail(status)
+                    }
+                }
             } catch {
                 call.fail(Self.status(error))
             }
         } failure: { error in
+            turn?.end()
             call.fail(RPCStatus(error))
         }
     }

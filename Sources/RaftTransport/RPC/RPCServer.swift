@@ -24,8 +24,8 @@ public final class RPCServer: Sendable {
         /// Serves the connections of a protocol that is not ours.
         var open: AcceptedConnection.Opener?
         let roles: Set<Role>
-        /// The event loop of the service's connections; nil to leave them where they were accepted.
-        let eventLoop: (any EventLoop)?
+        /// The event loops of the service's connections; nil to leave them where they were accepted.
+        let eventLoop: (any EventLoopGroup)?
     }
     private struct State {
         var services: [ApplicationProtocol: Service] = [:]
@@ -37,12 +37,13 @@ public final class RPCServer: Sendable {
         var isStarted = false
         var isStopped = false
         var refusals = RefusalLog()
+        var stalls = RefusalLog()
     }
 
     let tls: TLSContext
     let limits: TransportLimits
     let connections: ConnectionRegistry
-    let budget: QueueBudget
+    let memory: MemoryAccount
     let callShares: CallQuotas
     let metrics: TransportMetrics
     private let group: any EventLoopGroup
@@ -87,7 +88,7 @@ public final class RPCServer: Sendable {
         connections = ConnectionRegistry(limits: limits)
         self.metrics = TransportMetrics(metrics)
         callShares = CallQuotas(maximum: limits.maximumCallsInFlightPerCaller)
-        budget = QueueBudget(maximumBytes: limits.maximumQueuedBytesInAll)
+        memory = MemoryAccount(limits)
         logger = Logger(label: label)
     }
 
@@ -122,9 +123,13 @@ public final class RPCServer: Sendable {
     ///
     /// - Parameters:
     ///   - name: the protocol's name in the TLS handshake (ALPN). `http/1.1` also gets the clients that name none.
+    ///   - eventLoops: the event loops of its connections; nil for those of the server.
     ///   - open: called for each connection after its handshake.
-    package func serve(protocol name: String, to roles: Set<Role>, open: @escaping AcceptedConnection.Opener) {
-        offer(Service(open: open, roles: roles, eventLoop: nil), for: ApplicationProtocol(name: name))
+    package func serve(
+        protocol name: String, to roles: Set<Role>, on eventLoops: (any EventLoopGroup)? = nil,
+        open: @escaping AcceptedConnection.Opener
+    ) {
+        offer(Service(open: open, roles: roles, eventLoop: eventLoops), for: ApplicationProtocol(name: name))
     }
 
     private func offer(_ service: Service, for name: ApplicationProtocol) {
@@ -146,6 +151,11 @@ public final class RPCServer: Sendable {
     /// The number of connections, including those still in their handshake.
     package var connectionCount: Int { connections.count }
 
+    /// The bytes that the memory account has for clients now, and ``TransportLimits/maximumMemoryBytes``.
+    package var memoryUse: (requestBytes: Int, answerBytes: Int, maximumBytes: Int) {
+        (memory.requests.byteCount, memory.answers.byteCount, limits.maximumMemoryBytes)
+    }
+
     func service(_ name: ApplicationProtocol) -> Service? { state.withLock { $0.services[name] } }
 
     /// Returns the method with this name, if members may forward calls of it.
@@ -162,7 +172,7 @@ public final class RPCServer: Sendable {
 
     /// Returns the event loop that a connection moves to after its handshake; nil to leave it where it is.
     func home(of service: Service) -> (any EventLoop)? {
-        service.eventLoop ?? (handshakes == nil ? nil : group.next())
+        service.eventLoop?.next() ?? (handshakes == nil ? nil : group.next())
     }
 
     /// Starts accepting connections. Further calls do nothing.
@@ -276,6 +286,16 @@ public final class RPCServer: Sendable {
             return TLSRefusal(.role, "the role of certificate \(principal) may not use \(chosen.name)")
         }
         return nil
+    }
+
+    /// Returns a client's part in the memory account. It logs stalls, at most five a second for all clients.
+    func makeMemory(for principal: Principal, on channel: any Channel) -> ConnectionMemory {
+        let address = channel.remoteAddress
+        return ConnectionMemory(memory, for: principal, limits: limits) { [weak self] reason in
+            guard let self, let skipped = state.withLock({ $0.stalls.admit(.now()) }) else { return }
+            let more = skipped > 0 ? " (\(skipped) earlier stalls were not logged)" : ""
+            logger.notice("client \(principal) at \(address?.text ?? "an unknown address") stalls: \(reason)\(more)")
+        }
     }
 
     func noteFailure(_ what: String) { logger.error("\(what)") }
