@@ -75,7 +75,12 @@ struct SeedRunTests {
         let outcome = await Campaign(runs: runs, jobs: 2, minutes: nil, required: [.zoneFaults, .witness]).run()
         #expect(outcome.hashLines.split(separator: "\n").map { String($0.prefix { $0 != "\t" }) } == wanted.map(\.line))
         let count = wanted.count
-        #expect(outcome.featureSummary == "with zones: \(count), with zone-faults: \(count), with witness: \(count)")
+        let (copies, slowdown) = (
+            wanted.count { $0.features.contains(.copies) }, wanted.count { $0.features.contains(.slowdown) }
+        )
+        #expect(
+            outcome.featureSummary == "with zones: \(count), with zone-faults: \(count), with witness: \(count), "
+                + "with copies: \(copies), with slowdown: \(slowdown)")
     }
 
     @Test("A selection that no run meets is an error, not a success")

@@ -15,7 +15,8 @@ struct AnswerLogTests {
     }
 
     private func heartbeat(term: Term = 2, isFull: Bool = false) -> PeerReply {
-        .heartbeat(HeartbeatReply(term: term, stream: StreamID(rawValue: 1), round: 1, isRejected: false, isFull: isFull))
+        .heartbeat(
+            HeartbeatReply(term: term, stream: StreamID(rawValue: 1), round: 1, isRejected: false, isFull: isFull))
     }
 
     @Test("Silence counts from the start of the term")
