@@ -150,6 +150,7 @@ let package = Package(
             name: "RaftKeyValue",
             dependencies: [
                 "CChecksum", "Raft", "RaftKeyValueModel", "CFileSteps", "CLMDB", "CRaftProtos", "CProtobufC",
+                .product(name: "DequeModule", package: "swift-collections"),
             ],
             swiftSettings: settings),
         .target(

@@ -20,6 +20,7 @@ final class Environment {
     private var isLost = false
     /// The view from which a snapshot is being written.
     private var view: Locked<StateView.Live>?
+    private var readViews: [ReadView.Live] = []
     private var sum = StateChecksum(nil)
     /// The first revision whose state can be read, if it is not compacted. It is later than the last compaction only if
     /// an older version has written the state, or the snapshot from which it was restored.
@@ -90,7 +91,7 @@ final class Environment {
     }
 
     deinit {
-        endView()
+        endAllViews()
         if let reader { mdb_txn_abort(reader) }
         mdb_env_close(environment)
     }
@@ -98,6 +99,12 @@ final class Environment {
     private func endView() {
         if let view { StateView.end(view) }
         view = nil
+    }
+
+    private func endAllViews() {
+        endView()
+        for view in readViews { view.end() }
+        readViews = []
     }
 
     /// Makes everything written so far durable.
@@ -164,7 +171,7 @@ final class Environment {
         }
         if let reader { mdb_txn_abort(reader) }
         reader = nil
-        endView()
+        endAllViews()
         while true {
             do {
                 try Self.allocate(environment, larger)
@@ -248,12 +255,27 @@ final class Environment {
         }
     }
 
-    /// A reader of the values as of the last write. Valid until the next write begins.
-    func makeReader() throws -> ValueReader { ValueReader(transaction: try renewReader(), databases: databases) }
+    /// A reader of the state as of the last write. Valid until the next write begins.
+    func makeStateReader(current: UInt64, compacted: UInt64, recentCount: Int) throws -> StateReader {
+        StateReader(
+            transaction: try renewReader(), databases: databases, current: current, compacted: compacted,
+            remembered: remembered, recentCount: UInt64(recentCount))
+    }
 
-    /// A reader of the values as they were after a past revision. Valid until the next write begins.
-    func makePastReader(_ revision: UInt64, isRecent: Bool) throws -> PastReader {
-        PastReader(transaction: try renewReader(), databases: databases, revision: revision, isRecent: isRecent)
+    /// Creates a view that reads the same as a reader that is still valid.
+    func makeView(like reader: StateReader) throws -> ReadView {
+        var reader = reader
+        reader.transaction = try beginReading()
+        let view = ReadView(reader)
+        readViews.removeAll(where: \.isEnded)
+        readViews.append(view.live)
+        return view
+    }
+
+    private func beginReading() throws -> OpaquePointer {
+        var transaction: OpaquePointer?
+        try Self.check(mdb_txn_begin(environment, nil, UInt32(MDB_RDONLY), &transaction), "begin a read transaction")
+        return transaction!
     }
 
     /// A reader of the history as of the last write. Valid until the next write begins.
@@ -306,11 +328,8 @@ final class Environment {
         endView()
         try growForView()
         let compacted = try compacted()
-        var transaction: OpaquePointer?
-        try Self.check(
-            mdb_txn_begin(environment, nil, UInt32(MDB_RDONLY), &transaction), "begin a read transaction")
         let made = StateView(
-            transaction!, databases, compacted: compacted, remembered: remembered, sum.beginScan(),
+            try beginReading(), databases, compacted: compacted, remembered: remembered, sum.beginScan(),
             takeover: takeover, refersToHistory: refersToHistory)
         view = made.live
         return made
@@ -385,8 +404,7 @@ final class Environment {
         if let reader {
             if !isReaderLive { try Self.check(mdb_txn_renew(reader), "renew the read transaction") }
         } else {
-            try Self.check(
-                mdb_txn_begin(environment, nil, UInt32(MDB_RDONLY), &reader), "begin a read transaction")
+            reader = try beginReading()
         }
         isReaderLive = true
         return reader!

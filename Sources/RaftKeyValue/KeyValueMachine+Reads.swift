@@ -4,10 +4,35 @@ public import RaftKeyValueModel
 // Reads. Call these methods within `RaftNode.read`.
 
 extension KeyValueMachine {
+    /// Returns a reader of the current state, which is valid until the next write.
+    ///
+    /// - Parameter maximumBytes: how much its reads may visit in all before they throw ``ReadBudget/Exceeded``; nil for no
+    ///   limit. Single keys are not counted.
+    package func reader(maximumBytes: Int? = nil) throws -> StateReader {
+        var reader = try opened().makeStateReader(current: current, compacted: compacted, recentCount: indexRunCount)
+        if let maximumBytes {
+            budget.leftBytes = maximumBytes
+            reader.budget = budget
+        }
+        return reader
+    }
+
+    /// Returns a reader that is fast for a past revision, too.
+    private func reader(for revision: UInt64?) throws -> StateReader {
+        if let revision { while try !prepare(revision) {} }
+        return try reader()
+    }
+
+    /// Returns a view of the current state, for long reads on one other thread.
+    package func makeReadView() throws -> ReadView {
+        var reader = try reader()
+        reader.orders = creationOrders
+        return try opened().makeView(like: reader)
+    }
+
     /// Returns a key with its value, or nil if it is absent.
     public func get(_ key: [UInt8]) throws -> KeyValue? {
-        guard KeyValueLimits.refusal(longKey: key) == nil else { return nil }
-        return try opened().makeReader().get(key) { $0.entry(key) }
+        try reader().get(key)
     }
 
     /// Returns the first entries of a range.
@@ -18,7 +43,7 @@ extension KeyValueMachine {
     public func range(
         _ range: KeyRange, limit: Int = 1000, maximumBytes: Int = KeyValueLimits.maximumRangeBytes
     ) throws -> KeyValuePage {
-        try opened().makeReader().page(range, limit: limit, maximumBytes: maximumBytes)
+        try reader().range(range, limit: limit, maximumBytes: maximumBytes)
     }
 
     /// Reads the keys of a range, as they are now or as they were at a past revision.
@@ -35,18 +60,7 @@ extension KeyValueMachine {
 
     /// The same with another maximum number of entries.
     package func read(_ query: KeyQuery, maximumCount: Int, maximumBytes: Int) throws -> KeyQueryResult {
-        let environment = try opened()
-        guard let revision = query.revision, revision != current else {
-            return try query.run(
-                environment.makeReader(), at: current, maximumCount: maximumCount, maximumBytes: maximumBytes)
-        }
-        guard revision < current else { throw FutureRevision(revision: revision, current: current) }
-        let first = max(compacted + 1, environment.remembered)
-        guard revision >= first else { throw HistoryCompacted(revision: first - 1) }
-        while try !prepare(revision) {}
-        return try query.run(
-            environment.makePastReader(revision, isRecent: isRecent(revision)), current: current,
-            maximumCount: maximumCount, maximumBytes: maximumBytes)
+        try reader(for: query.revision).read(query, maximumCount: maximumCount, maximumBytes: maximumBytes)
     }
 
     /// The last revision that is applied.
@@ -94,23 +108,10 @@ extension KeyValueMachine {
     }
 
     /// Returns all leases with their time and their number of keys.
-    public func leases() throws -> [LeaseSummary] {
-        let reader = try opened().makeLeaseReader()
-        return try reader.all().map {
-            LeaseSummary(id: $0.id, milliseconds: $0.milliseconds, keyCount: UInt64(try reader.keyCount($0.id)))
-        }
-    }
-
-    /// Returns the ids and times of the leases from an id on, sorted by id.
-    package func leaseTimes(from first: UInt64 = 0, limit: Int = .max) throws -> [(id: UInt64, milliseconds: UInt64)] {
-        try opened().makeLeaseReader().all(from: first, limit: limit)
-    }
+    public func leases() throws -> [LeaseSummary] { try reader().leases() }
 
     /// Returns the time of a lease in milliseconds; nil if it does not exist.
-    public func leaseMilliseconds(_ id: UInt64) throws -> UInt64? { try opened().makeLeaseReader().time(id) }
-
-    /// Returns the keys of a lease, in order.
-    package func keys(ofLease id: UInt64) throws -> [[UInt8]] { try opened().makeLeaseReader().keys(id) }
+    public func leaseMilliseconds(_ id: UInt64) throws -> UInt64? { try reader().leaseMilliseconds(id) }
 
     /// Returns the approximate size of the history on disk, with the states that its changes have replaced.
     public func historyBytes() throws -> Int { try opened().makeHistoryReader().byteCount() }
@@ -121,18 +122,6 @@ extension KeyValueMachine {
     /// Executes a transaction that only reads (see ``KeyValueTransaction/isReadOnly``). The result is the same as if it
     /// were applied as a command.
     public func read(_ transaction: KeyValueTransaction) throws -> KeyValueOutput {
-        precondition(transaction.isReadOnly, "a transaction that changes something is a command")
-        if let refusal = KeyValueLimits.refusal(transaction) { return .refused(refusal) }
-        let reader = try opened().makeReader()
-        return try transaction.nested?.read(reader, at: current) { try read($0) } ?? transaction.read(reader)
-    }
-
-    /// The same, but `read` answers the queries of the transaction, and limits the size of the result.
-    package func read(
-        _ transaction: NestedTransaction, _ read: (KeyQuery) throws -> KeyQueryResult
-    ) throws -> KeyValueOutput {
-        precondition(transaction.isReadOnly, "a transaction that changes something is a command")
-        if let refusal = KeyValueLimits.refusal(transaction) { return .refused(refusal) }
-        return try transaction.read(opened().makeReader(), at: current, maximumBytes: .max, read)
+        try reader(for: transaction.nested?.earliestRevision).read(transaction)
     }
 }

@@ -36,6 +36,8 @@ public final class KeyValueMachine: StateMachine {
     private var environment: Environment?
     /// An upper bound for the number of previous entries that are not in their index yet.
     var unindexedCount = Int.max
+    let budget = ReadBudget()
+    let creationOrders = CreationOrders()
     /// The changes of the batch that is being applied.
     private let changes = ChangeBuffer()
     /// The last revision whose history is deleted; 0 if the history is complete.

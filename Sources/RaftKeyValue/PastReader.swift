@@ -12,6 +12,7 @@ struct PastReader {
     let revision: UInt64
     /// Whether so little has changed since the revision that looking at all of it costs less than the index.
     let isRecent: Bool
+    let budget: ReadBudget?
 
     /// Calls `body` with each key of a range, in order, until it returns false.
     func forEach(
@@ -21,7 +22,7 @@ struct PastReader {
         // In order of time: the first one that has a key has its first change.
         let replaced: [any ReplacedKeys] =
             try (isRecent ? [] : runs.cursors(after: revision, from: range.from))
-            + [RecentlyReplaced(runs, after: revision, isRecent: isRecent, in: range)]
+            + [RecentlyReplaced(runs, after: revision, isRecent: isRecent, in: range, budget)]
         let current = try KeyCursor(transaction, databases, from: range.from)
         let previous = PositionRows(transaction: transaction, database: databases.previous)
         var currentKey = current.key.map { Array($0) }
@@ -32,6 +33,7 @@ struct PastReader {
                 if least.map({ key.lexicographicallyPrecedes($0) }) ?? true { least = key }
             }
             guard let key = least, range.upTo.map({ key.lexicographicallyPrecedes($0) }) ?? true else { return }
+            try budget?.charge(ReadBudget.visitBytes + key.count)
             var change: ChangePosition?
             for keys in replaced where keys.key == key {
                 if change == nil { change = keys.position }
@@ -41,6 +43,7 @@ struct PastReader {
             func show(_ stored: StoredValue) throws {
                 // Otherwise the key was created, or created again, after the revision.
                 guard stored.revision <= revision else { return }
+                try budget?.charge(stored.value.count)
                 isWanted = try key.withUnsafeBytes { try body($0, stored) }
             }
             if let change {
@@ -63,9 +66,11 @@ struct PastReader {
 private final class RecentlyReplaced: ReplacedKeys {
     private var entries: ArraySlice<PreviousRuns.Entry>
 
-    init(_ runs: PreviousRuns, after revision: UInt64, isRecent: Bool, in range: KeyRange) throws {
+    init(_ runs: PreviousRuns, after revision: UInt64, isRecent: Bool, in range: KeyRange, _ budget: ReadBudget?) throws
+    {
         var entries: [PreviousRuns.Entry] = []
         try runs.forEachEntry(after: isRecent ? revision : nil) { entry in
+            try budget?.charge(ReadBudget.visitBytes / 8)
             if entry.position.revision > revision, range.contains(entry.key) {
                 entries.append(PreviousRuns.Entry(key: Array(entry.key), position: entry.position))
             }

@@ -15,6 +15,8 @@ struct QueryCollector {
     private let limit: Int
     private let maximumBytes: Int
     private var candidates: [Candidate] = []
+    /// The last entry of a full result so far, in another order than that of the keys. Later keys must beat it.
+    private var last: StoredValue?
     private var byteCount = 0
     private var matchCount = 0
     private var keyCount: UInt64 = 0
@@ -51,6 +53,7 @@ struct QueryCollector {
             candidates.append(Candidate(key: Array(key), stored: stored))
             return true
         }
+        if let last, Self.isBefore(stored, last, query.order) != true { return true }
         candidates.append(Candidate(key: Array(key), stored: stored))
         if candidates.count >= 2 * limit + 64 { keepFirst() }
         return true
@@ -61,24 +64,27 @@ struct QueryCollector {
     }
 
     private mutating func keepFirst() {
-        candidates.sort { [order = query.order] in Self.isBefore($0, $1, order) }
+        let order = query.order
+        candidates.sort { a, b in
+            order.property == .key && order.isDescending
+                ? b.key.lexicographicallyPrecedes(a.key)
+                : Self.isBefore(a.stored, b.stored, order) ?? a.key.lexicographicallyPrecedes(b.key)
+        }
         candidates.removeSubrange(min(limit, candidates.count)...)
+        if candidates.count == limit, order.property != .key { last = candidates.last?.stored }
     }
 
-    private static func isBefore(_ a: Candidate, _ b: Candidate, _ wanted: KeyQuery.Order) -> Bool {
+    /// - Returns: nil if the keys must decide.
+    private static func isBefore(_ a: StoredValue, _ b: StoredValue, _ wanted: KeyQuery.Order) -> Bool? {
         let (first, second) = wanted.isDescending ? (b, a) : (a, b)
         func isBefore(_ first: UInt64, _ second: UInt64) -> Bool? { first == second ? nil : first < second }
-        let order: Bool? =
-            switch wanted.property {
-            case .key: first.key.lexicographicallyPrecedes(second.key)
-            case .value:
-                first.stored.value.elementsEqual(second.stored.value)
-                    ? nil : first.stored.value.lexicographicallyPrecedes(second.stored.value)
-            case .revision: isBefore(first.stored.revision, second.stored.revision)
-            case .created: isBefore(first.stored.created, second.stored.created)
-            case .version: isBefore(first.stored.version, second.stored.version)
-            }
-        return order ?? a.key.lexicographicallyPrecedes(b.key)
+        return switch wanted.property {
+        case .key: nil
+        case .value: first.value.elementsEqual(second.value) ? nil : first.value.lexicographicallyPrecedes(second.value)
+        case .revision: isBefore(first.revision, second.revision)
+        case .created: isBefore(first.created, second.created)
+        case .version: isBefore(first.version, second.version)
+        }
     }
 
     /// The result, once all needed keys were added. Must be called before the transaction writes.
@@ -112,18 +118,5 @@ extension KeyQuery {
         var collector = QueryCollector(self, maximumCount: maximumCount, maximumBytes: maximumBytes)
         try reader.forEach(in: range) { collector.add($0, $1) }
         return collector.result(at: revision)
-    }
-
-    /// Reads a past revision.
-    ///
-    /// - Parameter current: the last revision that is applied.
-    func run(
-        _ reader: PastReader, current: UInt64, maximumCount: Int, maximumBytes: Int
-    ) throws -> KeyQueryResult {
-        var collector = QueryCollector(self, maximumCount: maximumCount, maximumBytes: maximumBytes)
-        try reader.forEach(in: range) { collector.add($0, $1) }
-        var result = collector.result(at: reader.revision)
-        result.current = current
-        return result
     }
 }

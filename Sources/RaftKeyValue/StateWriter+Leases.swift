@@ -74,6 +74,7 @@ extension StateWriter {
 struct LeaseReader {
     let transaction: OpaquePointer
     let databases: Databases
+    var budget: ReadBudget?
 
     /// Calls `body` with the id as a big-endian key, so that LMDB sorts the leases by id.
     static func withKey<Result>(_ id: UInt64, _ body: (inout MDB_val) throws -> Result) rethrows -> Result {
@@ -162,6 +163,7 @@ struct LeaseReader {
         var code = Self.withKey(id) { mdb_cursor_get(cursor, &$0, &data, MDB_SET) }
         while code != MDB_NOTFOUND {
             try Environment.check(code, "read a lease's keys")
+            try budget?.charge(ReadBudget.visitBytes + data.mv_size)
             keys.append(Array(UnsafeRawBufferPointer(data)))
             var key = MDB_val()
             code = mdb_cursor_get(cursor, &key, &data, MDB_NEXT_DUP)
@@ -184,6 +186,7 @@ struct LeaseReader {
         }
         while code != MDB_NOTFOUND, found.count < limit {
             try Environment.check(code, "read the leases")
+            try budget?.charge(ReadBudget.visitBytes)
             found.append((try Self.id(UnsafeRawBufferPointer(key)), try Self.milliseconds(data)))
             code = mdb_cursor_get(cursor, &key, &data, MDB_NEXT)
         }

@@ -48,14 +48,14 @@ struct KeyHead {
 /// The stored data of a key: its metadata, followed by its value.
 ///
 /// The bytes belong to the transaction that found them, and are valid only until its next write.
-struct StoredValue {
+package struct StoredValue {
     let head: KeyHead
-    let value: UnsafeRawBufferPointer
+    package let value: UnsafeRawBufferPointer
 
-    var revision: UInt64 { head.revision }
-    var created: UInt64 { head.created }
-    var version: UInt64 { head.version }
-    var lease: UInt64 { head.lease }
+    package var revision: UInt64 { head.revision }
+    package var created: UInt64 { head.created }
+    package var version: UInt64 { head.version }
+    package var lease: UInt64 { head.lease }
 
     init(head: KeyHead, value: UnsafeRawBufferPointer) {
         self.head = head
@@ -78,6 +78,7 @@ struct StoredValue {
 struct ValueReader {
     let transaction: OpaquePointer
     let databases: Databases
+    var budget: ReadBudget?
 
     /// Calls `body` with the stored data of a key. Returns nil if the key is absent.
     func get<Result>(_ key: [UInt8], _ body: (StoredValue) throws -> Result) throws -> Result? {
@@ -104,10 +105,12 @@ struct ValueReader {
     func forEach(
         in range: KeyRange, _ body: (_ key: UnsafeRawBufferPointer, _ stored: StoredValue) throws -> Bool
     ) throws {
+        try budget?.charge(ReadBudget.visitBytes)
         let cursor = try KeyCursor(transaction, databases, from: range.from)
         try withExtendedLifetime(cursor) {
             while let key = cursor.key {
                 if let upTo = range.upTo, !key.lexicographicallyPrecedes(upTo) { return }
+                try budget?.charge(ReadBudget.visitBytes + key.count + cursor.data.mv_size)
                 guard try body(key, StoredValue(cursor.data)) else { return }
                 try cursor.next()
             }

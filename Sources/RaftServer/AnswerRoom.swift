@@ -2,7 +2,7 @@ internal import RaftTransport
 
 /// How large the answer to a read may be now.
 ///
-/// Reads run one at a time, and each answer is counted before the next read begins. So no memory needs to be reserved
+/// Each of the two threads that read counts an answer before it begins the next one. So no memory needs to be reserved
 /// for an answer whose size is not known yet.
 enum AnswerRoom {
     case any
@@ -15,9 +15,9 @@ enum AnswerRoom {
 
     /// - Parameters:
     ///   - memory: nil for a caller without a limit.
-    ///   - turn: the read's turn, if it has waited for one.
-    init(_ memory: MemoryShare?, turn: MemoryTurn?) {
-        if let memory, turn == nil, !memory.hasRoom {
+    ///   - isAdmitted: whether the read has waited for its turn.
+    init(_ memory: MemoryShare?, isAdmitted: Bool) {
+        if let memory, !isAdmitted, !memory.hasRoom {
             self = memory.hasRoomForSmall ? .small : .none
         } else {
             self = .any

@@ -48,9 +48,16 @@ extension ClientService {
         table.registerForwardable(ClientMethods.leaseStatus) { call in
             answering(call) { () throws(RPCStatus) in
                 let request = try LeaseStatusRequest(decoding: call.request)
-                leases.status(of: request.lease, includesKeys: request.includesKeys, within: call.timeout) { result in
+                leases.status(of: request.lease, within: call.timeout) { result in
                     switch result {
                     case .failure(let error): fail(call, error, forwards: request.forwards)
+                    case .success(let status?) where request.includesKeys:
+                        read(.local, call) { state in
+                            var whole = status
+                            whole.keys = try state.keys(ofLease: status.id)
+                            return LeaseStatusResponse(try state.leaseMilliseconds(status.id).map { _ in whole })
+                                .encoded()
+                        }
                     case .success(let status): call.respond(LeaseStatusResponse(status).encoded())
                     }
                 }

@@ -12,11 +12,9 @@ extension ClientService {
             try check(transaction)
             let form = TransactionForm(transaction, after: newest.revision(of: node), on: node)
             guard !transaction.isReadOnly else {
-                return read(.linearizable, call, at: transaction.nested?.earliestRevision) { machine in
-                    switch try machine.read(form.command) {
-                    case .transaction(let result):
-                        newest.note(result.nested?.revision ?? 0)
-                        return form.answer(result).encoded()
+                return read(.linearizable, call, at: transaction.nested?.earliestRevision) { state in
+                    switch try state.read(form.command) {
+                    case .transaction(let result): return form.answer(result).encoded()
                     case .refused(let reason): throw Self.refusal(reason)
                     case let output: throw RaftError(.stateMachine, "the key-value state answered \(output)")
                     }

@@ -18,10 +18,8 @@ struct ClientService: Sendable {
     /// Nil unless leadership follows the writes.
     let placement: LeaderPlacement?
     let largeWork: LargeWork
-    let newest = NewestRevision()
-
-    /// The timeout of a read whose caller gives none.
-    static let longestRead = Duration.seconds(60)
+    let reads: ClientReads
+    let newest: NewestRevision
 
     var table: ServiceTable {
         var table = ServiceTable()
@@ -132,7 +130,7 @@ struct ClientService: Sendable {
 
         /// The time left for the call. If the caller gave no timeout, the call waits as long as the leader leads, or,
         /// if it is forwarded, as long as a read.
-        var timeout: Duration? { call.timeout ?? (forwarding == .never ? nil : ClientService.longestRead) }
+        var timeout: Duration? { call.timeout ?? (forwarding == .never ? nil : ClientReads.longestRead) }
     }
 
     /// - Parameter encode: returns the bytes of the answer, or nil for an output that the command cannot have.
@@ -163,8 +161,8 @@ struct ClientService: Sendable {
         answering(call) { () throws(RPCStatus) in
             let request = try GetRequest(decoding: call.request)
             try check(key: request.key)
-            read(request.consistency, call) { machine in
-                GetResponse(found: try machine.get(request.key)).encoded()
+            read(request.consistency, call) { state in
+                GetResponse(found: try state.get(request.key)).encoded()
             }
         }
     }
@@ -174,8 +172,8 @@ struct ClientService: Sendable {
             let request = try RangeRequest(decoding: call.request)
             let most = KeyValueLimits.maximumRangeCount
             let limit = request.limit == 0 ? most : min(Int(request.limit), most)
-            read(request.consistency, call) { machine in
-                try machine.range(KeyRange(from: request.from, upTo: request.upTo), limit: limit).encoded()
+            read(request.consistency, call) { state in
+                try state.range(KeyRange(from: request.from, upTo: request.upTo), limit: limit).encoded()
             }
         }
     }
@@ -183,27 +181,21 @@ struct ClientService: Sendable {
     private func query(_ call: ServerCall) {
         answering(call) { () throws(RPCStatus) in
             let request = try QueryRequest(decoding: call.request)
-            read(request.consistency, call, at: request.query.revision) { machine in
+            read(request.consistency, call, at: request.query.revision) { state in
                 // Only the first entries of a result in key order can be continued, so others may be larger.
                 let limit =
                     request.query.isInKeyOrder ? KeyValueLimits.maximumRangeBytes : KeyValueLimits.maximumResultBytes
-                let result = try machine.read(request.query, maximumBytes: limit)
-                newest.note(result.current)
-                return result.encoded()
+                return try state.read(request.query, maximumBytes: limit).encoded()
             }
         }
     }
 
     /// Reads the state, and answers the call with the result of `body`.
     ///
-    /// An answer for which there is no memory is discarded, and read again when there is. The state only gets newer
-    /// meanwhile, so a local read keeps the promise of the first one.
-    ///
-    /// - Parameter revision: the past revision that `body` reads, if any. What must precede that is done in parts, so that
-    ///   commands and other reads do not wait for all of it.
+    /// - Parameter revision: the past revision that `body` reads, if any.
     func read(
-        _ consistency: Consistency, _ call: ServerCall, at revision: UInt64? = nil, turn: MemoryTurn? = nil,
-        _ body: @escaping @Sendable (borrowing KeyValueMachine) throws -> [UInt8]
+        _ consistency: Consistency, _ call: ServerCall, at revision: UInt64? = nil,
+        _ body: @escaping @Sendable (StateReader) throws -> [UInt8]
     ) {
         let promise: ReadConsistency =
             switch consistency {
@@ -213,30 +205,33 @@ struct ClientService: Sendable {
             case .atLeast(let revision): .atLeast(LogIndex(revision))
             case .local: .local
             }
-        // Without a timeout, reads of callers that have given up would accumulate.
-        node.look(promise, timeout: call.timeout ?? Self.longestRead) { machine in
-            defer { turn?.end() }
-            do {
-                if let revision, try !machine.prepare(revision) { return read(.local, call, at: revision, body) }
-                let room = AnswerRoom(call.answerMemory, turn: turn)
-                try room.check(0)
-                let answer = try body(machine)
-                try room.check(answer.count)
-                call.respond(answer)
-            } catch is AnswerRoom.Exceeded {
-                call.answerMemory?.wait(call: call.stream, timeout: call.timeout) { result in
-                    switch result {
-                    case .success(let turn): read(.local, call, at: revision, turn: turn, body)
-                    case .failure(let status): call.fail(status)
-                    }
-                }
-            } catch {
-                call.fail(Self.status(error))
-            }
+        let read = Read(call: call, revision: revision, body: body)
+        node.look(promise, timeout: call.timeout ?? ClientReads.longestRead) { [reads] machine in
+            reads.run(read, on: machine)
         } failure: { error in
-            turn?.end()
             call.fail(RPCStatus(error))
         }
+    }
+
+    private struct Read: ClientRead {
+        static let maximumBytes = KeyValueLimits.maximumResultBytes
+
+        let call: ServerCall
+        let revision: UInt64?
+        let body: @Sendable (StateReader) throws -> [UInt8]
+
+        var principal: Principal { call.principal }
+        var memory: (share: MemoryShare, call: UInt32)? { call.answerMemory.map { ($0, call.stream) } }
+        var timeout: Duration? { call.timeout }
+
+        func read(_ state: StateReader, within room: AnswerRoom) throws -> [UInt8] {
+            let answer = try body(state)
+            try room.check(answer.count)
+            return answer
+        }
+
+        func answer(_ bytes: [UInt8]) { call.respond(bytes) }
+        func fail(_ error: any Error) { call.fail(ClientService.status(error)) }
     }
 
     /// The status for an error of a read.

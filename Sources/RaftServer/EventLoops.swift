@@ -17,18 +17,21 @@ struct EventLoops: Sendable {
     /// Sends the events of watches, and cleans up after them.
     let watches: any EventLoop
     let largeWork: LargeWork
+    /// Reads many keys while commands are applied.
+    let longReads: LargeWork
     /// Performs the TLS handshakes, so that a flood of them uses at most one thread and delays no other calls. Its
     /// priority is not lowered, because reconnecting members use it too.
     let handshakes = MultiThreadedEventLoopGroup(numberOfThreads: 1)
     /// Sends and receives snapshots, with a lower priority than the other threads.
     let bulk = MultiThreadedEventLoopGroup(numberOfThreads: 1)
-    /// The threads of `node`, `watches` and `largeWork`.
-    private let singles = MultiThreadedEventLoopGroup(numberOfThreads: 3)
+    /// The threads of `node`, `watches`, `largeWork` and `longReads`.
+    private let singles = MultiThreadedEventLoopGroup(numberOfThreads: 4)
 
     init(processorCount: Int = System.coreCount) {
         node = singles.next()
         watches = singles.next()
         largeWork = LargeWork(on: singles.next())
+        longReads = LargeWork(on: singles.next())
         clients = MultiThreadedEventLoopGroup(numberOfThreads: processorCount >= 4 ? 2 : 1)
         ownProtocol = processorCount >= 4 ? clients : node
         bulk.next().execute { ThreadLoop.lowerPriorityOfThisThread() }

@@ -52,11 +52,13 @@ package final class KeyValueFrontend: Sendable {
     ///   - placement: receives the clients' reports of their writes; nil if they are not used.
     ///   - watchLoop: sends the messages of watches; nil for the thread that applies commands.
     ///   - largeWork: parses large requests.
+    ///   - longReads: runs the reads that visit many keys.
     ///   - now: returns the time since a fixed point. Leases are measured with it.
     package init(
         node: RaftNode<KeyValueMachine>, _ limits: Limits, forwardToLeader: ForwardToLeader? = nil,
         spans: SpanRecorder? = nil, placement: LeaderPlacement? = nil, watchLoop: (any EventLoop)? = nil,
-        largeWork: LargeWork = LargeWork(), now: @escaping @Sendable () -> Duration
+        largeWork: LargeWork = LargeWork(), longReads: LargeWork = LargeWork(),
+        now: @escaping @Sendable () -> Duration
     ) {
         self.spans = spans
         watches = WatchHub(
@@ -65,14 +67,17 @@ package final class KeyValueFrontend: Sendable {
         leases = LeaseExpirer(
             node: node, LeaseExpiryRules(maximumClockDrift: limits.maximumClockDrift), now: now)
         history = HistoryCompactor(node: node, limits.history, now: now)
+        let newest = NewestRevision()
         service = ClientService(
             node: node, maximumValueBytes: limits.maximumValueBytes,
             maximumTransactionCount: limits.maximumTransactionCount, watches: watches, leases: leases,
-            forwardToLeader: forwardToLeader, placement: placement, largeWork: largeWork)
+            forwardToLeader: forwardToLeader, placement: placement, largeWork: largeWork,
+            reads: ClientReads(node: node, newest, on: longReads, now: now), newest: newest)
     }
 
     /// The newest revision that clients of this node have seen.
     var newest: NewestRevision { service.newest }
+    var reads: ClientReads { service.reads }
 
     /// The methods of Protos/client.proto.
     package var table: ServiceTable {

@@ -139,7 +139,7 @@ final class LeaseExpirer: Sendable {
     private func checkPage(in term: Term) {
         let first = rules.withLock { $0.nextID }
         node.read(.local) { machine in
-            try machine.leaseTimes(from: first, limit: Self.pageCount)
+            try machine.reader().leaseTimes(from: first, limit: Self.pageCount)
         } completion: { [self] result in
             guard case .success(.success(let leases)) = result, self.term == term else { return }
             let (ending, continues) = rules.withLock { rules -> ([UInt64], Bool) in
@@ -173,16 +173,14 @@ final class LeaseExpirer: Sendable {
         }
     }
 
-    /// Returns how long a lease lasts; nil if it does not exist.
+    /// Returns how long a lease lasts, without its keys; nil if it does not exist.
     func status(
-        of id: UInt64, includesKeys: Bool, within timeout: Duration? = nil,
+        of id: UInt64, within timeout: Duration? = nil,
         _ completion: @escaping @Sendable (Result<LeaseStatus?, RaftError>) -> Void
     ) {
         asLeader(within: timeout, completion) { machine in
             try machine.leaseMilliseconds(id).map { milliseconds in
-                LeaseStatus(
-                    id: id, milliseconds: milliseconds, leftMilliseconds: milliseconds,
-                    keys: includesKeys ? try machine.keys(ofLease: id) : [])
+                LeaseStatus(id: id, milliseconds: milliseconds, leftMilliseconds: milliseconds, keys: [])
             }
         } _: { [now] rules, status, term in
             guard let left = rules.left(id, milliseconds: status.milliseconds, in: term, now: now()) else {

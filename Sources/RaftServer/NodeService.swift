@@ -240,7 +240,8 @@ public final class NodeService: Sendable {
             }
             let front = KeyValueFrontend(
                 node: node, KeyValueFrontend.Limits(configuration), forwardToLeader: forwardToLeader, spans: spans,
-                placement: placement, watchLoop: eventLoops.watches, largeWork: eventLoops.largeWork
+                placement: placement, watchLoop: eventLoops.watches, largeWork: eventLoops.largeWork,
+                longReads: eventLoops.longReads
             ) {
                 loop.now
             }

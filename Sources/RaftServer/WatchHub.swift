@@ -2,6 +2,7 @@ internal import DequeModule
 internal import NIOCore
 internal import Raft
 internal import RaftClient
+internal import RaftEtcd
 internal import RaftKeyValue
 internal import RaftKeyValueModel
 internal import RaftTransport
@@ -77,6 +78,7 @@ final class WatchHub: Sendable {
     /// Whether there is any watch. Without one, events are dropped at once.
     private let hasWatchers = Atomic(false)
     private let inbox: WatchInbox
+    private let waitingForMemory = WatchMemoryQueue()
     private let node: RaftNode<KeyValueMachine>
     private let maximumCount: Int
     /// A watch gets another message only while at most this many bytes sent to it are unacknowledged.
@@ -128,15 +130,15 @@ final class WatchHub: Sendable {
 
     // MARK: Opening and ending
 
-    /// - Parameter hasRoom: see ``Watcher/hasRoom``.
-    func offer(_ table: inout ServiceTable, hasRoom: (@Sendable () -> Bool)? = nil) {
-        table.registerStream(ClientMethods.watch) { [self] in accept($0, hasRoom) }
-        table.registerStream(ClientMethods.watchWithOptions) { [self] in accept($0, hasRoom) }
+    /// - Parameter observer: see ``Watcher/observer``.
+    func offer(_ table: inout ServiceTable, observer: (any EtcdWatchObserver)? = nil) {
+        table.registerStream(ClientMethods.watch) { [self] in accept($0, observer) }
+        table.registerStream(ClientMethods.watchWithOptions) { [self] in accept($0, observer) }
     }
 
-    private func accept(_ stream: RPCStream, _ hasRoom: (@Sendable () -> Bool)?) -> Watcher {
+    private func accept(_ stream: RPCStream, _ observer: (any EtcdWatchObserver)?) -> Watcher {
         let (watcher, isTaken) = state.withLock { state in
-            let watcher = Watcher(stream, self, number: state.nextNumber(), hasRoom: hasRoom)
+            let watcher = Watcher(stream, self, number: state.nextNumber(), observer: observer)
             guard !state.isStopped, state.watchers.count < maximumCount else { return (watcher, false) }
             state.add(watcher)
             hasWatchers.store(true, ordering: .sequentiallyConsistent)
@@ -283,40 +285,57 @@ final class WatchHub: Sendable {
     }
 
     private func beginReads() {
-        while let (watcher, position) = nextReader() {
-            guard watcher.hasRoom?() ?? true else {
-                state.withLock { state in
-                    state.readCount -= 1
-                    watcher.work.phase = .behind(isRead: false)
-                }
+        while let watcher = nextReader() {
+            if !watcher.hasRoom {
+                state.withLock { _ in watcher.work.phase = .behind(isRead: false) }
                 // The reader may have reported in between, when the watch was not waiting yet.
-                if watcher.hasRoom?() ?? true { wake(watcher) }
-                continue
-            }
-            node.read(.local) { [self] machine in
-                let page = try machine.changes(
-                    after: position, in: watcher.range, maximumBytes: pageBytes,
-                    includesPrevious: watcher.options.includesPrevious)
-                let applied = machine.lastApplied?.index.rawValue ?? 0
-                inOrder { [self] in send(page, to: watcher, applied: applied) }
-            } completion: { [self] result in
-                finish(result, watcher)
-                inOrder { [self] in
-                    state.withLock { $0.readCount -= 1 }
-                    beginReads()
-                }
+                if watcher.hasRoom { wake(watcher) }
+            } else if !waitsForMemory(watcher) {
+                readPage(watcher)
             }
         }
     }
 
-    private func nextReader() -> (Watcher, ChangePosition)? {
+    private func nextReader() -> Watcher? {
         state.withLock { state in
             while state.readCount < Self.maximumReadCount, let watcher = state.lagging.popFirst() {
-                guard state.contains(watcher) else { continue }
-                state.readCount += 1
-                return (watcher, watcher.work.position)
+                if state.contains(watcher) { return watcher }
             }
             return nil
+        }
+    }
+
+    /// - Returns: false if there is room for a page. Otherwise the watch reads one when there is.
+    private func waitsForMemory(_ watcher: Watcher) -> Bool {
+        guard let memory = watcher.memory, !memory.hasRoom else { return false }
+        waitingForMemory.add(watcher, memory) { [self] watcher, turn in
+            inOrder { [self] in if state.withLock({ $0.contains(watcher) }) { readPage(watcher, turn) } }
+        }
+        return true
+    }
+
+    private func readPage(_ watcher: Watcher, _ turn: MemoryTurn? = nil) {
+        let position = state.withLock { state in
+            state.readCount += 1
+            return watcher.work.position
+        }
+        node.read(.local) { [self] machine in
+            let page = try machine.changes(
+                after: position, in: watcher.range, maximumBytes: pageBytes,
+                includesPrevious: watcher.options.includesPrevious)
+            let applied = machine.lastApplied?.index.rawValue ?? 0
+            inOrder { [self] in
+                // Other pages may have taken the room meanwhile.
+                guard turn != nil || page.changes.isEmpty || !waitsForMemory(watcher) else { return }
+                send(page, to: watcher, applied: applied)
+            }
+        } completion: { [self] result in
+            finish(result, watcher)
+            inOrder { [self] in
+                turn?.end()
+                state.withLock { $0.readCount -= 1 }
+                beginReads()
+            }
         }
     }
 
@@ -390,8 +409,9 @@ final class WatchHub: Sendable {
             if work.phase == .live, let all = share.places {
                 let places = fanOut.places(all, after: work.position)
                 if places.isEmpty { continue }
-                if mayTake, watcher.hasRoom?() ?? true,
+                if mayTake, watcher.hasRoom,
                     let message = fanOut.message(places, includesPrevious: watcher.options.includesPrevious),
+                    watcher.memory?.hasRoom(for: message.count) ?? true,
                     send(message, through: ChangePosition(revision: through), to: watcher)
                 {
                     continue
@@ -422,6 +442,7 @@ final class WatchHub: Sendable {
     func check() { inOrder { [self] in checkInOrder() } }
 
     private func checkInOrder() {
+        waitingForMemory.removeEnded()
         let status = node.status
         let hasLeader = status.leader != nil && !status.isRemoved
         let ending = state.withLock { state -> [(Watcher, RPCStatus)] in
@@ -433,7 +454,7 @@ final class WatchHub: Sendable {
                 }
                 guard watcher.work.phase == .behind(isRead: false) || watcher.work.phase == .silent else { return nil }
                 // It waits for other watches of its reader, and holds no memory.
-                if watcher.hasRoom != nil, watcher.mayTake { return nil }
+                if watcher.observer != nil, watcher.mayTake { return nil }
                 watcher.work.idleTicks += 1
                 guard watcher.work.idleTicks >= Self.maximumIdleTicks else { return nil }
                 return (
@@ -455,7 +476,7 @@ final class WatchHub: Sendable {
                     return state.all.filter { $0.work.phase == .live && $0.mayTake && $0.work.position < end }
                 }
                 let message = WatchPart().message(end)
-                for watcher in due where watcher.hasRoom?() ?? true { send(message, through: end, to: watcher) }
+                for watcher in due where watcher.hasRoom { send(message, through: end, to: watcher) }
             }
         } completion: { [self] result in
             let isCutOff = if case .failure = result { true } else { false }

@@ -1,5 +1,6 @@
 internal import Raft
 internal import RaftClient
+internal import RaftEtcd
 internal import RaftKeyValueModel
 internal import RaftTransport
 
@@ -33,16 +34,15 @@ final class Watcher: @unchecked Sendable, RPCStreamHandler {
     var range = KeyRange() { didSet { isOfOneKey = range.onlyKey != nil } }
     private(set) var isOfOneKey = false
     var options = WatchOptions()
-    /// For a watch that shares its reader with others: returns false while too much waits for that reader, who then
-    /// reports its progress when there is room again. Must not be called under the hub's lock.
-    let hasRoom: (@Sendable () -> Bool)?
+    /// Set for a watch of an etcd client, which shares its reader with others.
+    let observer: (any EtcdWatchObserver)?
     let stream: RPCStream
     /// The sequence number of the watch at its hub.
     let number: UInt64
     private let hub: WatchHub
 
-    init(_ stream: RPCStream, _ hub: WatchHub, number: UInt64, hasRoom: (@Sendable () -> Bool)?) {
-        self.hasRoom = hasRoom
+    init(_ stream: RPCStream, _ hub: WatchHub, number: UInt64, observer: (any EtcdWatchObserver)?) {
+        self.observer = observer
         self.stream = stream
         self.hub = hub
         self.number = number
@@ -50,6 +50,13 @@ final class Watcher: @unchecked Sendable, RPCStreamHandler {
 
     /// Whether the watch may be sent more: at most ``WatchHub/windowBytes`` are unacknowledged.
     var mayTake: Bool { work.sentBytes - work.takenBytes <= hub.windowBytes }
+
+    /// False while too much waits for a shared reader, who reports its progress when there is room again. Must not be used
+    /// under the hub's lock, and neither must ``memory``.
+    var hasRoom: Bool { observer?.hasRoom() ?? true }
+
+    /// The memory in which the next message must find room; nil if it need not wait.
+    var memory: MemoryShare? { observer.map(\.memory) ?? stream.answerMemory }
 
     /// Whether the watch gets this change, if it is in its range.
     func wants(_ change: KeyChange) -> Bool {

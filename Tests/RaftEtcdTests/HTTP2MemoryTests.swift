@@ -97,6 +97,19 @@ struct HTTP2MemoryTests {
         #expect(lab.connection.memory.answers.byteCount < 72 << 20 && lab.server.isActive)
     }
 
+    @Test("An unread call is reset if it keeps the other calls of a living client from getting memory")
+    func inOwnWay() throws {
+        var limits = TransportLimits()
+        limits.maximumQueuedBytes = 2 << 20
+        let lab = try lab(valueBytes: 400_000, limits: limits)
+        let first = try read(lab)
+        try pass(seconds: 20, lab)
+        #expect(!isReset(first, lab))
+        _ = try read(lab)
+        try pass(seconds: 5, lab)
+        #expect(isReset(first, lab) && lab.server.isActive)
+    }
+
     @Test("A large answer is kept while it is read slowly, and reset when it is not; the connection stays")
     func stalledReader() throws {
         let lab = try lab(valueBytes: 5_000_000)

@@ -39,9 +39,9 @@ final class Sent: Sendable {
     /// Nil if the stream is open; `.some(nil)` if it ended with success.
     var end: RPCStatus?? { state.withLock { $0.end } }
 
-    func stream(_ role: Role = .client) throws -> MessageStream {
+    func stream(_ role: Role = .client, memory: MemoryShare? = nil) throws -> MessageStream {
         let principal = try Principal(cluster: "c", role: role, name: "a")
-        return MessageStream(EtcdCaller(principal, timeout: nil), slot: nil) { [self] output in
+        return MessageStream(EtcdCaller(principal, timeout: nil, answerMemory: memory), slot: nil) { [self] output in
             state.withLock { state in
                 switch output {
                 case .message(let message): state.messages.append(message)

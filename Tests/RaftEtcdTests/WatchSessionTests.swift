@@ -11,7 +11,12 @@ struct WatchSessionTests {
     private let sent = Sent()
     private let session: WatchSession
 
-    init() throws { session = WatchSession(try sent.stream(), backend) }
+    private let connection: AcceptedConnection
+
+    init() throws {
+        connection = AcceptedConnection(try Principal(cluster: "c", role: .client, name: "a"))
+        session = WatchSession(try sent.stream(memory: connection.memory.answers), backend)
+    }
 
     private func ask(_ text: String) throws {
         var reader = JSONReader(Array(text.utf8))
@@ -51,6 +56,25 @@ struct WatchSessionTests {
                     id: -1, revision: 1, isCreated: true, isCancelled: true,
                     reason: "etcdserver: mvcc: required revision has been compacted"),
             ])
+    }
+
+    @Test("Events that wait count in the memory account, and a large revision that has begun waits for no memory")
+    func memory() throws {
+        let memory = connection.memory.answers
+        try create()
+        try create()
+        let observers = backend.watches.map(\.observer)
+        for observer in observers { observer.watchBegan(at: 4) }
+        observers[0].watchChanged(batch(5, through: 4))
+        #expect(memory.byteCount == WatchSession.largeRevisionBytes)
+        #expect(observers[0].memory == nil && observers[1].memory === memory)
+        observers[1].watchChanged(batch(5, through: 5, byteCount: 1 << 20))
+        #expect(memory.byteCount > WatchSession.largeRevisionBytes + 1 << 20)
+        observers[0].watchChanged(batch(5, through: 5))
+        #expect(memory.byteCount == 0 && observers[0].memory === memory)
+        observers[0].watchChanged(batch(6, through: 5))
+        session.ended()
+        #expect(memory.byteCount == 0)
     }
 
     @Test("A watch is freed after its end, whoever has ended it")

@@ -72,7 +72,7 @@ struct LongKeyTests {
                 nested(.put([UInt8](long.prefix(600)), [1])),
             ])
         #expect(try machine.leases().map(\.keyCount) == [3])
-        #expect(try machine.keys(ofLease: 1) == [long.dropLast(), long, [6]])
+        #expect(try machine.reader().keys(ofLease: 1) == [long.dropLast(), long, [6]])
         #expect(try machine.run(from: 7, [.revoke(lease: 1)]) == [.revoked(wasThere: true, keyCount: 3)])
         let changes = try machine.changes(after: ChangePosition(revision: 6)).changes
         #expect(changes.map(\.key) == [long.dropLast(), long, [6]])

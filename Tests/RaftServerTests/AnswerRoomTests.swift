@@ -54,6 +54,28 @@ struct AnswerRoomTests {
         await lab.stop()
     }
 
+    @Test("Watches that lag wait for memory, and then miss nothing")
+    func watches() async throws {
+        let lab = try await EtcdLab()
+        let first = try await lab.put([1]).revision
+        let connection = AcceptedConnection(lab.caller.principal)
+        let memory = connection.memory.answers
+        memory.change(by: connection.limits.maximumQueuedBytes)
+        let request = EtcdWatchRequest(.single([1]), startRevision: first)
+        let waiting = (0..<3).map { _ in lab.watch(request, memory: memory).seen }
+        let other = lab.watch(request).seen
+        let second = try await lab.put([1]).revision
+        try await other.wait { other.events.count == 2 }
+        #expect(waiting.allSatisfy { $0.events.isEmpty })
+
+        memory.change(by: -connection.limits.maximumQueuedBytes)
+        for seen in waiting {
+            try await seen.wait { seen.events.count >= 2 }
+            #expect(seen.events.map(\.entry.modRevision) == [first, second])
+        }
+        await lab.stop()
+    }
+
     @Test("Concurrent large writes and reads of our own client succeed on a node with little memory")
     func ownClient() async throws {
         let lab = try ServiceLab()

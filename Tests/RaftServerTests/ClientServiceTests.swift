@@ -21,7 +21,7 @@ struct ClientServiceTests {
         #expect(try context(milliseconds: 250, forwards: false).timeout == .milliseconds(250))
         #expect(try context(milliseconds: 250, forwards: true).timeout == .milliseconds(250))
         #expect(try context(milliseconds: 0, forwards: false).timeout == nil)
-        #expect(try context(milliseconds: 0, forwards: true).timeout == ClientService.longestRead)
+        #expect(try context(milliseconds: 0, forwards: true).timeout == ClientReads.longestRead)
     }
 
     @Test("A write is forwarded only on the client's request, with the identity from its certificate")

@@ -19,7 +19,10 @@ struct EtcdLab {
     let leaderCalls = Locked<[String]>([])
 
     /// - Parameter voters: with more than one, the node may have no leader yet. Only member 1 may lead.
-    init(id: NodeID = 1, of voters: [NodeID] = [1], on network: LocalNetwork = LocalNetwork()) async throws {
+    init(
+        id: NodeID = 1, of voters: [NodeID] = [1], on network: LocalNetwork = LocalNetwork(),
+        longReads: LargeWork = LargeWork(on: MultiThreadedEventLoopGroup.singleton.next())
+    ) async throws {
         directory = try TemporaryDirectory()
         let loops = NodeLoops.threads()
         let relay = StateEventRelay()
@@ -37,7 +40,7 @@ struct EtcdLab {
         let limits = KeyValueFrontend.Limits(
             ServerConfiguration(id: 1, cluster: "c", listen: "", data: "", certificate: "", key: "", ca: ""))
         let watchLoop = MultiThreadedEventLoopGroup.singleton.next()
-        front = KeyValueFrontend(node: node, limits, watchLoop: watchLoop) { loops.loop.now }
+        front = KeyValueFrontend(node: node, limits, watchLoop: watchLoop, longReads: longReads) { loops.loop.now }
         relay.set(front)
         store = EtcdStore(
             node: node, front, cluster: "c", maximumValueBytes: 100, on: watchLoop
@@ -107,8 +110,8 @@ struct EtcdLab {
     }
 
     /// Begins a watch.
-    func watch(_ request: EtcdWatchRequest) -> (watch: any EtcdWatch, seen: SeenEvents) {
-        let seen = SeenEvents()
+    func watch(_ request: EtcdWatchRequest, memory: MemoryShare? = nil) -> (watch: any EtcdWatch, seen: SeenEvents) {
+        let seen = SeenEvents(memory: memory)
         let watch = store.watch(request, for: caller, seen)
         watch.begin()
         return (watch, seen)
@@ -118,6 +121,8 @@ struct EtcdLab {
 /// Notes what a watch reports.
 final class SeenEvents: EtcdWatchObserver {
     private let state = Locked<(begin: Int64?, batches: [EtcdEventBatch], end: EtcdWatchEnd?)>((nil, [], nil))
+    let memory: MemoryShare?
+    init(memory: MemoryShare? = nil) { self.memory = memory }
     func watchBegan(at revision: Int64) { state.withLock { $0.begin = revision } }
     func watchChanged(_ batch: EtcdEventBatch) { state.withLock { $0.batches.append(batch) } }
     func watchEnded(_ reason: EtcdWatchEnd) { state.withLock { $0.end = reason } }

@@ -17,6 +17,10 @@ struct EventLoopsTests {
             loops.largeWork.run { continuation.resume(returning: loops.node.inEventLoop || loops.watches.inEventLoop) }
         }
         #expect(!isShared)
+        let isReadShared = await withCheckedContinuation { continuation in
+            loops.longReads.run { continuation.resume(returning: loops.node.inEventLoop || loops.watches.inEventLoop) }
+        }
+        #expect(!isReadShared)
         await loops.shutDown()
     }
 }

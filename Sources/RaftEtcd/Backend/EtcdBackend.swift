@@ -18,6 +18,8 @@ package protocol EtcdBackend: Sendable {
     var isRemoved: Bool { get }
 
     func range(_ request: EtcdRangeRequest, for caller: EtcdCaller, answer: @escaping Answer<EtcdRangeResponse>)
+    /// The same, with the encoded response as the answer.
+    func encodedRange(_ request: EtcdRangeRequest, for caller: EtcdCaller, answer: @escaping Answer<[UInt8]>)
     func put(_ request: EtcdPutRequest, for caller: EtcdCaller, answer: @escaping Answer<EtcdPutResponse>)
     func deleteRange(_ request: EtcdDeleteRequest, for caller: EtcdCaller, answer: @escaping Answer<EtcdDeleteResponse>)
     func transact(
@@ -52,6 +54,12 @@ package protocol EtcdBackend: Sendable {
     func hash(atRevision revision: Int64, for caller: EtcdCaller, answer: @escaping Answer<EtcdHash>)
     func defragment(for caller: EtcdCaller, answer: @escaping Answer<Void>)
     func moveLeader(to member: UInt64, for caller: EtcdCaller, answer: @escaping Answer<Void>)
+}
+
+extension EtcdBackend {
+    package func encodedRange(_ request: EtcdRangeRequest, for caller: EtcdCaller, answer: @escaping Answer<[UInt8]>) {
+        range(request, for: caller) { result in answer(result.map { header.response($0) }) }
+    }
 }
 
 /// On whose behalf a request is made, and how long the caller waits.

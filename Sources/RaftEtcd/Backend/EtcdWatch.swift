@@ -53,10 +53,13 @@ package protocol EtcdWatchObserver: AnyObject, Sendable {
     /// Whether the watch may get another batch of events. After false, the store sends none until
     /// ``EtcdWatch/requestProgress()`` or ``EtcdWatch/consumed(_:)``. Called on any thread.
     func hasRoom() -> Bool
+    /// The memory in which the next batch must find room; nil if it need not wait. Called on any thread.
+    var memory: MemoryShare? { get }
 }
 
 extension EtcdWatchObserver {
     package func hasRoom() -> Bool { true }
+    package var memory: MemoryShare? { nil }
 }
 
 package enum EtcdWatchEnd: Hashable, Sendable {

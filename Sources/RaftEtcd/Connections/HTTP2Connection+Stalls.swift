@@ -66,9 +66,14 @@ extension HTTP2Connection {
             backlogs.filter { now - (stalls.lastSends[$0.id] ?? now) > timeout.timeAmount }
         }
         let candidates = stalled(for: limits.stallTimeout)
-        let isCostly = connection.memory.isCostly(
-            queuedBytes: candidates.reduce(0) { $0 + $1.byteCount },
-            answerBytes: candidates.filter(isAnswer).reduce(0) { $0 + $1.byteCount })
+        // The other calls of a client that is alive would wait for the memory of its unread streams for ever.
+        let isInOwnWay =
+            connection.memory.answers.isFull && now - stalls.lastSign < (limits.stallTimeout / 2).timeAmount
+        let isCostly =
+            isInOwnWay
+            || connection.memory.isCostly(
+                queuedBytes: candidates.reduce(0) { $0 + $1.byteCount },
+                answerBytes: candidates.filter(isAnswer).reduce(0) { $0 + $1.byteCount })
         let timeout = isCostly ? limits.stallTimeout : limits.pauseTimeout
         // A watch that holds little may stay unread for as long as its client lives.
         let ended = isCostly ? candidates : stalled(for: timeout).filter(isAnswer)

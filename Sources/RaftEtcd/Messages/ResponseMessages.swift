@@ -88,7 +88,7 @@ extension EtcdHeader {
         return header
     }
 
-    func response(_ response: EtcdRangeResponse) -> [UInt8] {
+    package func response(_ response: EtcdRangeResponse) -> [UInt8] {
         var writer = WireWriter()
         // A range can be large, so it should not grow step by step.
         writer.reserve(response.entries.reduce(64) { $0 + $1.key.count + $1.value.count + 48 })

@@ -13,8 +13,8 @@ struct KeyValueService {
             MessageShape(etcd__range_request__init), MessageShape(etcd__range_response__init),
             .unary { [backend] call in
                 call.answering { () throws(RPCStatus) in
-                    backend.range(try EtcdRangeRequest(decoding: call.request), for: call.caller) { result in
-                        call.answer(result.map { backend.header.response($0) })
+                    backend.encodedRange(try EtcdRangeRequest(decoding: call.request), for: call.caller) {
+                        call.answer($0)
                     }
                 }
             })

@@ -31,6 +31,10 @@ final class SessionWatch: EtcdWatchObserver, @unchecked Sendable {
     /// Events of a revision that is not complete yet, and their size.
     var partial: [EtcdEvent] = []
     var partialBytes = 0
+    /// Whether the last batch had only a part of one revision.
+    var isInLargeRevision = false
+    /// What is counted for `partial`, and reserved for the rest of a large revision.
+    var heldBytes = 0
     /// Whether the store was told to send nothing more for now.
     var isPaused = false
     var end: EtcdWatchEnd?
@@ -46,5 +50,6 @@ final class SessionWatch: EtcdWatchObserver, @unchecked Sendable {
     func watchBegan(at revision: Int64) { session.began(self, at: revision) }
     func watchChanged(_ batch: EtcdEventBatch) { session.changed(self, batch) }
     func hasRoom() -> Bool { session.hasRoom(for: self) }
+    var memory: MemoryShare? { session.memory(for: self) }
     func watchEnded(_ reason: EtcdWatchEnd) { session.ended(self, reason) }
 }

@@ -9,7 +9,8 @@ internal import RaftTransport
 ///
 /// Batches wait here as they came, and share their events with other watches. A response is encoded only when the earlier
 /// ones have nearly left. If too many batches wait, the store pauses the watches, and reads their events from its history
-/// later. So the memory of a stream does not grow with the number of its watches.
+/// later. So the memory of a stream does not grow with the number of its watches. What waits here counts in the memory
+/// account of the connection.
 final class WatchSession: MessageStreamHandler {
     /// With `fragment`, the approximate maximum size of a response: etcd's default for a request.
     static let fragmentBytes = 3 << 19
@@ -17,6 +18,9 @@ final class WatchSession: MessageStreamHandler {
     static let maximumUnsentBytes = 256 << 10
     /// Watches are paused while their waiting batches have this size.
     static let maximumPendingBytes = 8 << 20
+    /// Reserved for a revision that does not fit into one batch and must leave in one response. Once it has begun, it
+    /// cannot wait for memory: its own first part may be what fills the account.
+    static let largeRevisionBytes = 32 << 20
     /// The stream ends if a client asks for this many responses without reading them.
     static let maximumQueuedCount = 1 << 18
 
@@ -50,6 +54,8 @@ final class WatchSession: MessageStreamHandler {
         /// comes between two fragments, and only one such revision at a time shall be in memory.
         var holder: SessionWatch?
         var pendingBytes = 0
+        /// The sum of ``SessionWatch/heldBytes``.
+        var heldBytes = 0
         var paused = Deque<SessionWatch>()
         /// For each message that has not left this process: its size, and what the store gets back then.
         var leaving = Deque<(size: Int, consuming: (watch: SessionWatch, byteCount: Int)?)>()
@@ -59,6 +65,15 @@ final class WatchSession: MessageStreamHandler {
         /// The lowest revision that the others have reported.
         var progress = Int64.max
         var hasEnded = false
+
+        var countedBytes: Int { pendingBytes + heldBytes }
+
+        mutating func count(_ watch: SessionWatch) {
+            let reservedBytes = watch.creation.acceptsFragments ? fragmentBytes : largeRevisionBytes
+            heldBytes -= watch.heldBytes
+            watch.heldBytes = max(watch.partialBytes, watch.isInLargeRevision ? reservedBytes : 0)
+            heldBytes += watch.heldBytes
+        }
     }
     private let state = Locked(State())
     private let stream: MessageStream
@@ -83,7 +98,13 @@ final class WatchSession: MessageStreamHandler {
 
     /// Changes the state, sends what can be sent, and then tells the store what it must know.
     private func update(_ change: (inout State) -> [Order]) {
-        perform(state.withLock { state in change(&state) + sendQueued(&state) })
+        let (orders, difference) = state.withLock { state in
+            let before = state.countedBytes
+            let orders = change(&state) + sendQueued(&state)
+            return (orders, state.countedBytes - before)
+        }
+        if difference != 0 { stream.caller.answerMemory?.change(by: difference) }
+        perform(orders)
     }
 
     private func source(of watch: SessionWatch) -> (any EtcdWatch)? { state.withLock { _ in watch.source } }
@@ -179,11 +200,10 @@ final class WatchSession: MessageStreamHandler {
     }
 
     func ended() {
-        let watches = state.withLock { state in
+        update { state in
             defer { state = State(hasEnded: true) }
-            return state.watches.values.sorted { $0.id < $1.id }
+            return state.watches.values.sorted { $0.id < $1.id }.map { .cancel($0) }
         }
-        perform(watches.map { .cancel($0) })
     }
 
     // MARK: News of the store
@@ -200,6 +220,8 @@ final class WatchSession: MessageStreamHandler {
             guard state.watches[watch.id] === watch else { return [] }
             watch.pending.append(batch)
             state.pendingBytes += batch.memoryBytes
+            watch.isInLargeRevision = batch.events.first?.entry.modRevision ?? 0 > batch.completeRevision
+            state.count(watch)
             if watch.isAnnounced { state.queue.append(.turn(watch)) }
             return []
         }
@@ -222,6 +244,10 @@ final class WatchSession: MessageStreamHandler {
             watch.isPaused = true
             return false
         }
+    }
+
+    func memory(for watch: SessionWatch) -> MemoryShare? {
+        state.withLock { $0.holder === watch || watch.isInLargeRevision } ? nil : stream.caller.answerMemory
     }
 
     // MARK: Responses. The lock is held, so that they are sent in the right order.
@@ -291,7 +317,8 @@ final class WatchSession: MessageStreamHandler {
         if state.holder === watch { state.holder = nil }
         state.watches[watch.id] = nil
         for batch in watch.pending { state.pendingBytes -= batch.memoryBytes }
-        (watch.pending, watch.partial) = ([], [])
+        (watch.pending, watch.partial, watch.partialBytes, watch.isInLargeRevision) = ([], [], 0, false)
+        state.count(watch)
         note(progressOf: watch, .max, &state)
     }
 
@@ -308,6 +335,7 @@ final class WatchSession: MessageStreamHandler {
                 if let batch = watch.pending.popFirst() {
                     state.pendingBytes -= batch.memoryBytes
                     orders += deliver(batch, to: watch, &state)
+                    state.count(watch)
                 } else if let end = watch.end {
                     orders += finish(watch, end, &state)
                 }

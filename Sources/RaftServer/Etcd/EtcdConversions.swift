@@ -1,3 +1,4 @@
+internal import Raft
 internal import RaftEtcd
 internal import RaftKeyValueModel
 
@@ -25,6 +26,8 @@ extension KeyRange {
 // MARK: Reads
 
 extension EtcdRangeRequest {
+    var consistency: ReadConsistency { isSerializable ? .local : .linearizable }
+
     /// The key, if the request is only for the newest state of a single one, as most are.
     var simpleKey: [UInt8]? {
         guard case .single(let key) = keys, revision <= 0, !wantsKeysOnly, !wantsCountOnly,

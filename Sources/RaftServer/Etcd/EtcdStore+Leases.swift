@@ -76,8 +76,10 @@ extension EtcdStore {
     }
 
     func leases(for caller: EtcdCaller, answer: @escaping Answer<[Int64]>) {
-        look(.linearizable, caller, answer) { machine in
-            try machine.leaseTimes().map { Int64(bitPattern: $0.id) }
+        read(.linearizable, caller, answer) { state, room in
+            let ids = try state.leaseTimes().map { Int64(bitPattern: $0.id) }
+            try room.check(ids.count * 12)
+            return ids
         }
     }
 }

@@ -66,70 +66,81 @@ final class EtcdStore: EtcdBackend {
     // MARK: Reads
 
     func range(_ request: EtcdRangeRequest, for caller: EtcdCaller, answer: @escaping Answer<EtcdRangeResponse>) {
-        let consistency: ReadConsistency = request.isSerializable ? .local : .linearizable
-        if let key = request.simpleKey {
-            return read(consistency, caller, answer) { machine, room in
-                let entries = try machine.get(key).map { [EtcdKeyValue($0)] } ?? []
-                try room.check(entries.first?.value.count ?? 0)
-                return EtcdRangeResponse(revision: machine.revision, entries: entries, count: Int64(entries.count))
-            }
-        }
         let query = KeyQuery(request)
-        read(consistency, caller, at: query.revision, answer) { machine, room in
-            EtcdRangeResponse(try machine.readWhole(query, within: room), of: request)
+        read(request.consistency, caller, at: query.revision, answer) { state, room in
+            EtcdRangeResponse(try state.readWhole(query, within: room), of: request)
         }
     }
 
-    /// Reads the state, and answers with the result or with the error that etcd has for the thrown one.
+    func encodedRange(_ request: EtcdRangeRequest, for caller: EtcdCaller, answer: @escaping Answer<[UInt8]>) {
+        let revision = request.revision > 0 ? UInt64(request.revision) : nil
+        read(request.consistency, caller, at: revision, answer) { [self] state, room in
+            try state.encodedRange(request, header, within: room)
+        }
+    }
+
+    /// Reads what the state machine knows besides its keys and leases, and answers with the result or with the error that
+    /// etcd has for the thrown one.
     func look<Value>(
         _ consistency: ReadConsistency, _ caller: EtcdCaller, _ answer: @escaping Answer<Value>,
         _ body: @escaping @Sendable (KeyValueMachine) throws -> Value
     ) {
-        read(consistency, caller, answer) { machine, _ in try body(machine) }
+        onMachine(consistency, caller, answer) { [self] machine in
+            let result = Result { try body(copy machine) }
+            front.newest.note(machine.lastApplied?.index.rawValue ?? 0)
+            answer(result.mapError { RPCStatus(etcdRead: $0) })
+        }
     }
 
-    /// The same for a result that can be large.
+    /// Reads keys or leases, of which there may be many.
     ///
-    /// If `body` finds no room for it, it runs again when there is. The state only gets newer meanwhile, so a local
-    /// read keeps the promise of the first one.
-    ///
-    /// - Parameter revision: the past revision that `body` reads, if any. What must precede that is done in parts, so that
-    ///   commands and other reads do not wait for all of it.
+    /// - Parameter revision: the past revision that `body` reads, if any.
     func read<Value>(
-        _ consistency: ReadConsistency, _ caller: EtcdCaller, at revision: UInt64? = nil, after wait: LeaderWait? = nil,
-        turn: MemoryTurn? = nil, _ answer: @escaping Answer<Value>,
-        _ body: @escaping @Sendable (KeyValueMachine, AnswerRoom) throws -> Value
+        _ consistency: ReadConsistency, _ caller: EtcdCaller, at revision: UInt64? = nil,
+        _ answer: @escaping Answer<Value>, _ body: @escaping @Sendable (StateReader, AnswerRoom) throws -> Value
+    ) {
+        let read = Read(
+            caller: caller, revision: revision, localStore: consistency == .local ? self : nil, completion: answer,
+            body: body)
+        onMachine(consistency, caller, answer) { [front] machine in front.reads.run(read, on: machine) }
+    }
+
+    private struct Read<Value>: ClientRead {
+        static var maximumBytes: Int { StateReader.maximumEtcdBytes }
+
+        let caller: EtcdCaller
+        let revision: UInt64?
+        /// Set if the read has not asked the leader.
+        let localStore: EtcdStore?
+        let completion: Answer<Value>
+        let body: @Sendable (StateReader, AnswerRoom) throws -> Value
+
+        var principal: Principal { caller.principal }
+        var memory: (share: MemoryShare, call: UInt32)? { caller.answerMemory.map { ($0, caller.call) } }
+        var timeout: Duration? { caller.timeout }
+
+        func read(_ state: StateReader, within room: AnswerRoom) throws -> Value { try body(state, room) }
+        func answer(_ value: Value) { completion(.success(value)) }
+
+        func fail(_ error: any Error) {
+            switch (error, localStore) {
+            // The client may know the revision from a member that is ahead of this one.
+            case (is FutureRevision, let store?): store.read(.linearizable, caller, at: revision, completion, body)
+            default: completion(.failure(RPCStatus(etcdRead: error)))
+            }
+        }
+    }
+
+    /// Runs `body` on the thread that applies commands, or answers with the reason why that is not possible.
+    private func onMachine<Value>(
+        _ consistency: ReadConsistency, _ caller: EtcdCaller, after wait: LeaderWait? = nil,
+        _ answer: @escaping Answer<Value>, _ body: @escaping @Sendable (borrowing KeyValueMachine) -> Void
     ) {
         let timeout = caller.timeout ?? Self.longestCall
-        node.look(consistency, timeout: wait?.rest(of: timeout) ?? timeout) { [self] machine in
-            defer { turn?.end() }
-            do {
-                if let revision, try !machine.prepare(revision) {
-                    return read(.local, caller, at: revision, answer, body)
-                }
-                let room = AnswerRoom(caller.answerMemory, turn: turn)
-                try room.check(0)
-                let value = try body(copy machine, room)
-                front.newest.note(machine.lastApplied?.index.rawValue ?? 0)
-                answer(.success(value))
-            } catch is AnswerRoom.Exceeded {
-                caller.answerMemory?.wait(call: caller.call, timeout: caller.timeout) { [self] result in
-                    switch result {
-                    case .success(let turn): read(.local, caller, at: revision, turn: turn, answer, body)
-                    case .failure(let status): answer(.failure(status))
-                    }
-                }
-            } catch is FutureRevision where consistency == .local {
-                // The client may know the revision from a member that is ahead of this one.
-                read(.linearizable, caller, at: revision, answer, body)
-            } catch {
-                answer(.failure(RPCStatus(etcdRead: error)))
-            }
-        } failure: { [self] error in
-            turn?.end()
+        node.look(consistency, timeout: wait?.rest(of: timeout) ?? timeout, body) { [self] error in
             fail(RPCStatus(etcd: error), isLeaderless: error.code == .notLeader, after: wait, caller, answer) {
                 [self] wait in
-                read(consistency, caller, at: revision, after: wait, answer, body)
+                onMachine(consistency, caller, after: wait, answer, body)
             }
         }
     }
@@ -182,8 +193,8 @@ final class EtcdStore: EtcdBackend {
         let transaction = NestedTransaction(request)
         guard !transaction.isReadOnly else {
             let consistency: ReadConsistency = request.isSerializable ? .local : .linearizable
-            return read(consistency, caller, at: transaction.earliestRevision, answer) { machine, room in
-                EtcdTransactionResponse(try machine.readWhole(transaction, within: room), of: request)
+            return read(consistency, caller, at: transaction.earliestRevision, answer) { state, room in
+                EtcdTransactionResponse(try state.readWhole(transaction, within: room), of: request)
             }
         }
         guard request.largestValueBytes <= maximumValueBytes else { return answer(.failure(EtcdError.requestTooLarge)) }

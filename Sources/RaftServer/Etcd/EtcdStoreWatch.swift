@@ -84,7 +84,7 @@ final class EtcdStoreWatch: EtcdWatch {
                 includesPrevious: request.wantsPrevious, includesPuts: !request.skipsPuts,
                 includesDeletes: !request.skipsDeletions))
         var table = ServiceTable()
-        store.front.watches.offer(&table) { [observer] in observer.hasRoom() }
+        store.front.watches.offer(&table, observer: observer)
         let stream = DirectService(table, principal: caller.principal).open(order.method) { [self] message in
             received(message)
         } end: { [self] status in

@@ -40,6 +40,12 @@ package final class MemoryShare: @unchecked Sendable {
         return byteCount < Self.smallBytes || (byteCount < .max && pool.byteCount < pool.maximumBytes)
     }
 
+    /// Whether a message of this size may be sent now.
+    package func hasRoom(for byteCount: Int) -> Bool { byteCount <= Self.smallBytes ? hasRoomForSmall : hasRoom }
+
+    /// Whether the connection holds as much as it may, whatever others hold.
+    package var isFull: Bool { byteCount >= pool.maximumConnectionBytes }
+
     /// The error that replaces a large answer which must not be queued; nil if it may be.
     ///
     /// A write cannot wait for room, because the size of its result is known only when it is applied. This is the last

@@ -44,6 +44,9 @@ public final class RPCStream: @unchecked Sendable {
         self.principal = principal
     }
 
+    /// The memory for the messages that a server sends; nil if it is not limited.
+    package var answerMemory: MemoryShare? { outbox.memory?.answers }
+
     /// Whether the stream has ended.
     public var isEnded: Bool { ended.load(ordering: .relaxed) }
 

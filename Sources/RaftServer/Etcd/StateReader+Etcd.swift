@@ -4,14 +4,47 @@ internal import RaftKeyValue
 internal import RaftKeyValueModel
 internal import RaftTransport
 
-/// Clients of etcd expect whole ranges, and not pages.
 extension KeyValueMachine {
-    /// The maximum number of keys in one range, and the maximum size of the keys and values in one answer.
-    private static let maximumEtcdCount = 1 << 19
-    private static let maximumEtcdBytes = 32 << 20
-
     /// The newest revision that the state includes.
     var revision: Int64 { Int64(clamping: lastApplied?.index.rawValue ?? 0) }
+}
+
+/// Clients of etcd expect whole ranges, and not pages.
+extension StateReader {
+    /// The maximum number of keys in one range, and the maximum size of the keys and values in one answer.
+    private static let maximumEtcdCount = 1 << 19
+    static let maximumEtcdBytes = 32 << 20
+
+    /// Returns the encoded response to a read. Keys in their own order go straight from the state into it.
+    func encodedRange(_ request: EtcdRangeRequest, _ header: EtcdHeader, within room: AnswerRoom) throws -> [UInt8] {
+        let revision = Int64(clamping: current)
+        if let key = request.simpleKey {
+            let entries = try get(key).map { [EtcdKeyValue($0)] } ?? []
+            try room.check(entries.first?.value.count ?? 0)
+            return header.response(EtcdRangeResponse(revision: revision, entries: entries, count: Int64(entries.count)))
+        }
+        let query = KeyQuery(request)
+        guard query.isInKeyOrder else {
+            return header.response(EtcdRangeResponse(try readWhole(query, within: room), of: request))
+        }
+        var writer = RangeWriter(header, at: revision)
+        let limit = query.limit.map { Int($0) } ?? .max
+        var (count, byteCount) = (0, 0)
+        try forEach(in: query.range, at: query.revision) { key, stored in
+            count += 1
+            guard count <= limit else { return true }
+            let value = query.includesValues ? stored.value : UnsafeRawBufferPointer(start: nil, count: 0)
+            byteCount += key.count + value.count
+            try room.check(byteCount + 16 * count)
+            guard byteCount <= Self.maximumEtcdBytes, count <= Self.maximumEtcdCount else { throw Self.tooLarge }
+            writer.append(
+                key: key, value: value, createRevision: Int64(clamping: stored.created),
+                modRevision: Int64(clamping: stored.revision), version: Int64(clamping: stored.version),
+                lease: Int64(bitPattern: stored.lease))
+            return true
+        }
+        return writer.finish(hasMore: count > limit && !request.wantsCountOnly, count: Int64(count))
+    }
 
     /// - Parameter usedBytes: the size of the earlier results in the same answer.
     /// - Throws: `resourceExhausted` if the result lacks keys for another reason than the limit of the query, and

@@ -1,0 +1,109 @@
+import Raft
+import Testing
+
+@testable import RaftKeyValue
+
+@Suite("Long reads beside commands")
+struct ReadViewTests {
+    let directory: TemporaryDirectory
+    init() throws { directory = try TemporaryDirectory(isInMemory: true) }
+
+    private func fill(_ machine: KeyValueMachine, count: Int) throws {
+        try machine.run(from: 1, (0..<count).map { .put("key \($0)", "old") })
+    }
+
+    @Test("Each kind of read stops at its budget, and a small one does not")
+    func budget() throws {
+        let machine = try KeyValueMachine(in: directory, mapBytes: 16 << 20)
+        try fill(machine, count: 1000)
+        try machine.run(from: 1001, (0..<1000).map { _ in .grant(milliseconds: 5000) })
+        let puts = (0..<100).map { NestedTransaction.Step.put([0, $0], [1], lease: 1001) }
+        try machine.run(from: 2001, [.transaction(KeyValueTransaction(NestedTransaction(then: puts)))])
+        let count = KeyQuery(KeyRange(), limit: 0, includesCount: true)
+        let reads: [(StateReader) throws -> Any] = [
+            { try $0.range(KeyRange(), limit: 1000) }, { try $0.read(count, maximumBytes: 0) },
+            { try $0.read(KeyQuery(KeyRange(), revision: 500), maximumBytes: .max) },
+            { try $0.read(KeyValueTransaction(NestedTransaction(then: [.read(count)]))) },
+            { try $0.leases() }, { try $0.keys(ofLease: 1001) },
+        ]
+        for read in reads {
+            #expect(throws: ReadBudget.Exceeded.self) { _ = try read(machine.reader(maximumBytes: 16 << 10)) }
+            _ = try machine.makeReadView().read(read)
+        }
+        #expect(try machine.reader(maximumBytes: 16 << 10).range(KeyRange(), limit: 10).entries.count == 10)
+    }
+
+    @Test("A view keeps its revision while commands are applied")
+    func isolation() throws {
+        let machine = try KeyValueMachine(in: directory)
+        try fill(machine, count: 100)
+        let view = try machine.makeReadView()
+        try machine.run(from: 101, [.put("key 1", "new"), .delete("key 2"), .put("other", "new")])
+        let result = try view.read { try $0.read(KeyQuery(KeyRange()), maximumBytes: .max) }
+        #expect(result.revision == 100 && result.entries.count == 100)
+        #expect(result.entries.allSatisfy { $0.value == Array("old".utf8) })
+    }
+
+    @Test("A view ends when the map grows, when the state is replaced, and when it is closed")
+    func ends() throws {
+        let machine = try KeyValueMachine(in: directory)
+        try fill(machine, count: 10)
+        let other = try KeyValueMachine(in: directory, "other")
+        try fill(other, count: 20)
+        let changes: [() throws -> Void] = [
+            { try machine.run(from: 11, [.put("large", String(repeating: "x", count: 1 << 20))]) },
+            { try machine.restore(from: other, through: 20) }, { try machine.close() },
+        ]
+        for change in changes {
+            let view = try machine.makeReadView()
+            try change()
+            #expect(throws: ReadBudget.Exceeded.self) { try view.read { try $0.get([1]) } }
+        }
+    }
+
+    @Test(
+        "Keys by creation are the same with a remembered order, a scan and a model",
+        arguments: 1...4 as ClosedRange<UInt64>)
+    func creationOrder(seed: UInt64) throws {
+        var random = SeededGenerator(seed: seed)
+        let machine = try KeyValueMachine(in: directory, mapBytes: 16 << 20)
+        let range = KeyRange(from: [20], upTo: [230])
+        for revision in 1...400 as ClosedRange<UInt64> {
+            let keys = Set(
+                (0..<Int.random(in: 1...4, using: &random)).map { _ in UInt8.random(in: 0...255, using: &random) })
+            let steps: [NestedTransaction.Step] = keys.sorted().map {
+                Int.random(in: 0..<4, using: &random) == 0 ? .delete(KeyRange(key: [$0])) : .put([$0], [$0])
+            }
+            let change = KeyValueCommand.transaction(KeyValueTransaction(NestedTransaction(then: steps)))
+            try machine.run(from: revision, [revision % 97 == 0 ? .compact(through: revision) : change])
+            guard Bool.random(using: &random) else { continue }
+            var query = KeyQuery(
+                range, limit: UInt32.random(in: 0...3, using: &random),
+                order: .init(by: .created, isDescending: Bool.random(using: &random)), includesCount: true)
+            if Bool.random(using: &random) { query.created = 1...UInt64.random(in: 1...revision, using: &random) }
+            let all = try machine.dump().filter { range.contains($0.key) }
+            let matching = all.filter { query.created?.contains($0.created) ?? true }.sorted {
+                $0.created == $1.created ? $0.key[0] < $1.key[0] : ($0.created > $1.created) == query.order.isDescending
+            }
+            let entries = Array(matching.prefix(Int(query.limit ?? 0)))
+            let expected = KeyQueryResult(
+                entries: entries, hasMore: entries.count < matching.count, count: UInt64(all.count), revision: revision)
+            #expect(try machine.read(query) == expected)
+            #expect(try machine.makeReadView().read { try $0.read(query, maximumBytes: .max) } == expected)
+        }
+    }
+
+    @Test("The next question about a queue does not visit its keys again")
+    func queueIsNotScanned() throws {
+        let machine = try KeyValueMachine(in: directory, mapBytes: 16 << 20)
+        try fill(machine, count: 1000)
+        let oldest = KeyQuery(KeyRange(), limit: 1, order: .init(by: .created))
+        _ = try machine.makeReadView().read { try $0.read(oldest, maximumBytes: .max) }
+        try machine.run(from: 1001, [.delete("key 0")])
+        try machine.makeReadView().read { state in
+            let entries = try state.read(oldest, maximumBytes: .max).entries
+            #expect(entries.map(\.created) == [2])
+            #expect(Int.max - (state.budget?.leftBytes ?? 0) < 10 * ReadBudget.visitBytes)
+        }
+    }
+}
