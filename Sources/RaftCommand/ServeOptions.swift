@@ -98,7 +98,7 @@ struct ServeOptions: ParsableArguments {
     var heartbeat: String?
     @Option(
         help: ArgumentHelp(
-            "The shortest election timeout that the leader may derive from the round trips. This node never waits less, whatever the cluster has recorded. Raise it if nodes often stall for longer. Default: 400ms.  [RAFT_MIN_ELECTION_TIMEOUT]",
+            "The shortest election timeout that the leader may derive from the round trips. Once the cluster has recorded timers, this node never waits less, whatever they are. Raise it if nodes often stall for longer. Default: 400ms.  [RAFT_MIN_ELECTION_TIMEOUT]",
             valueName: "time"))
     var minElectionTimeout: String?
     @Option(
@@ -425,6 +425,12 @@ struct ServeOptions: ParsableArguments {
             configuration.followsWritesAfter = period
         }
         if let heartbeat = try values.time(heartbeat, "--heartbeat", maximumDays: 1) {
+            // The timers are no longer derived, so the lower bound must apply here.
+            if let least = configuration.timingBounds?.lowerBound, least > configuration.electionTimeout.lowerBound,
+                !configuration.hasOwnTiming
+            {
+                configuration.electionTimeout = least...(least * 2)
+            }
             configuration.heartbeatInterval = heartbeat
         }
         if let drift = try values.integer(clockDrift, "--clock-drift", 0...500_000, unit: " millionths") {

@@ -288,7 +288,10 @@ struct ServeOptionsTests {
         var configuration = try configuration(Self.complete)
         #expect(
             Serve.startLine(configuration, port: 7002)
-                == "node 2 of cluster prod listens on 127.0.0.1:7002; election timeout 1 s to 2 s, heartbeat 100 ms")
+                == "node 2 of cluster prod listens on 127.0.0.1:7002; election timeout 1 s to 2 s, heartbeat 100 ms, until the cluster has derived its timers"
+        )
+        let bounded = try self.configuration(Self.complete + ["--heartbeat", "200ms", "--min-election-timeout", "3s"])
+        #expect(Serve.startLine(bounded, port: 1).hasSuffix("election timeout 3 s to 6 s, heartbeat 200 ms"))
         configuration.listen = "[::1]:0"
         #expect(Serve.startLine(configuration, port: 9).contains("listens on [::1]:9;"))
     }

@@ -73,6 +73,7 @@ struct Serve: AsyncParsableCommand {
         let election = configuration.electionTimeout
         return
             "node \(configuration.id) of cluster \(configuration.cluster) listens on \(place(configuration.listen, port)); election timeout \(election.lowerBound.formatted) to \(election.upperBound.formatted), heartbeat \(configuration.heartbeatInterval.formatted)"
+            + (configuration.hasOwnTiming ? "" : ", until the cluster has derived its timers")
     }
 
     /// The address with the port that was actually bound, since the requested port may be 0.

@@ -85,6 +85,7 @@ extension LeaderRules {
 
     /// Reports the peers only if `withPeers` is true, because that costs more.
     func report(into status: inout NodeStatus, withPeers: Bool, _ state: borrowing NodeState) {
+        let withPeers = withPeers || status.copies.map { overstates($0, state) } == true
         guard withPeers || state.membership.current?.leaseWindow != nil else { return }
         status.leaseExpiry = leaseExpiry(state)
         guard withPeers else { return }
@@ -111,6 +112,31 @@ extension LeaderRules {
         if !states.differing.isEmpty || !status.differingMembers.isEmpty {
             status.differingMembers = states.differing.filter { state.membership.current?.contains($0) == true }
         }
+    }
+
+    /// Whether a write was committed with fewer copies than a report shows. That must not wait for the next heartbeat.
+    private func overstates(_ shown: CopyStatus, _ state: borrowing NodeState) -> Bool {
+        let commitIndex = state.commitIndex
+        let lackingCount = progress.count { shown.holders.contains($0.peer) && $0.presence.storedIndex < commitIndex }
+        return lackingCount > 0 && shown.holders.count - lackingCount < shown.usualCount
+    }
+
+    /// Logs when a witness begins and ends to stand in for a voter with data. Called once per heartbeat.
+    mutating func noteCopies(_ state: borrowing NodeState, _ effects: inout Effects) {
+        guard progress.contains(where: \.isWitness), let configuration = state.membership.current,
+            let copies = DataCopies(configuration, progress, state).status(through: state.commitIndex)
+        else { return }
+        // At the start of a term nothing is known about the others, so only an absent one begins such a time.
+        let isReduced = copies.isReduced && (leadership.hasFewerCopies || !copies.absent.isEmpty)
+        guard isReduced != leadership.hasFewerCopies else { return }
+        leadership.hasFewerCopies = isReduced
+        guard isReduced else {
+            return effects.info(
+                "term \(state.currentTerm): acknowledged writes are on \(copies.usualCount) disks again")
+        }
+        effects.warn(
+            "term \(state.currentTerm): acknowledged writes are on \(copies.holders.count) of \(copies.usualCount) disks, because a witness stands in for the voters \(copies.absent); start them"
+        )
     }
 
     /// How many more voters may fail before nothing can be committed, counting only those that answer and can take more

@@ -31,7 +31,7 @@ extension LeaderRules {
         let reasons = silent.map { "node \($0) \(silence(of: $0, state))" }.joined(separator: ", ")
         return RaftError(
             .quorumAtRisk,
-            "entries are to be durable in \(wanted) zones, but members of only \(count) answer, so nothing could be written: \(reasons). Bring the others back first; to make the change anyway, force it (--force)"
+            "entries are to be durable in \(wanted) zones, but members of only \(count) answer of those that the change leaves, so nothing could be written: \(reasons). Bring the others back first; to make the change anyway, force it (--force)"
         )
     }
 

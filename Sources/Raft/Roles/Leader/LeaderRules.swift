@@ -335,6 +335,7 @@ struct LeaderRules: RoleRules {
         }
         repeatTimeoutNow(state, &effects)
         noteSteadiness(state)
+        noteCopies(state, &effects)
         promoteReady(&state, &effects)
         writeNewAddresses(&state, &effects)
         adaptToPlaces(&state, &effects)

@@ -40,6 +40,8 @@ struct LeadershipWork: Sendable {
     var failedAt: Instant?
     /// Why each learner that is ready could not be promoted, so that each reason is logged once.
     var unpromoted: [(learner: NodeID, reason: String)] = []
+    /// Whether the log has said that acknowledged writes are on fewer disks than usual.
+    var hasFewerCopies = false
 
     mutating func timersChanged(from old: ClusterTiming?, to new: ClusterTiming?, now: Instant) {
         timersSince = now

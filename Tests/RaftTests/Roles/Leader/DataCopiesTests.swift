@@ -101,6 +101,24 @@ struct DataCopiesTests {
         #expect(Places.status(desk).copies?.isReduced == false)
     }
 
+    @Test("A write on one disk shows in the status at once, and the log says when that begins and ends")
+    func promptStatus() throws {
+        let desk = try leader()
+        Places.stall(.ms(1100), desk, beating: [3])
+        var status = Places.status(desk)
+        write(desk, storedBy: [3])
+        desk.rules.report(into: &status, withPeers: false, desk.state)
+        #expect(status.copies?.holders == [1])
+        func log(_ messages: [Message]) -> String {
+            desk.now += .ms(200)
+            desk.step(messages + [Places.beats(3, desk), .tick])
+            return "\(desk.effects)"
+        }
+        #expect(log([]).contains("on 1 of 2 disks"))
+        #expect(!log([]).contains("disks"))
+        #expect(log([Places.acknowledges(2, desk, through: 4)]).contains("on 2 disks again"))
+    }
+
     @Test("A new leader does not assume that the others hold what its predecessor may have acknowledged")
     func statusOfNewLeader() throws {
         #expect(Places.status(try leader(isSettled: false)).copies?.holders == [1])
