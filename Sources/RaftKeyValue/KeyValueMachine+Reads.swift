@@ -102,6 +102,12 @@ extension KeyValueMachine {
         after position: ChangePosition, in range: KeyRange, maximumBytes: Int, includesPrevious: Bool
     ) throws -> ChangePage {
         guard position >= ChangePosition(revision: compacted) else { throw HistoryCompacted(revision: compacted) }
+        // Many watches of single keys begin a little in the past, such as those in the queue of a lock.
+        if let key = range.onlyKey, KeyValueLimits.refusal(longKey: key) == nil,
+            try reader().values.get(key, { ChangePosition(revision: $0.revision) <= position }) == true
+        {
+            return ChangePage(changes: [], position: max(position, ChangePosition(revision: current)), isComplete: true)
+        }
         return try opened().makeHistoryReader().page(
             after: position, in: range, maximumBytes: maximumBytes, end: ChangePosition(revision: current),
             includesPrevious: includesPrevious)

@@ -34,8 +34,10 @@ struct HistoryReader {
     /// The last revision whose history is deleted.
     let compacted: UInt64
 
-    /// The maximum number of bytes to scan for one page.
+    /// The maximum number of bytes to scan for one piece of a snapshot.
     static let scanBytes = 4 << 20
+    /// The same for one page of changes, which takes a few milliseconds. Commands wait for it.
+    static let pageScanBytes = 512 << 10
 
     private var changes: PositionRows { PositionRows(transaction: transaction, database: databases.history) }
     private var previous: PositionRows { PositionRows(transaction: transaction, database: databases.previous) }
@@ -58,12 +60,17 @@ struct HistoryReader {
         var byteCount = 0
         var scanned = 0
         let isAtEnd = try changes.forEach(from: position) { row in
-            guard byteCount < maximumBytes, scanned < Self.scanBytes else { return false }
-            scanned += row.count
             var rest = ByteReader(Array(row)[...], of: "a row of the history")
             while !rest.rest.isEmpty {
                 // A row may be larger than the page. Stop within it, so that at most one change exceeds the limit.
-                if byteCount >= maximumBytes { return false }
+                guard byteCount < maximumBytes, scanned < Self.pageScanBytes else {
+                    // A watch delivers whole revisions, so it must know whether this one is.
+                    let (_, next) = try KeyChange.take(&rest, after: end, in: range)
+                    if next.revision > page.position.revision {
+                        page.position = ChangePosition(revision: page.position.revision)
+                    }
+                    return false
+                }
                 let (change, here) = try KeyChange.take(&rest, after: floor, in: range)
                 page.position = max(page.position, here)
                 guard var change else { continue }
@@ -74,6 +81,8 @@ struct HistoryReader {
                 byteCount += change.previous.map { $0.value.count + 64 } ?? 0
                 page.changes.append(change)
             }
+            // Not the first row, which may be large and end before the position.
+            if page.position > position { scanned += row.count }
             return true
         }
         guard isAtEnd else { return page }

@@ -19,6 +19,7 @@ struct ClientService: Sendable {
     let placement: LeaderPlacement?
     let largeWork: LargeWork
     let reads: ClientReads
+    let largeWrites: LargeWrites
     let newest: NewestRevision
 
     var table: ServiceTable {
@@ -152,7 +153,18 @@ struct ClientService: Sendable {
         var options = ProposalOptions(
             timeout: context.timeout, session: context.session, forwarding: context.forwarding)
         options.trace = call.span?.context
-        node.propose(command, options: options, completion: settle)
+        guard call.request.count > LargeWrites.smallBytes else {
+            return node.propose(command, options: options, completion: settle)
+        }
+        largeWrites.add(byteCount: call.request.count, of: call.principal, call.answerMemory) {
+            [options] waited, done in
+            var options = options
+            options.timeout = options.timeout.map { $0 - waited }
+            node.propose(command, options: options) { result in
+                done()
+                settle(result)
+            }
+        }
     }
 
     // MARK: Reads

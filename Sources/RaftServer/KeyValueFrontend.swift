@@ -68,16 +68,20 @@ package final class KeyValueFrontend: Sendable {
             node: node, LeaseExpiryRules(maximumClockDrift: limits.maximumClockDrift), now: now)
         history = HistoryCompactor(node: node, limits.history, now: now)
         let newest = NewestRevision()
+        let largeWrites = LargeWrites(
+            roundTrip: { node.withStatus { $0.peers.lazy.compactMap(\.roundTrip).max() } ?? .zero }, now: now)
         service = ClientService(
             node: node, maximumValueBytes: limits.maximumValueBytes,
             maximumTransactionCount: limits.maximumTransactionCount, watches: watches, leases: leases,
             forwardToLeader: forwardToLeader, placement: placement, largeWork: largeWork,
-            reads: ClientReads(node: node, newest, on: longReads, now: now), newest: newest)
+            reads: ClientReads(node: node, newest, on: longReads, now: now), largeWrites: largeWrites,
+            newest: newest)
     }
 
     /// The newest revision that clients of this node have seen.
     var newest: NewestRevision { service.newest }
     var reads: ClientReads { service.reads }
+    var largeWrites: LargeWrites { service.largeWrites }
 
     /// The methods of Protos/client.proto.
     package var table: ServiceTable {

@@ -93,6 +93,31 @@ struct ReadViewTests {
         }
     }
 
+    @Test("A page of changes that ends with a revision says so, and one that ends within it does not")
+    func pageEnds() throws {
+        let machine = try KeyValueMachine(in: directory)
+        let both = NestedTransaction(then: [.put([1], [1]), .put([2], [2])])
+        try machine.run(from: 1, [.put("a", "1"), .transaction(KeyValueTransaction(both)), .put("a", "2")])
+        var position = ChangePosition(revision: 0)
+        for expected in [
+            ChangePosition(revision: 1), ChangePosition(revision: 2, ordinal: 0), ChangePosition(revision: 2),
+        ] {
+            position = try machine.changes(after: position, maximumBytes: 1).position
+            #expect(position == expected)
+        }
+    }
+
+    @Test("The changes of a single key are complete at once if it was not set since")
+    func unchangedKey() throws {
+        let machine = try KeyValueMachine(in: directory, mapBytes: 16 << 20)
+        let others = (0..<20).map { KeyValueCommand.put("other \($0)", String(repeating: "x", count: 100_000)) }
+        try machine.run(from: 1, [.put("a", "1"), .put("a", "2")] + others)
+        let key = KeyRange(key: Array("a".utf8))
+        #expect(try machine.changes(after: ChangePosition(revision: 1), in: key).changes.map(\.revision) == [2])
+        let page = try machine.changes(after: ChangePosition(revision: 2), in: key)
+        #expect(page.isComplete && page.changes.isEmpty && page.position == ChangePosition(revision: 22))
+    }
+
     @Test("The next question about a queue does not visit its keys again")
     func queueIsNotScanned() throws {
         let machine = try KeyValueMachine(in: directory, mapBytes: 16 << 20)

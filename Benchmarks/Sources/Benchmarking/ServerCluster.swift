@@ -271,9 +271,19 @@ public final class ServerCluster: Sendable {
     }
 
     /// Creates a client with its own name and certificate.
-    public func client(_ endpoints: [String], named name: String) throws -> KeyValueClient {
-        try issue(.client, name, name)
-        return try client(endpoints, certified: name, .init())
+    ///
+    /// - Parameter timeout: The time for each call; nil for the default.
+    public func client(_ endpoints: [String], named name: String, timeout: Duration? = nil) throws -> KeyValueClient {
+        _ = try certify(client: name)
+        var options = KeyValueClient.Options()
+        if let timeout { options.timeout = timeout }
+        return try client(endpoints, certified: name, options)
+    }
+
+    /// Returns the paths of a client's certificate and key, which are created at the first call.
+    public func certify(client name: String) throws -> (certificate: String, key: String) {
+        if !FileManager.default.fileExists(atPath: key(name)) { try issue(.client, name, name) }
+        return (certificate(name), key(name))
     }
 
     /// Creates a certificate that no node accepts, because an unknown authority issued it.

@@ -289,3 +289,31 @@ enum bare_tls_end bare_tls_attempt(const struct bare_tls_caller *caller, int soc
     ERR_clear_error();
     return end;
 }
+
+struct bare_tls_stream *bare_tls_open(const struct bare_tls_caller *caller, int socket) {
+    SSL *ssl = SSL_new(caller->context);
+    ERR_clear_error();
+    if (!ssl || SSL_set_fd(ssl, socket) != 1 || SSL_connect(ssl) != 1) {
+        SSL_free(ssl);
+        return NULL;
+    }
+    SSL_set_mode(ssl, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
+    return (struct bare_tls_stream *)ssl;
+}
+
+void bare_tls_close(struct bare_tls_stream *stream) { SSL_free((SSL *)stream); }
+
+static int transferred(SSL *ssl, int code) {
+    if (code > 0) return code;
+    int error = SSL_get_error(ssl, code);
+    ERR_clear_error();
+    return error == SSL_ERROR_WANT_READ || error == SSL_ERROR_WANT_WRITE ? 0 : -1;
+}
+
+int bare_tls_read(struct bare_tls_stream *stream, void *bytes, int count) {
+    return transferred((SSL *)stream, SSL_read((SSL *)stream, bytes, count));
+}
+
+int bare_tls_write(struct bare_tls_stream *stream, const void *bytes, int count) {
+    return transferred((SSL *)stream, SSL_write((SSL *)stream, bytes, count));
+}

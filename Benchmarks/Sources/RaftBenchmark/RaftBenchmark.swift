@@ -13,7 +13,8 @@ struct RaftBenchmark: AsyncParsableCommand {
         subcommands: [
             ApplyCommand.self, ClusterCommand.self, CodecCommand.self, CountedCommand.self, CountsCommand.self,
             DurableCommand.self, FailoverCommand.self, FloodCommand.self, LogCommand.self, MailboxCommand.self,
-            MembershipCommand.self, ReportCommand.self, ScaleCommand.self, ServiceCommand.self, SnapshotCommand.self,
+            MembershipCommand.self, NeighboursCommand.self, ReportCommand.self, ScaleCommand.self, ServiceCommand.self,
+            SnapshotCommand.self,
             SnapshotMoveCommand.self, StallsCommand.self, TLSCommand.self, WatchCommand.self,
         ])
 

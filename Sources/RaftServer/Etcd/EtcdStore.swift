@@ -244,11 +244,24 @@ final class EtcdStore: EtcdBackend {
         _ command: KeyValueCommand, _ method: Method, _ caller: EtcdCaller, after wait: LeaderWait? = nil,
         _ answer: @escaping Answer<Value>, _ read: @escaping @Sendable (KeyValueOutput) -> Value?
     ) {
+        let whole = caller.timeout ?? Self.longestCall
+        let (timeout, byteCount) = (wait?.rest(of: whole) ?? whole, command.valueBytes)
+        guard byteCount > LargeWrites.smallBytes else {
+            return propose(command, method, caller, after: wait, within: timeout, done: nil, answer, read)
+        }
+        front.largeWrites.add(byteCount: byteCount, of: caller.principal, caller.answerMemory) { [self] waited, done in
+            propose(command, method, caller, after: wait, within: timeout - waited, done: done, answer, read)
+        }
+    }
+
+    private func propose<Value>(
+        _ command: KeyValueCommand, _ method: Method, _ caller: EtcdCaller, after wait: LeaderWait?,
+        within timeout: Duration, done: (@Sendable () -> Void)?, _ answer: @escaping Answer<Value>,
+        _ read: @escaping @Sendable (KeyValueOutput) -> Value?
+    ) {
         let forwarded = forwardedCaller(caller.principal, method)
-        let timeout = caller.timeout ?? Self.longestCall
-        node.propose(
-            command, forwarding: .toLeader(for: forwarded), within: wait?.rest(of: timeout) ?? timeout
-        ) { [self] result in
+        node.propose(command, forwarding: .toLeader(for: forwarded), within: timeout) { [self] result in
+            done?()
             switch result {
             case .failure(let error):
                 fail(
@@ -268,10 +281,31 @@ final class EtcdStore: EtcdBackend {
 }
 
 extension KeyValueCommand {
+    /// The size of the values that it may set.
+    fileprivate var valueBytes: Int {
+        switch self {
+        case .put(_, let value), .compareAndSwap(_, _, let value): value.count
+        case .transaction(let transaction): (transaction.nested ?? NestedTransaction(transaction)).valueBytes
+        default: 0
+        }
+    }
+
     fileprivate var byteCount: Int {
         var bytes: [UInt8] = []
         encode(into: &bytes)
         return bytes.count
+    }
+}
+
+extension NestedTransaction {
+    fileprivate var valueBytes: Int {
+        [then, otherwise].joined().reduce(0) { sum, step in
+            switch step.kind {
+            case .put(let put): sum + put.key.count + (put.value?.count ?? 0)
+            case .transaction(let inner): sum + inner.valueBytes
+            case .delete, .read, .grant: sum
+            }
+        }
     }
 }
 

@@ -74,6 +74,12 @@ struct AnswerLog {
     /// Whether the leader must know that this member has answered within its election timeout.
     func answers(_ id: NodeID, now: Int64) -> Bool { peers[id]?.hasAnswered == true && !isSilent(id, now: now) }
 
+    /// Whether no other voter has acknowledged the leader's last entry.
+    func isAheadOfVoters(_ leader: NodeStatus) -> Bool {
+        term != leader.currentTerm
+            || leader.configuration?.voters.contains { peers[$0]?.stored ?? 0 >= leader.last.index } != true
+    }
+
     /// Whether the leader has no right to take this member for absent.
     func isPresent(_ id: NodeID, now: Int64) -> Bool {
         let peer = peers[id] ?? unheard

@@ -17,6 +17,8 @@ final class ElectionChecker {
         /// The durable index, and since when it has been behind the end of the log without an advance.
         var durable: LogIndex = 0
         var behindSince: Int64?
+        /// Whether no other voter has told it that it holds its whole log.
+        var isAheadOfVoters = false
         /// Since when every check has found a problem, and the time of the last check.
         var wrongSince: Int64?
         var lookedAt: Int64
@@ -213,12 +215,14 @@ final class ElectionChecker {
     ///   - isWriting: Whether the node's disk is busy.
     ///   - pausedUntil: The end of the node's last pause.
     func look(
-        at status: NodeStatus, now: Int64, isWriting: Bool, pausedUntil: Int64, knowsCommitInTerm: Bool = true
+        at status: NodeStatus, now: Int64, isWriting: Bool, pausedUntil: Int64, knowsCommitInTerm: Bool = true,
+        isAheadOfVoters: Bool = false
     ) -> Violation? {
         let node = status.id
         if watches[node] == nil { watches[node] = watch(node, from: now) }
         watches[node]!.take(status, now: now, isJoining: joining.contains(node))
         watches[node]!.knowsCommitInTerm = knowsCommitInTerm
+        watches[node]!.isAheadOfVoters = isAheadOfVoters
         if status.role == .leader, let configuration = status.configuration,
             let violation = election(status, configuration)
         {
@@ -299,9 +303,10 @@ extension ElectionChecker.Watch {
             id == node || now - max(heard[id] ?? 0, since, configuredAt) <= patience
         }
         if !isHeard { return "it has not heard from a quorum for more than \(limits.maximumTimeout / 1_000_000) ms" }
+        let factor: Int64 = isAheadOfVoters ? 4 : 1
         if configuration.voters.count > 1, let since = behindSince,
-            now - since > limits.late(max(limits.minimumTimeout, own.minimumTimeout)),
-            let slow = pace.longestWrite(pausedUntil: pausedUntil), now - since > limits.late(slow)
+            now - since > limits.late(max(limits.minimumTimeout, own.minimumTimeout) * factor),
+            let slow = pace.longestWrite(pausedUntil: pausedUntil), now - since > limits.late(slow * factor)
         {
             return "its disk has not responded for \((now - since) / 1_000_000) ms"
         }

@@ -340,7 +340,8 @@ final class SafetyChecker: @unchecked Sendable {
             elections?.look(
                 at: status, now: now(), isWriting: isWriting, pausedUntil: pausedUntil,
                 knowsCommitInTerm: committed.indices.contains(position)
-                    && committed[position].id.term == status.currentTerm))
+                    && committed[position].id.term == status.currentTerm,
+                isAheadOfVoters: status.role == .leader && answers[node]?.isAheadOfVoters(status) ?? true))
         guard status.role != .stopped || status.stopReason == nil else {
             return fail("I24", "node \(node) stopped: \(status.stopReason!)")
         }

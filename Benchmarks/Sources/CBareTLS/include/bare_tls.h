@@ -40,4 +40,19 @@ enum bare_tls_end { BARE_TLS_LET_IN, BARE_TLS_REFUSED, BARE_TLS_CUT_OFF };
 /// - Returns: Refused if the server sent an alert, and cut off if the attempt failed without one.
 enum bare_tls_end bare_tls_attempt(const struct bare_tls_caller *caller, int socket);
 
+/// An open connection of a caller.
+struct bare_tls_stream;
+
+/// Performs a TLS handshake on a connected, blocking socket. The socket may be made non-blocking afterwards.
+///
+/// - Returns: NULL if the handshake fails.
+struct bare_tls_stream *bare_tls_open(const struct bare_tls_caller *caller, int socket);
+/// Does not close the socket.
+void bare_tls_close(struct bare_tls_stream *stream);
+
+/// - Returns: The number of bytes, 0 if the socket is not ready, or -1 if the connection has ended.
+int bare_tls_read(struct bare_tls_stream *stream, void *bytes, int count);
+/// After 0, the next call must begin with the same bytes.
+int bare_tls_write(struct bare_tls_stream *stream, const void *bytes, int count);
+
 #endif

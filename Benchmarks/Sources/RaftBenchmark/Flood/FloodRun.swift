@@ -1,7 +1,6 @@
 internal import Benchmarking
 internal import Raft
 internal import RaftClient
-internal import Synchronization
 
 /// Runs puts alone, during the attack, and alone again.
 struct FloodRun {
@@ -11,26 +10,6 @@ struct FloodRun {
     init(_ cluster: ServerCluster, _ command: FloodCommand) {
         self.cluster = cluster
         self.command = command
-    }
-
-    /// Records the largest memory of any node since the last call of `take()`.
-    private final class MemoryWatch: Sendable {
-        private let most = Mutex(0)
-
-        func run(_ cluster: ServerCluster) async {
-            while !Task.isCancelled {
-                let now = cluster.running.compactMap { try? Program.usage(of: $0.pid).residentBytes }.max() ?? 0
-                most.withLock { $0 = max($0, now) }
-                try? await Task.sleep(for: .milliseconds(250))
-            }
-        }
-
-        func take() -> Int {
-            most.withLock { most in
-                defer { most = 0 }
-                return most
-            }
-        }
     }
 
     func report() async throws -> FloodReport {
@@ -44,7 +23,7 @@ struct FloodRun {
         let client = try cluster.client(endpoints)
         let load = PutLoad(
             client, rate: command.load.rate, valueBytes: command.load.valueSize, timeout: command.load.timeout)
-        let (watch, memory) = (LeaderWatch(every: .milliseconds(100)), MemoryWatch())
+        let (watch, memory) = (LeaderWatch(every: .milliseconds(100)), MemoryWatch(\.residentBytes))
         let flood = HalfOpenFlood(
             ports: ports, addressCount: command.addresses, count: command.halfOpen,
             perSecond: command.opening)

@@ -25,6 +25,18 @@ extension LeaderRules {
         return rounds.commitIndex(at: state.now - .seconds(1)).map { peer.matchIndex >= $0 } ?? false
     }
 
+    /// Whether another voter may do better than this leader, whose log write takes too long. Members that share a disk stall
+    /// together, and an election would only add to that. So while no other voter stores anything either, it waits longer.
+    func hasBetterDisk(afterWaiting age: Duration, _ state: borrowing NodeState) -> Bool {
+        guard let configuration = state.membership.current, !configuration.isSoleVoter(state.me) else { return false }
+        let (now, last, limit) = (state.now, state.log.last.index, state.longestWrite)
+        return age > limit * 4
+            || progress.contains { peer in
+                configuration.isVoter(peer.peer)
+                    && (peer.presence.storedIndex >= last || now - peer.presence.advancedAt < limit / 2)
+            }
+    }
+
     /// Promotes one learner that is to be promoted automatically, if it has caught up and has been steady for long
     /// enough. Only one at a time, like every membership change. Called once per heartbeat.
     mutating func promoteReady(_ state: inout NodeState, _ effects: inout Effects) {

@@ -304,7 +304,7 @@ struct LeaderRules: RoleRules {
             return .become(state.passiveRole)
         }
         let age = state.oldestWriteAge
-        if age > state.longestWrite, state.membership.current?.isSoleVoter(state.me) != true {
+        if age > state.longestWrite, hasBetterDisk(afterWaiting: age, state) {
             settings.reached(.leaderDiskStalled)
             effects.warn("term \(state.currentTerm): steps down because a log write has been pending for \(age)")
             return .become(state.passiveRole)

@@ -402,7 +402,7 @@ struct LeaderRulesTests {
         let desk = Self.leader()
         desk.step([.command("a")])
         desk.now += .ms(1001)
-        desk.step([Self.beats(2, round: 0)])
+        desk.step([Self.beats(2, round: 0), Self.accepted(2, 4)])
         let (transition, acts) = desk.step([.tick])
         #expect(transition == .become(.follower))
         #expect(acts == [.note(.warning), .setStreams(to: []), .fail(1, .outcomeUnknown)])
@@ -415,6 +415,17 @@ struct LeaderRulesTests {
         sole.expect(.overslept(.seconds(58)))
         // Otherwise its timer would expire again at once, forever.
         #expect(sole.rules.deadline(sole.state).map { $0 > sole.now } == true)
+    }
+
+    @Test("A leader waits four times as long for its disk while no other voter stores anything either")
+    func allDisksHang() {
+        let desk = Self.leader()
+        desk.step([.command("a")])
+        for count in 1...21 {
+            desk.now += .ms(200)
+            let (transition, _) = desk.step([Self.beats(2, round: 0), Self.beats(3, round: 0), .tick])
+            #expect(transition == (count < 21 ? .stay : .become(.follower)))
+        }
     }
 
     @Test("A leader that was suspended for a while steps down before it serves anything (P2, P10)")
