@@ -1594,7 +1594,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__member__descriptor =
   (ProtobufCMessageInit) raft__admin__v1__member__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__peer__field_descriptors[9] =
+static const ProtobufCFieldDescriptor raft__admin__v1__peer__field_descriptors[10] =
 {
   {
     "id",
@@ -1704,6 +1704,18 @@ static const ProtobufCFieldDescriptor raft__admin__v1__peer__field_descriptors[9
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "stall",
+    10,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__Peer, stall),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__admin__v1__peer__field_indices_by_name[] = {
   6,   /* field[6] = failure */
@@ -1714,12 +1726,13 @@ static const unsigned raft__admin__v1__peer__field_indices_by_name[] = {
   1,   /* field[1] = match_index */
   2,   /* field[2] = reachable */
   7,   /* field[7] = round_trip */
+  9,   /* field[9] = stall */
   5,   /* field[5] = steady_for */
 };
 static const ProtobufCIntRange raft__admin__v1__peer__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 9 }
+  { 0, 10 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__peer__descriptor =
 {
@@ -1729,7 +1742,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__peer__descriptor =
   "Raft__Admin__V1__Peer",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__Peer),
-  9,
+  10,
   raft__admin__v1__peer__field_descriptors,
   raft__admin__v1__peer__field_indices_by_name,
   1,  raft__admin__v1__peer__number_ranges,
@@ -2368,7 +2381,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__copies__descriptor =
   (ProtobufCMessageInit) raft__admin__v1__copies__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__status_response__field_descriptors[33] =
+static const ProtobufCFieldDescriptor raft__admin__v1__status_response__field_descriptors[34] =
 {
   {
     "id",
@@ -2766,6 +2779,18 @@ static const ProtobufCFieldDescriptor raft__admin__v1__status_response__field_de
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "holds_version",
+    51,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__StatusResponse, holds_version),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__admin__v1__status_response__field_indices_by_name[] = {
   30,   /* field[30] = activity */
@@ -2781,6 +2806,7 @@ static const unsigned raft__admin__v1__status_response__field_indices_by_name[] 
   25,   /* field[25] = differing_members */
   18,   /* field[18] = failure_tolerance */
   19,   /* field[19] = has_failure_tolerance */
+  33,   /* field[33] = holds_version */
   0,   /* field[0] = id */
   16,   /* field[16] = is_joint */
   17,   /* field[17] = is_removed */
@@ -2807,7 +2833,7 @@ static const ProtobufCIntRange raft__admin__v1__status_response__number_ranges[3
   { 1, 0 },
   { 40, 25 },
   { 48, 30 },
-  { 0, 33 }
+  { 0, 34 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__status_response__descriptor =
 {
@@ -2817,7 +2843,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__status_response__descriptor =
   "Raft__Admin__V1__StatusResponse",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__StatusResponse),
-  33,
+  34,
   raft__admin__v1__status_response__field_descriptors,
   raft__admin__v1__status_response__field_indices_by_name,
   3,  raft__admin__v1__status_response__number_ranges,

@@ -45,6 +45,10 @@ public struct Configuration: Sendable {
     public var applicationVersion: UInt32 = 0
     /// The newest cluster version that this node reads and writes. A simulation lowers it to play an older release.
     package var supportedVersion = ClusterVersion.newest
+    /// Set by the node if its commands or its state are `Encodable`.
+    var dataForm: DataForm?
+    /// Whether the transport needs addresses of the form `host:port`.
+    package var needsPorts = false
     var versions: SupportedVersions {
         SupportedVersions(cluster: supportedVersion, application: applicationVersion)
     }
@@ -176,7 +180,7 @@ public struct Configuration: Sendable {
         if let timingBounds, timingBounds.lowerBound < .milliseconds(20) || timingBounds.upperBound > .seconds(600) {
             throw refuse("timingBounds are \(timingBounds); they must lie between 20 ms and 10 minutes")
         }
-        if let reason = ClusterConfiguration.fault(ofZone: zone) { throw refuse("zone: \(reason)") }
+        if let reason = MemberText.fault(ofZone: zone) { throw refuse("zone: \(reason)") }
         guard (0...500_000).contains(maximumClockDrift) else {
             throw refuse("maximumClockDrift is \(maximumClockDrift); it is in millionths, 0 to 500000")
         }

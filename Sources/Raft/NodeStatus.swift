@@ -34,6 +34,8 @@ public struct NodeStatus: Sendable {
     /// The newest version of the program's commands that may be proposed, because every member can apply it; see
     /// ``Configuration/applicationVersion``.
     public var applicationVersion: UInt32 = 0
+    /// The newest cluster version that is known to be committed.
+    var clusterVersion = ClusterVersion.first
     /// The last committed configuration whose versions were noted.
     private var versionsID = LogID.zero
     /// Whether this node has been removed from the cluster. It no longer takes part and can be stopped.
@@ -85,6 +87,7 @@ public struct NodeStatus: Sendable {
         configurationID = state.membership.currentID
         if versionsID != configurationID, state.isConfigurationCommitted {
             versionsID = configurationID
+            clusterVersion = max(clusterVersion, configuration?.policy.version ?? .first)
             applicationVersion = max(applicationVersion, configuration?.policy.applicationVersion ?? 0)
         }
         leader = state.leaderHint
@@ -188,6 +191,9 @@ public struct PeerStatus: Sendable, Hashable {
     /// Why the peer gets no entries although it can be reached: it is too old to read or to apply them. Completes a sentence
     /// that begins with the node. Nil if it gets them.
     public var incompatibility: String?
+    /// Why the peer does not catch up although it answers. It does not count for ``NodeStatus/failureTolerance`` then.
+    /// Completes a sentence that begins with the node. Nil if it catches up.
+    public var stall: String?
 
     init(_ progress: Progress, last: LogIndex, now: Instant) {
         id = progress.peer

@@ -22,6 +22,7 @@ extension RaftNode {
     /// Like ``propose(_:)``. Inlined, because each asynchronous call allocates a frame.
     @inline(__always)
     func output(of command: Machine.Command, _ options: WriteOptions) async throws(RaftError) -> Machine.Output {
+        try checkCancellation()
         guard options.request == nil, options.forward == nil else { return try await ownOutput(of: command, options) }
         let call = GroupedCall(count: 1, queue: AnsweredTasks.ofCurrentTask)
         offer(try encode(command, options), splits: Splits(start: nil, count: 0), call, options, trace: trace(options))
@@ -37,6 +38,10 @@ extension RaftNode {
         _ commands: [Machine.Command], _ term: Term?, _ timeout: Duration?, success: (Machine.Output) -> Void,
         failure: (RaftError) -> Void
     ) async {
+        do { try checkCancellation() } catch {
+            for _ in commands { failure(error) }
+            return
+        }
         for call in offer(commands, WriteOptions(term: term, timeout: timeout)) {
             await call.untilEnded()
             var answered = 0

@@ -49,7 +49,11 @@ extension RaftNode {
         if command.requiredVersion > 0, let refusal = refusal(ofVersion: command.requiredVersion) { throw refusal }
         var payload: [UInt8] = []
         options.request?.encode(into: &payload)
-        command.encode(into: &payload)
+        if let form = settings.dataForm {
+            encode(command, in: form, into: &payload)
+        } else {
+            command.encode(into: &payload)
+        }
         guard payload.count <= settings.maximumCommandBytes else {
             throw RaftError(
                 .tooLarge,
@@ -64,6 +68,18 @@ extension RaftNode {
             throw Self.undecodable(error, byteCount: payload.count)
         }
         return payload
+    }
+
+    @inline(never)
+    private func encode(_ command: Machine.Command, in form: DataForm, into payload: inout [UInt8]) {
+        form.using { [handle, raises = settings.raisesClusterVersion] in
+            handle.withStatus { status in
+                // A sole member is the only reader, and raises the version before it adds another one.
+                raises && status.configuration?.members.map(\.id) == [status.id] ? .newest : status.clusterVersion
+            }
+        } _: {
+            command.encode(into: &payload)
+        }
     }
 
     @inline(never)

@@ -131,9 +131,13 @@ extension RaftNode {
                     "node \(status.id) does not know yet whether configuration \(status.configurationID) is committed; try again soon",
                     leader: status.leader?.id == status.id ? nil : status.leader)
             }
+            let advice =
+                settings.raisesClusterVersion
+                ? "update all members first (applicationVersion). If they are updated, the leader holds the version, or a member does not answer"
+                : "node \(status.id) holds that version (--hold-cluster-version, raisesClusterVersion). When all members are updated, raise it: raft cluster version \(max(status.clusterVersion, .places)), or raiseVersion()"
             return RaftError(
                 .unsupportedByMembers,
-                "the command needs version \(version) of the program on every member, and the cluster uses version \(status.applicationVersion); update all members first (applicationVersion)"
+                "the command needs version \(version) of the program on every member, and the cluster uses version \(status.applicationVersion); \(advice)"
             )
         }
     }

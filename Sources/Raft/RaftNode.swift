@@ -51,6 +51,8 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
     ) throws(RaftError) {
         var configuration = configuration
         if Machine.self is WitnessMachine.Type { configuration.isWitness = true }
+        let types: [Any.Type] = [Machine.self, Machine.Command.self]
+        configuration.dataForm = types.contains { $0 is any Encodable.Type } ? DataForm() : nil
         try configuration.validate()
         if let window = bootstrap?.leaseWindow, let reason = configuration.unfitness(ofLeaseWindow: window) {
             throw RaftError(.invalidConfiguration, reason)

@@ -65,11 +65,14 @@ extension RPCConnection: Channel, DirectChannel {
 struct TLSConnector: Connector {
     let tls: TLSContext
     let group: any EventLoopGroup
+    var reloads = false
 
     func connect(
         to endpoint: String, purpose: Purpose, timeout: Duration
     ) async throws(RPCStatus) -> any Channel {
-        try await RPCConnection.connectEagerly(to: endpoint, tls: tls, purpose: purpose, on: group, timeout: timeout)
+        if reloads { tls.reloadIfChanged() }
+        return try await RPCConnection.connectEagerly(
+            to: endpoint, tls: tls, purpose: purpose, on: group, timeout: timeout)
     }
 }
 

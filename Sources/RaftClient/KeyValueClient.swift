@@ -45,6 +45,9 @@ public final class KeyValueClient: Sendable {
         /// what they do for the call. `DistributedTracer` in the module RaftTracing creates the spans with
         /// swift-distributed-tracing.
         public var tracer: (any CallTracer)?
+        /// Whether to read the certificate, its key and the authorities again before a connection is opened, if their files have
+        /// changed. A client that runs for long then outlives their replacement.
+        public var reloadsCertificates = false
         /// A watch acknowledges received data each time this many bytes have been consumed. Must be less than the
         /// amount that the node sends ahead.
         package var watchReportBytes = Options.usualReportBytes
@@ -76,7 +79,8 @@ public final class KeyValueClient: Sendable {
         endpoints: [String], tls: TLSContext, group: any EventLoopGroup, options: Options = Options()
     ) {
         self.init(
-            endpoints: endpoints, connector: TLSConnector(tls: tls, group: group), options: options,
+            endpoints: endpoints, connector: TLSConnector(tls: tls, group: group, reloads: options.reloadsCertificates),
+            options: options,
             clock: SystemClock(), random: { .random(in: 0..<1) })
     }
 

@@ -47,6 +47,8 @@ public struct MemberStatus: Hashable, Sendable {
         /// Why the member gets no entries although it can be reached: it is too old to read or apply them. Completes a sentence
         /// that begins with the node. Nil if it gets them.
         public var incompatibility: String?
+        /// Why the member does not catch up although it answers. Completes a sentence that begins with the node. Nil if it does.
+        public var stall: String?
         public init(
             id: NodeID, matchIndex: LogIndex, isReachable: Bool, heardBefore: Duration = .zero,
             steadyFor: Duration? = nil
@@ -138,6 +140,8 @@ public struct MemberStatus: Hashable, Sendable {
     public var leaseWindow: Duration?
     /// The newest cluster version that the node can read.
     public var supportedVersion = ClusterVersion.first
+    /// Whether the node, as leader, raises the versions only on request (`--hold-cluster-version`).
+    public var holdsVersion = false
     /// Whether the configuration is joint: a change of voters is in progress.
     public var isJoint: Bool
     /// Whether the node was removed from the cluster.

@@ -5,21 +5,28 @@ public import Raft
 /// How a value that cannot be encoded is written: this byte begins no CBOR value. The reason follows, as text.
 private let unencodable: UInt8 = 0xFF
 
-private func write(_ value: some Encodable, refusesNaN: Bool, into bytes: inout [UInt8]) {
-    do { try ItemEncoder.item(of: value, refusesNaN: refusesNaN).write(into: &bytes) } catch {
+private func write(_ value: some Encodable, as kind: Item.Kind, into bytes: inout [UInt8]) {
+    do { bytes += try encoded(value, as: kind) } catch {
         bytes.append(unencodable)
         bytes += text(of: error).utf8
     }
 }
 
-private func read<Value: Decodable>(
-    _ type: Value.Type, from bytes: ArraySlice<UInt8>, ignoresUnknownFields: Bool = false
-) throws -> Value {
+func encoded(_ value: some Encodable, as kind: Item.Kind) throws -> [UInt8] {
+    try withEnoughStack(for: kind) { depth in
+        try ItemEncoder.item(of: value, refusesNaN: kind == .command, maximumDepth: depth).written
+    }
+}
+
+func read<Value: Decodable>(_ type: Value.Type, as kind: Item.Kind, from bytes: ArraySlice<UInt8>) throws -> Value {
     if bytes.first == unencodable {
         throw UnencodableValue(reason: String(decoding: bytes.dropFirst(), as: UTF8.self))
     }
     do {
-        return try ItemDecoder.value(type, of: Item.reading(bytes), ignoresUnknownFields: ignoresUnknownFields)
+        return try withEnoughStack(for: kind) { depth in
+            try ItemDecoder.value(
+                type, of: Item.reading(bytes, maximumDepth: depth), ignoresUnknownFields: kind == .output)
+        }
     } catch {
         throw RaftError(.corrupt, "\(bytes.count) bytes are no \(type): \(text(of: error))")
     }
@@ -46,24 +53,25 @@ private func text(of error: any Error) -> String {
 /// ```
 ///
 /// What was written stays in the log, so an older command must stay decodable: add optional properties, and neither rename
-/// nor remove any. One that cannot be encoded, because it holds `Double.nan` perhaps, is refused with
+/// nor remove any. One that cannot be encoded, because it holds `Double.nan` or has more than 200
+/// levels perhaps, is refused with
 /// ``RaftError/Code/corrupt`` before it is proposed: nothing happened.
 ///
 /// A member with an older program does not apply a command without a new property: it stops and names the property. So that no
 /// member has to, a command that uses a new property says so: see ``ReplicatedCommand/requiredVersion``.
 extension ReplicatedCommand where Self: Codable {
-    public func encode(into bytes: inout [UInt8]) { write(self, refusesNaN: true, into: &bytes) }
-    public init(decoding bytes: ArraySlice<UInt8>) throws { self = try read(Self.self, from: bytes) }
+    public func encode(into bytes: inout [UInt8]) { write(self, as: .command, into: &bytes) }
+    public init(decoding bytes: ArraySlice<UInt8>) throws { self = try read(Self.self, as: .command, from: bytes) }
 }
 
 /// An output that is `Codable` can be kept for sessions, and passed on from the leader, as a command is written. It may hold
 /// `Double.nan`. When its own `encode(to:)` throws, who waits for it elsewhere than at the leader gets an error, although the
 /// command was applied.
 extension ReplicatedOutput where Self: Codable {
-    public func encode(into bytes: inout [UInt8]) { write(self, refusesNaN: false, into: &bytes) }
+    public func encode(into bytes: inout [UInt8]) { write(self, as: .output, into: &bytes) }
     /// Leaves out what only a newer version of the program knows: the command was applied, and an error would hide that.
     public init(decoding bytes: ArraySlice<UInt8>) throws {
-        self = try read(Self.self, from: bytes, ignoresUnknownFields: true)
+        self = try read(Self.self, as: .output, from: bytes)
     }
 }
 
@@ -89,15 +97,34 @@ extension ReplicatedOutput where Self: Codable & FixedWidthInteger {
 /// All of it is encoded at once, beside the machine: a state of 1 GB needs several more while a snapshot is made or taken
 /// over. A larger one writes its own, with ``snapshot()`` and ``restore(_:through:)``. As with commands, add only optional
 /// properties.
+///
+/// Each snapshot is decoded once before it is stored. If that fails, or the state has more than 20,000 levels, there is no
+/// snapshot: the log is kept, and the node logs why.
+///
+/// A property that is not coded keeps the value that it had at the start; see ``localProperties()``.
 extension StateMachine where Self: Codable & Sendable {
     public static var makesSnapshots: Bool { true }
     public mutating func snapshot() throws -> StateSnapshot {
         let state = self
         return StateSnapshot { sink in
-            try sink(try ItemEncoder.item(of: state, refusesNaN: false).written[...])
+            let bytes: [UInt8]
+            do {
+                bytes = try encoded(state, as: .state)
+                _ = try read(Self.self, as: .state, from: bytes[...])
+            } catch {
+                throw RaftError(
+                    .snapshotFailed,
+                    "\(Self.self) could not be restored from its snapshot, so the log is kept: \(text(of: error))")
+            }
+            try sink(bytes[...])
         }
     }
     public mutating func restore(_ contents: inout SnapshotContents, through last: LogID) throws {
-        self = try read(Self.self, from: try contents.all()[...])
+        self = try read(Self.self, as: .state, from: try contents.all()[...])
     }
+
+    /// Keeps the properties that the program has set and that decoding always gives the same other value, such as a listener
+    /// that `CodingKeys` leaves out. The node logs a warning for each one about which that cannot be known. Only the
+    /// machine's own properties are looked at, not those of the values in it.
+    public func localProperties() -> LocalProperties<Self> { LocalProperties(uncodedIn: self) }
 }

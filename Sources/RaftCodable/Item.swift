@@ -12,9 +12,26 @@ enum Item {
     case float(Float)
     case double(Double)
     case bytes([UInt8])
+    /// Bytes that are written as a list of numbers, as earlier releases read `Data`. They are read as an ``array(_:)``.
+    case numbers([UInt8])
     case text(String)
     case array([Item])
     case map([(key: String, value: Item)])
+
+    /// What a value is used for.
+    enum Kind {
+        case command, output, state
+    }
+
+    /// Thrown by the writer and by the reader alike.
+    struct TooDeep: Error, CustomStringConvertible {
+        let maximumDepth: Int
+        var description: String { "more than \(maximumDepth) levels" }
+    }
+    /// The depth that any thread has the stack for, and the limit for commands.
+    static let usualDepth = 200
+    /// The limit for states and outputs.
+    static let greatestDepth = 20_000
 
     // The first three bits of a head.
     private enum Major {
@@ -46,6 +63,9 @@ enum Item {
         case .bytes(let value):
             Self.head(Major.bytes, UInt64(value.count), into: &bytes)
             bytes += value
+        case .numbers(let value):
+            Self.head(Major.array, UInt64(value.count), into: &bytes)
+            for byte in value { Self.head(Major.unsigned, UInt64(byte), into: &bytes) }
         case .text(let value):
             Self.head(Major.text, UInt64(value.utf8.count), into: &bytes)
             bytes += value.utf8
@@ -58,6 +78,16 @@ enum Item {
                 Item.text(key).write(into: &bytes)
                 value.write(into: &bytes)
             }
+        }
+    }
+
+    /// The number of levels, as the reader counts them.
+    var depth: Int {
+        switch self {
+        case .numbers(let bytes): bytes.isEmpty ? 1 : 2
+        case .array(let items): 1 + items.reduce(0) { max($0, $1.depth) }
+        case .map(let entries): 1 + entries.reduce(0) { max($0, $1.value.depth) }
+        default: 1
         }
     }
 
@@ -95,19 +125,17 @@ enum Item {
     struct Malformed: Error, CustomStringConvertible {
         let description: String
     }
-    /// Deeper values are refused: reading takes stack for each level.
-    private static let maximumDepth = 200
 
-    /// - Throws: ``Malformed`` unless the bytes are exactly one item.
-    static func reading(_ bytes: ArraySlice<UInt8>) throws -> Item {
+    /// - Throws: ``Malformed`` unless the bytes are exactly one item, and ``TooDeep``.
+    static func reading(_ bytes: ArraySlice<UInt8>, maximumDepth: Int = usualDepth) throws -> Item {
         var rest = bytes
-        let item = try read(&rest, depth: 0)
+        let item = try read(&rest, depth: 0, maximumDepth)
         guard rest.isEmpty else { throw Malformed(description: "\(rest.count) bytes follow the value") }
         return item
     }
 
-    private static func read(_ rest: inout ArraySlice<UInt8>, depth: Int) throws -> Item {
-        guard depth < maximumDepth else { throw Malformed(description: "more than \(maximumDepth) levels") }
+    private static func read(_ rest: inout ArraySlice<UInt8>, depth: Int, _ maximumDepth: Int) throws -> Item {
+        guard depth < maximumDepth else { throw TooDeep(maximumDepth: maximumDepth) }
         let first = try take(UInt8.self, &rest)
         switch first {
         case no: return .bool(false)
@@ -135,15 +163,15 @@ enum Item {
             // Each has one byte at least, so a false count takes no memory.
             var items: [Item] = []
             items.reserveCapacity(Int(min(value, UInt64(rest.count))))
-            for _ in 0..<value { items.append(try read(&rest, depth: depth + 1)) }
+            for _ in 0..<value { items.append(try read(&rest, depth: depth + 1, maximumDepth)) }
             return .array(items)
         case Major.map:
             var entries: [(key: String, value: Item)] = []
             for _ in 0..<value {
-                guard case .text(let key) = try read(&rest, depth: depth + 1) else {
+                guard case .text(let key) = try read(&rest, depth: depth + 1, maximumDepth) else {
                     throw Malformed(description: "a key that is no text")
                 }
-                entries.append((key, try read(&rest, depth: depth + 1)))
+                entries.append((key, try read(&rest, depth: depth + 1, maximumDepth)))
             }
             return .map(entries)
         default: throw Malformed(description: "byte \(first) begins no value")

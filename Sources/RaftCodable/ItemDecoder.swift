@@ -1,17 +1,20 @@
+internal import Raft
+
 /// Turns an ``Item`` into a `Decodable` value.
 struct ItemDecoder: Decoder {
     let item: Item
-    let codingPath: [any CodingKey]
+    private let path: CodingPath
+    var codingPath: [any CodingKey] { path.keys }
     private let unknownFields: UnknownFields
     /// Of a map.
     private let unknownKeys: UnknownKeys?
     var userInfo: [CodingUserInfoKey: Any] { [:] }
 
-    private init(_ item: Item, _ codingPath: [any CodingKey], _ unknownFields: UnknownFields) {
+    private init(_ item: Item, _ path: CodingPath, _ unknownFields: UnknownFields) {
         self.item = item
-        self.codingPath = codingPath
+        self.path = path
         self.unknownFields = unknownFields
-        unknownKeys = if case .map(let entries) = item { UnknownKeys(entries.map(\.key), at: codingPath) } else { nil }
+        unknownKeys = if case .map(let entries) = item { UnknownKeys(entries.map(\.key), at: path) } else { nil }
     }
 
     /// - Parameter ignoresUnknownFields: Whether fields that the type does not have are left out. Otherwise they are an error.
@@ -19,19 +22,21 @@ struct ItemDecoder: Decoder {
         _ type: Value.Type, of item: Item, ignoresUnknownFields: Bool = false
     ) throws -> Value {
         let unknownFields = UnknownFields()
-        let result = Result { try ItemDecoder(item, [], unknownFields).value(type) }
+        let result = Result { try ItemDecoder(item, CodingPath(), unknownFields).value(type) }
         // This explains best why a newer value cannot be read, for example an unknown case of an enumeration.
         if !ignoresUnknownFields, let error = unknownFields.error { throw error }
         return try result.get()
     }
 
     private func inner(_ item: Item, _ key: any CodingKey) -> ItemDecoder {
-        ItemDecoder(item, codingPath + [key], unknownFields)
+        ItemDecoder(item, path.appending(key), unknownFields)
     }
 
     private func value<Value: Decodable>(_ type: Value.Type) throws -> Value {
-        if type == [UInt8].self {
-            guard case .bytes(let bytes) = item, let value = bytes as? Value else { throw mismatch(type) }
+        if type == [UInt8].self, let value = try bytes(type) as? Value { return value }
+        if let value = try FoundationData.make(type, from: { try bytes(type) }) {
+            // A leader learns from a forwarded command that the next version is needed.
+            _ = DataForm.allowsBytes?()
             return value
         }
         let value = try Value(from: self)
@@ -40,6 +45,19 @@ struct ItemDecoder: Decoder {
             unknownFields.note(unknownKeys)
         }
         return value
+    }
+
+    /// Reads bytes in either form.
+    private func bytes(_ type: Any.Type) throws -> [UInt8] {
+        switch item {
+        case .bytes(let bytes), .numbers(let bytes): return bytes
+        case .array(let items):
+            return try items.map { item in
+                guard case .unsigned(let number) = item, number <= 255 else { throw mismatch(type) }
+                return UInt8(number)
+            }
+        default: throw mismatch(type)
+        }
     }
 
     private func mismatch(_ type: Any.Type) -> DecodingError {
@@ -51,7 +69,7 @@ struct ItemDecoder: Decoder {
             case .float, .double: "a floating-point number"
             case .bytes: "bytes"
             case .text: "text"
-            case .array: "a list"
+            case .array, .numbers: "a list"
             case .map: "keys and values"
             }
         return .typeMismatch(type, .init(codingPath: codingPath, debugDescription: "\(type) expected, found \(found)"))
@@ -92,8 +110,12 @@ struct ItemDecoder: Decoder {
     }
 
     func unkeyedContainer() throws -> any UnkeyedDecodingContainer {
-        guard case .array(let items) = item else { throw mismatch([Any].self) }
-        return Unkeyed(decoder: self, items: items)
+        switch item {
+        case .array(let items): Unkeyed(decoder: self, items: items)
+        // A type may pass its decoder to `Data.init(from:)` or `Array.init(from:)`.
+        case .bytes(let bytes), .numbers(let bytes): Unkeyed(decoder: self, items: bytes.map { .unsigned(UInt64($0)) })
+        default: throw mismatch([Any].self)
+        }
     }
 
     func singleValueContainer() -> any SingleValueDecodingContainer { Single(decoder: self) }

@@ -1,3 +1,5 @@
+internal import Raft
+
 /// Turns an `Encodable` value into an ``Item``.
 struct ItemEncoder: Encoder {
     /// Where what is encoded ends up. A nested container is filled after its place in the outer one was taken.
@@ -23,20 +25,33 @@ struct ItemEncoder: Encoder {
     }
 
     let place: Place
-    let codingPath: [any CodingKey]
+    private let path: CodingPath
+    /// The number of containers around the value.
+    private let depth: Int
+    private let maximumDepth: Int
     /// NaN is not equal to itself, so a machine that compares it would never find it again.
-    let refusesNaN: Bool
+    private let refusesNaN: Bool
+    var codingPath: [any CodingKey] { path.keys }
     var userInfo: [CodingUserInfoKey: Any] { [:] }
 
-    static func item(of value: some Encodable, refusesNaN: Bool) throws -> Item {
-        try ItemEncoder(place: Place(), codingPath: [], refusesNaN: refusesNaN).item(of: value)
+    /// - Throws: ``Item/TooDeep`` for a value that the reader would refuse with the same maximum depth.
+    static func item(of value: some Encodable, refusesNaN: Bool, maximumDepth: Int = Item.usualDepth) throws -> Item {
+        let item = try ItemEncoder(
+            place: Place(), path: CodingPath(), depth: 0, maximumDepth: maximumDepth, refusesNaN: refusesNaN
+        ).item(of: value)
+        guard item.depth <= maximumDepth else { throw Item.TooDeep(maximumDepth: maximumDepth) }
+        return item
     }
 
-    private func inner(_ key: (any CodingKey)?, _ place: Place = Place()) -> ItemEncoder {
-        ItemEncoder(place: place, codingPath: codingPath + (key.map { [$0] } ?? []), refusesNaN: refusesNaN)
+    /// - Parameter levels: 0 for the same value, 1 for a value in it.
+    private func inner(_ key: (any CodingKey)?, levels: Int = 1) -> ItemEncoder {
+        ItemEncoder(
+            place: Place(), path: key.map(path.appending) ?? path, depth: depth + levels, maximumDepth: maximumDepth,
+            refusesNaN: refusesNaN)
     }
 
     private func item<Value: Encodable>(of value: Value) throws -> Item {
+        guard depth < maximumDepth else { throw Item.TooDeep(maximumDepth: maximumDepth) }
         // Not by a cast alone: an empty array can be cast to one of any element.
         if Value.self == [UInt8].self, let value = value as? [UInt8] { return .bytes(value) }
         switch value {
@@ -47,7 +62,10 @@ struct ItemEncoder: Encoder {
         case let value as any HashOrdered:
             return try value.sortedItem { try inner(nil).item(of: $0) }
         default:
-            let encoder = inner(nil)
+            if let bytes = FoundationData.bytes(of: value) {
+                return DataForm.allowsBytes?() == true ? .bytes(bytes) : .numbers(bytes)
+            }
+            let encoder = inner(nil, levels: 0)
             try value.encode(to: encoder)
             return encoder.place.item
         }

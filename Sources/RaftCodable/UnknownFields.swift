@@ -4,11 +4,11 @@
 /// without the new field, and its state would silently differ from that of the others.
 final class UnknownKeys {
     private let all: [String]
-    private let path: [any CodingKey]
+    private let path: CodingPath
     /// Nil as long as nobody has looked at the keys.
     private var names: Set<String>?
 
-    init(_ all: [String], at path: [any CodingKey]) {
+    init(_ all: [String], at path: CodingPath) {
         self.all = all
         self.path = path
     }
@@ -30,7 +30,7 @@ final class UnknownKeys {
         guard let name = names?.min() else { return nil }
         return .dataCorrupted(
             .init(
-                codingPath: path,
+                codingPath: path.keys,
                 debugDescription:
                     "this version of the program does not know the field \"\(name)\"; run the version that wrote it, or a later one"
             ))

@@ -8,7 +8,7 @@ enum AddressCheck {
     /// Asks each member that has answered at another endpoint once more, at its address.
     static func warnings(_ status: ClusterStatus, _ client: KeyValueClient) async -> [String] {
         let doubtful = doubtful(status)
-        let answers = await Status.ask(client, doubtful.map(\.address), timeout: .seconds(1))
+        let answers = await Status.ask(client, doubtful.map(\.address))
         return zip(doubtful, answers).compactMap { warning($0, found: try? $1.result.get().id) }
     }
 

@@ -109,27 +109,8 @@ enum MembersArgument {
 
     /// - Parameter anyPort: whether port 0 is allowed, which lets the kernel choose a port.
     static func checkAddress(_ address: String, _ name: String, anyPort: Bool = false) throws(Failure) {
-        if let scheme = address.firstRange(of: "://") {
-            throw Failure(
-                .usage,
-                "\(name): \"\(address)\" is a URL; write HOST:PORT without \(address[..<scheme.upperBound]), such as a.example:7001"
-            )
-        }
-        guard !address.contains(where: \.isWhitespace) else {
-            throw Failure(.usage, "\(name): \"\(address)\" has a space or a line end in it; write a.example:7001")
-        }
-        if address.hasPrefix(":"), anyPort {
-            throw Failure(.usage, "\(name): \"\(address)\" is not HOST:PORT; write 0.0.0.0\(address) for all addresses")
-        }
-        guard let colon = address.lastIndex(of: ":"), colon != address.startIndex,
-            let port = UInt16(address[address.index(after: colon)...]), anyPort || port > 0
-        else {
-            throw Failure(.usage, "\(name): \"\(address)\" is not HOST:PORT; write a.example:7001 or [::1]:7001")
-        }
-        let host = address[..<colon]
-        guard !host.contains(":") || (host.hasPrefix("[") && host.hasSuffix("]")) else {
-            throw Failure(
-                .usage, "\(name): \"\(address)\" has more than one colon; write an IPv6 address as [::1]:7001")
+        if let fault = MemberText.fault(ofAddress: address, anyPort: anyPort) {
+            throw Failure(.usage, "\(name): \(fault)")
         }
     }
 }

@@ -27,6 +27,8 @@ struct ClientOptions: ParsableArguments {
     @Option(name: [.customShort("o"), .customLong("output")], help: "The output format: table or json.")
     var output = OutputFormat.table
 
+    /// As long as a node waits for a handshake. A connection takes two round trips, so that serves nodes two seconds away.
+    private static let connectTimeout = Duration.seconds(5)
     static let defaultContext = "./raft-dev/context.json"
 
     func loadContext() throws(Failure) -> ClusterContext {
@@ -49,7 +51,8 @@ struct ClientOptions: ParsableArguments {
         let trace = write?.trace == true ? CommandTrace() : nil
         let client = try Self.client(
             context, role, timeout: timeout.duration, usesSessions: write?.session ?? usesSessions,
-            forwardsWrites: write?.forwarding.forward ?? forwarding?.forward ?? false, tracer: trace?.recorder)
+            forwardsWrites: write?.forwarding.forward ?? forwarding?.forward ?? false, tracer: trace?.recorder,
+            connectTimeout: Self.connectTimeout)
         let notice = Task { [timeout] in
             try await Task.sleep(for: .seconds(1))
             guard saysWaiting else { return }
@@ -86,6 +89,7 @@ struct ClientOptions: ParsableArguments {
     static func client(
         _ context: ClusterContext, _ role: Role, timeout: Duration, usesSessions: Bool = false,
         spreadsReads: Bool = false, forwardsWrites: Bool = false, tracer: (any CallTracer)? = nil,
+        connectTimeout: Duration? = nil,
         on group: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton
     ) throws(Failure) -> KeyValueClient {
         guard let credentials = role == .admin ? context.admin : context.client else {
@@ -112,6 +116,8 @@ struct ClientOptions: ParsableArguments {
         options.forwardsWrites = forwardsWrites
         options.spreadsReads = spreadsReads
         options.tracer = tracer
+        options.reloadsCertificates = true
+        if let connectTimeout { options.connectTimeout = connectTimeout }
         return KeyValueClient(
             endpoints: context.endpoints, tls: tls, group: group, options: options)
     }

@@ -24,6 +24,7 @@ struct ClusterStatus: Hashable {
     }
 
     var cluster: String
+    /// The leader that has answered, or else the one that its followers hear.
     var leader: UInt64?
     /// The highest term that any node has seen.
     var term: UInt64
@@ -48,6 +49,7 @@ struct ClusterStatus: Hashable {
         leader = statuses.filter { $0.role == "leader" }.max { $0.term < $1.term }?.id.rawValue
         // Take the members from the node that is most up to date.
         let members = statuses.max { ($0.commit, $0.last) < ($1.commit, $1.last) }?.members ?? []
+        leader = Self.heardLeader(statuses, members) ?? leader
         nodes = answers.map { answer in
             switch answer.result {
             case .success(let status):
@@ -68,6 +70,38 @@ struct ClusterStatus: Hashable {
             (nodes[at].zone, nodes[at].isWitness) = (member.zone, member.isWitness)
         }
         nodes.sort { ($0.id ?? .max, $0.address) < ($1.id ?? .max, $1.address) }
+    }
+
+    /// The leader that has not answered, but that enough voters of the newest term hear to make a majority with it.
+    private static func heardLeader(_ statuses: [MemberStatus], _ members: [MemberStatus.Member]) -> UInt64? {
+        let term = statuses.map(\.term).max()
+        let voters = Set(members.filter(\.isVoter).map(\.id))
+        let followers = statuses.filter { $0.term == term && $0.role == "follower" && $0.leader != nil }
+        guard let id = followers.first?.leader?.id, !statuses.contains(where: { $0.id == id }) else { return nil }
+        return voters.intersection(followers.map(\.id) + [id]).count * 2 > voters.count ? id.rawValue : nil
+    }
+
+    /// What to say about a leader that has not answered; nil if one has.
+    var leaderNote: String? {
+        guard leading == nil else { return nil }
+        if let leader { return "node \(leader) leads, as its followers say, but does not answer this client" }
+        let silent = nodes.filter { $0.status == nil }.compactMap(\.id)
+        for status in nodes.compactMap(\.status) where status.term.rawValue == term {
+            guard let heard = status.leader?.id, silent.contains(heard.rawValue) else { continue }
+            return
+                "node \(status.id) hears node \(heard) as leader, but too few members answer this client to confirm that"
+        }
+        return "no leader"
+    }
+
+    /// The members that raise the versions only on request.
+    var holders: [NodeID] { nodes.compactMap(\.status).filter(\.holdsVersion).map(\.id) }
+
+    /// Says who holds the versions; nil if nobody does.
+    static func note(ofHolders holders: [NodeID]) -> String? {
+        holders.isEmpty
+            ? nil
+            : "the versions are held by \(holders.named) (--hold-cluster-version): while such a node leads, only `raft cluster version N` raises them"
     }
 
     /// The addresses of members that the answers name and that were not asked themselves.
@@ -183,6 +217,7 @@ struct ClusterStatus: Hashable {
                 [
                     peer.failure.map { "node \(leader.id) leads, but cannot reach node \(peer.id): \($0)" },
                     peer.incompatibility.map { "node \(peer.id) gets no entries from node \(leader.id): it \($0)" },
+                    peer.stall.map { "node \(peer.id) answers but does not catch up: it \($0)" },
                 ].compactMap(\.self)
             }
         }
@@ -190,7 +225,7 @@ struct ClusterStatus: Hashable {
 
     /// Further lines below the table.
     var notes: [String] {
-        var notes = leader == nil ? ["no leader"] : []
+        var notes = leaderNote.map { [$0] } ?? []
         if let leading, let count = leading.failureTolerance {
             notes.append(Self.note(ofTolerance: count, zones: leading.policy.durableZones))
         }
@@ -200,6 +235,7 @@ struct ClusterStatus: Hashable {
             notes.append("\(list): the state differs from that of the other members; see the leader's log")
         }
         notes += MemberView(self).zoneProblems
+        if let held = Self.note(ofHolders: holders) { notes.append(held) }
         if let backupNote { notes.append(backupNote) }
         for node in nodes {
             let name = node.id.map { "node \($0)" } ?? node.address
@@ -222,6 +258,6 @@ struct ClusterStatus: Hashable {
             if let reason = node.status?.noLeaderReason { notes.append("\(name) finds no leader: \(reason)") }
             if let reason = node.status?.stopReason { notes.append("\(name) has stopped: \(reason)") }
         }
-        return notes
+        return notes.map { MemberText.escaped($0) }
     }
 }

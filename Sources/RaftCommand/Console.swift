@@ -1,5 +1,6 @@
 internal import Dispatch
 internal import Glibc
+internal import Raft
 
 /// Unbuffered standard input, output and error. Colour is used only on a terminal.
 enum Console {
@@ -12,7 +13,7 @@ enum Console {
     ///   - file: the file descriptor; other than standard output only in tests.
     /// - Throws: when not everything could be written. A closed pipe is not an error.
     static func out(_ text: String, orExitWith code: Failure.Code = .refused, file: Int32 = 1) throws(Failure) {
-        try out(Array(text.utf8), orExitWith: code, file: file)
+        try out(printable(text, color: usesColor), orExitWith: code, file: file)
     }
 
     static func out(_ bytes: [UInt8], orExitWith code: Failure.Code = .refused, file: Int32 = 1) throws(Failure) {
@@ -34,7 +35,26 @@ enum Console {
     }
 
     static func outPart(_ text: String, orExitWith code: Failure.Code = .refused) throws(Failure) -> Bool {
-        try outPart(Array(text.utf8), orExitWith: code)
+        try outPart(printable(text, color: usesColor), orExitWith: code)
+    }
+
+    /// The bytes of a text without control characters other than line ends and tabs. Any text may have come from a cluster,
+    /// a file or a certificate, so all of it passes through here.
+    ///
+    /// - Parameter color: whether the sequences for the styles of tables stay.
+    static func printable(_ text: String, color: Bool) -> [UInt8] {
+        let escaped = MemberText.escaped(text, keeping: "\n\t")
+        guard color, text.utf8.contains(0x1B) else { return Array(escaped.utf8) }
+        let parts = text.unicodeScalars.split(separator: "\u{1B}", omittingEmptySubsequences: false).map(String.init)
+        return parts.enumerated().flatMap { number, part in
+            let isStyle = ["[0m", "[1m", "[2m", "[31m", "[32m"].contains { part.utf8.starts(with: $0.utf8) }
+            return ((number == 0 ? "" : isStyle ? "\u{1B}" : "\\x1b") + MemberText.escaped(part, keeping: "\n\t")).utf8
+        }
+    }
+
+    /// Replaces the current line of a terminal's standard error.
+    static func replaceLine(with text: String) {
+        _ = write(2, Array("\r\u{1B}[K".utf8) + printable(text, color: false))
     }
 
     /// Exits with success as soon as the reader of standard output closes the pipe, even while there is nothing to
@@ -75,7 +95,7 @@ enum Console {
     static func error(_ message: String, prefix: String = "raft: ", ending: String = "\n") {
         guard !message.isEmpty else { return }
         // A failed write to standard error cannot be reported anywhere.
-        _ = write(2, Array("\(prefix)\(message)\(ending)".utf8))
+        _ = write(2, printable("\(prefix)\(message)\(ending)", color: false))
     }
 
     /// Reads all of standard input, up to a limit far above the size of any value.

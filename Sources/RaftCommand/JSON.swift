@@ -1,4 +1,5 @@
 internal import FoundationEssentials
+internal import Raft
 
 /// A JSON document to print. Fields keep their order, and nulls are written.
 indirect enum JSON: Hashable {
@@ -49,7 +50,7 @@ indirect enum JSON: Hashable {
             case "\n": result += "\\n"
             case "\r": result += "\\r"
             case "\t": result += "\\t"
-            case _ where scalar.value < 0x20 || scalar.value == 0x7F:
+            case _ where !(0x20..<0x7F).contains(scalar.value) && MemberText.isControl(scalar):
                 let hex = String(scalar.value, radix: 16)
                 result += "\\u" + String(repeating: "0", count: 4 - hex.count) + hex
             default: result.unicodeScalars.append(scalar)

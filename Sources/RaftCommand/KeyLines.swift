@@ -5,13 +5,44 @@ internal import RaftKeyValueModel
 ///
 ///     {"key":"YQ==","value":"MQ=="}
 ///
-/// The other fields that etcd writes (revisions, versions, leases) are ignored: they have no meaning in another
-/// cluster.
+/// The revisions and versions that etcd writes are ignored: they have no meaning in another cluster. Any other field is an
+/// error, because a line with a misspelt `value` would empty its key.
 enum KeyLines {
-    private struct Line: Decodable {
-        let key: Data
-        /// Nil when the value is empty: etcd omits the field.
-        let value: Data?
+    struct Line: Equatable {
+        let key: [UInt8]
+        let value: [UInt8]
+        /// Whether the key belongs to a lease, whose time the line does not have.
+        let hasLease: Bool
+    }
+
+    private struct Fields: Decodable {
+        private struct Name: CodingKey {
+            let stringValue: String
+            var intValue: Int? { nil }
+            init(stringValue: String) { self.stringValue = stringValue }
+            init?(intValue: Int) { nil }
+        }
+        struct Unknown: Error { let name: String }
+
+        private static let known: Set = ["key", "value", "lease", "create_revision", "mod_revision", "version"]
+        let line: Line
+
+        init(from decoder: any Decoder) throws {
+            let fields = try decoder.container(keyedBy: Name.self)
+            if let name = fields.allKeys.map(\.stringValue).filter({ !Self.known.contains($0) }).min() {
+                throw Unknown(name: name)
+            }
+            let lease = Name(stringValue: "lease")
+            // A number from etcdctl, which jq may have rounded, and a text from the gateway.
+            let id =
+                (try? fields.decode(Double.self, forKey: lease))
+                ?? (try? fields.decode(String.self, forKey: lease)).flatMap(Double.init)
+            line = Line(
+                key: Array(try fields.decode(Data.self, forKey: Name(stringValue: "key"))),
+                // Etcd omits an empty value.
+                value: Array(try fields.decodeIfPresent(Data.self, forKey: Name(stringValue: "value")) ?? Data()),
+                hasLease: id ?? 0 != 0)
+        }
     }
 
     static func text(_ entry: KeyValue) -> String {
@@ -21,15 +52,15 @@ enum KeyLines {
     }
 
     /// Parses one line. Returns nil for an empty line.
-    static func parse(_ line: some Collection<UInt8>, number: Int) throws(Failure) -> (key: [UInt8], value: [UInt8])? {
+    static func parse(_ line: some Collection<UInt8>, number: Int) throws(Failure) -> Line? {
         if line.allSatisfy({ $0 == 32 || $0 == 9 || $0 == 13 }) { return nil }
-        let parsed: Line
-        do { parsed = try JSONDecoder().decode(Line.self, from: Data(line)) } catch {
+        do { return try JSONDecoder().decode(Fields.self, from: Data(line)).line } catch {
+            let field = (error as? Fields.Unknown).map { ": it has the field \"\($0.name.prefix(64))\"" } ?? ""
             throw Failure(
                 .refused,
-                "line \(number) is not {\"key\":\"BASE64\",\"value\":\"BASE64\"}; the lines before it are imported")
+                "line \(number) is not {\"key\":\"BASE64\",\"value\":\"BASE64\"}\(field); the lines before it are imported"
+            )
         }
-        return (Array(parsed.key), Array(parsed.value ?? Data()))
     }
 }
 

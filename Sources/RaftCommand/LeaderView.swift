@@ -39,7 +39,7 @@ struct LeaderView: Hashable {
     /// The leader and its term, in one line.
     var headline: String {
         guard let leader else { return "no leader; the highest term seen is \(term)" }
-        return "node \(leader)\(address.map { " at \($0)" } ?? "") leads term \(term)"
+        return "node \(leader)\(address.map { " at \(MemberText.escaped($0))" } ?? "") leads term \(term)"
     }
 
     /// The progress of a leadership transfer; nil when there is none.

@@ -1,11 +1,12 @@
 internal import Glibc
 
-/// Reads standard input line by line. Holds about one line in memory.
+/// Reads standard input line by line, as UTF-8 or as the UTF-16 that PowerShell writes. Holds about one line in memory.
 struct LineReader {
     private var bytes: [UInt8] = []
     /// The position in `bytes` where the next line begins.
     private var start = 0
     private var isAtEnd = false
+    private var text = TextDecoder()
     private let file: Int32
     private let maximumBytes: Int
 
@@ -41,7 +42,7 @@ struct LineReader {
             if count < 0, errno == EINTR { continue }
             guard count >= 0 else { throw .system("read", "standard input") }
             if count == 0 { isAtEnd = true }
-            bytes += chunk[..<count]
+            bytes += text.add(chunk[..<count], isLast: isAtEnd)
         }
     }
 }

@@ -27,6 +27,8 @@ struct MemberView: Hashable {
         /// The shortest recent round trip from the leader; nil if none was measured.
         var roundTrip: Duration?
         var isWitness = false
+        /// Why the member does not catch up although it answers; nil if it does, or without a leader.
+        var stall: String?
 
         var state: String {
             if isLeader { return "leader" }
@@ -56,10 +58,13 @@ struct MemberView: Hashable {
     var failureTolerance: Int?
     /// On which disks the acknowledged writes are; nil without a leader or a witness.
     var copies: CopyStatus?
+    /// See ``ClusterStatus/leaderNote``.
+    private var leaderNote: String?
 
     init(_ status: ClusterStatus) {
         cluster = status.cluster
         leader = status.leader
+        leaderNote = status.leaderNote
         let statuses = status.nodes.compactMap(\.status)
         let leading = status.leading
         // Without a leader, use the node that is most up to date.
@@ -74,7 +79,8 @@ struct MemberView: Hashable {
             let peer = leading?.peers.first { $0.id == member.id }
             let isLeader = member.id == leading?.id
             return Row(
-                id: member.id.rawValue, address: member.address, isVoter: member.isVoter, isLeader: isLeader,
+                id: member.id.rawValue, address: member.address, isVoter: member.isVoter,
+                isLeader: member.id.rawValue == status.leader,
                 lag: isLeader
                     ? 0
                     : leading.flatMap { leading in
@@ -88,7 +94,7 @@ struct MemberView: Hashable {
                 isPromotedWhenReady: member.isPromotedWhenReady,
                 incarnation: member.incarnation.map { "\($0)" }, failure: peer?.failure,
                 incompatibility: peer?.incompatibility, zone: member.zone, roundTrip: peer?.roundTrip,
-                isWitness: member.isWitness)
+                isWitness: member.isWitness, stall: peer?.stall)
         }
     }
 
@@ -130,7 +136,7 @@ struct MemberView: Hashable {
     /// Further lines below the table.
     var notes: [String] {
         var notes = ["members as of entry \(entry)\(isJoint ? "; a change of voters is in progress" : "")"]
-        if leader == nil { notes.append("no leader") }
+        if let leaderNote { notes.append(leaderNote) }
         notes += policyNotes
         if let timeout = policy.timing?.electionTimeout.lowerBound {
             notes.append(
@@ -153,6 +159,7 @@ struct MemberView: Hashable {
             [
                 row.failure.map { "node \(row.id) cannot be reached: \($0)" },
                 row.incompatibility.map { "node \(row.id) gets no entries: it \($0)" },
+                row.stall.map { "node \(row.id) answers but does not catch up: it \($0)" },
             ].compactMap(\.self)
         }
         let shared: [String] = rows.compactMap { row in
@@ -160,7 +167,7 @@ struct MemberView: Hashable {
                 "nodes \($0.id) and \(row.id) both have the address \(row.address); move or remove one of them"
             }
         }
-        return disks + unreached + shared + zoneProblems
+        return (disks + unreached + shared + zoneProblems).map { MemberText.escaped($0) }
     }
 
     /// Zones that are probably not what the operator meant.

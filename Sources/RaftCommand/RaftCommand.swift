@@ -12,7 +12,7 @@ struct RaftCommand: AsyncParsableCommand {
 
             \(Failure.exitCodeHelp)
             """,
-        version: "0.1.0",
+        version: "0.3.0",
         subcommands: [
             Dev.self, Serve.self, Cert.self, Put.self, Get.self, Delete.self, RangeCommand.self, CompareAndSwap.self,
             Transaction.self, Watch.self,

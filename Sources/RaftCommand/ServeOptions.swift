@@ -126,7 +126,7 @@ struct ServeOptions: ParsableArguments {
     var holdClusterVersion = false
     @Option(
         help: ArgumentHelp(
-            "The assumed maximum clock drift, in parts per million. Only reads with --lease and --no-older-than rely on it. Default: 1000.  [RAFT_CLOCK_DRIFT]",
+            "The assumed maximum clock drift, in parts per million. The expiry of leases relies on it, and so do reads with --lease and --no-older-than. Default: 1000.  [RAFT_CLOCK_DRIFT]",
             valueName: "n"))
     var clockDrift: String?
     @Option(
@@ -358,7 +358,7 @@ struct ServeOptions: ParsableArguments {
         }
     }
 
-    /// Returns a warning for each environment variable that is probably a misspelled setting, and so has no effect.
+    /// Returns a warning for each environment variable with our prefix that is no setting, and so has no effect.
     ///
     /// It is no error: a setting of another release has to be ignored, and Kubernetes sets variables such as `RAFT_PORT`.
     static func misspelled(_ variables: some Sequence<String>) -> [String] {
@@ -371,8 +371,11 @@ struct ServeOptions: ParsableArguments {
             .filter { $0.hasPrefix(prefix) }.map { String($0.dropFirst(prefix.count)) })
         return variables.filter { $0.hasPrefix(prefix) }.sorted().compactMap { variable in
             let name = String(variable.dropFirst(prefix.count))
-            guard !known.contains(name), let meant = SimilarName.closest(to: name, known.sorted()) else { return nil }
-            return "\(variable) is not a setting and has no effect; did you mean \(prefix)\(meant)?"
+            let words = name.split(separator: "_")
+            let isOfKubernetes = words.contains("PORT") || words.suffix(2) == ["SERVICE", "HOST"]
+            guard !known.contains(name), name != "CONTEXT", !isOfKubernetes else { return nil }
+            let advice = SimilarName.closest(to: name, known.sorted()).map { "did you mean \(prefix)\($0)?" }
+            return "\(variable) is not a setting and has no effect; \(advice ?? "`raft serve --help` lists them")"
         }
     }
 

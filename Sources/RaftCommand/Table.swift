@@ -1,3 +1,5 @@
+internal import Raft
+
 /// A table with aligned columns.
 struct Table {
     /// The style of a cell on a terminal. The raw value is the ANSI code.
@@ -12,7 +14,7 @@ struct Table {
         var text: String
         var style: Style
         init(_ text: String, _ style: Style = .plain) {
-            self.text = text
+            self.text = MemberText.escaped(text)
             self.style = style
         }
     }

@@ -13,6 +13,10 @@ final class ChangeBuffer {
     /// Whether some changes were written early, too.
     @exclusivity(unchecked) private(set) var hasSpilledChanges = false
 
+    /// A lease that was granted or renewed, or has ended.
+    typealias LeaseEvent = (id: UInt64, isEnd: Bool)
+    @exclusivity(unchecked) var leases: [LeaseEvent] = []
+
     /// The most that is kept in memory. Changes get more, because without them every watch must read the history.
     static let maximumPreviousBytes = 8 << 20
     static let maximumChangeBytes = 32 << 20
@@ -35,6 +39,7 @@ final class ChangeBuffer {
         previous.removeAll()
         spilledPreviousCount = 0
         hasSpilledChanges = false
+        if !leases.isEmpty { leases = [] }
     }
 
     /// Moves what exceeds the limits to the history, so that a change of any size needs little memory.

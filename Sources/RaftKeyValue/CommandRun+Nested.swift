@@ -29,6 +29,9 @@ private struct ChosenTransaction {
 
 extension CommandRun {
     mutating func apply(_ transaction: NestedTransaction) throws -> KeyValueOutput {
+        if let lease = transaction.renewedLease, try writer.leaseTime(lease) != nil {
+            changes.leases.append((lease, false))
+        }
         let chosen = try ChosenTransaction(transaction, writer.reader)
         if let reason = try refusal(chosen) { return .refused(reason) }
         return try revertible(mayBeRefused: true) { run in TransactionResult(try run.perform(chosen)) }

@@ -72,6 +72,7 @@ struct CommandRun {
         case .grant(let milliseconds):
             let id = try writer.leaseReader.free(revision)
             try writer.grant(id, milliseconds: milliseconds)
+            changes.leases.append((id, false))
             return .granted(lease: id)
         case .revoke(let lease):
             guard try writer.leaseTime(lease) != nil else { return .revoked(wasThere: false, keyCount: 0) }
@@ -79,6 +80,7 @@ struct CommandRun {
             try writer.detachAll(from: lease)
             for key in keys { try remove(key, of: 0) }
             try writer.end(lease)
+            changes.leases.append((lease, true))
             return .revoked(wasThere: true, keyCount: UInt64(keys.count))
         }
     }
@@ -218,6 +220,7 @@ struct CommandRun {
     mutating func grant(_ lease: UInt64, milliseconds: UInt64) throws {
         try writer.grant(lease, milliseconds: milliseconds, isChosen: true)
         granted.append(lease)
+        changes.leases.append((lease, false))
     }
 
     /// Counts an entry of the result.

@@ -36,6 +36,7 @@ public final class KeyValueMachine: StateMachine {
     private var environment: Environment?
     /// An upper bound for the number of previous entries that are not in their index yet.
     var unindexedCount = Int.max
+    package private(set) var renewals = LeaseRenewals(after: nil)
     let budget = ReadBudget()
     let creationOrders = CreationOrders()
     /// The changes of the batch that is being applied.
@@ -122,6 +123,7 @@ public final class KeyValueMachine: StateMachine {
             background: background)
         lastApplied = try environment.applied()
         compacted = try environment.compacted()
+        renewals = LeaseRenewals(after: lastApplied)
         self.environment = environment
     }
 
@@ -182,6 +184,7 @@ public final class KeyValueMachine: StateMachine {
     private func applied(through id: LogID, compacted: UInt64) {
         lastApplied = id
         self.compacted = compacted
+        if !changes.leases.isEmpty { renewals.note(changes.leases, through: id.term) }
         let replacedCount = changes.previous.count + changes.spilledPreviousCount
         unindexedCount = unindexedCount > .max - replacedCount ? .max : unindexedCount + replacedCount
         if let observer, let event = changes.event(through: id.index.rawValue) { observer(event) }
@@ -328,6 +331,7 @@ public final class KeyValueMachine: StateMachine {
         try marker.writeOpen()
         environment = fresh
         unindexedCount = .max
+        renewals = LeaseRenewals(after: last)
         lastApplied = last
         self.compacted = compacted
         observer?(.replaced(through: last.index.rawValue))

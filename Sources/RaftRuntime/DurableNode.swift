@@ -29,7 +29,12 @@ final class DurableNode<Machine: StateMachine>: Sendable {
         _ settings: NodeSettings, machine: sending Machine, _ configure: (inout Configuration) -> Void
     ) async throws(RaftError) {
         let tls = try TLSContext(settings.tls)
-        try StartChecks.identity(tls.principal, settings.id, settings.tls)
+        guard tls.principal.role == .peer, tls.principal.node == settings.id else {
+            throw RaftError(
+                .transport,
+                "\(settings.tls.certificate) names \(tls.principal), and this is node \(settings.id); give it the certificate of raft://\(tls.principal.cluster)/peer/\(settings.id), or correct the id"
+            )
+        }
         var configuration = Configuration(id: settings.id, cluster: tls.principal.cluster)
         configure(&configuration)
         guard configuration.id == settings.id, configuration.cluster == tls.principal.cluster else {
@@ -38,11 +43,13 @@ final class DurableNode<Machine: StateMachine>: Sendable {
                 "configure changed the node to \(configuration.id) of cluster \(configuration.cluster); the certificate says \(tls.principal), so leave id and cluster as they are"
             )
         }
+        configuration.isWitness = Machine.self is WitnessMachine.Type
         try configuration.validate()
         let initial = try settings.members.configuration
-        let mark = StartedMark(
-            beside: settings.directory, cluster: configuration.cluster, node: configuration.id)
-        let mode = try StartChecks.directory(settings.directory, settings.members, initial, settings.id, mark)
+        var start = NodeStart(
+            configuration, in: settings.directory, settings.members.origin, members: initial, by: .program)
+        let mode = try start.directoryMode()
+        if let warning = TLSTransport.warning(for: configuration) { settings.logger.warning("\(warning)") }
         // The log and snapshots need files beside up to a thousand connections.
         _ = POSIXFileSystem.raiseOpenFileLimit()
 
@@ -51,13 +58,15 @@ final class DurableNode<Machine: StateMachine>: Sendable {
             let server = try RPCServer(
                 listen: settings.listen, tls: tls, group: opened.loop, handshakes: opened.handshakes)
             let directory = try opened.open(settings.directory, configuration, mode)
-            StartChecks.begun(directory, settings.members, mark, settings.logger)
-            StartChecks.snapshots(of: Machine.self, directory.path, settings.logger)
-            configuration.skippedEntries.formUnion(try directory.skippedEntries())
             let (log, recovered) = try opened.openLog(directory)
-            let (addresses, areOld) = try StartChecks.addresses(initial, recovered, directory.path)
-            configuration.addresses.merge(addresses) { own, _ in own }
-            configuration.addressesAreOld = areOld
+            for note in try start.check(directory, recovered) {
+                settings.logger.log(level: note.isWarning ? .warning : .notice, "\(note.text)")
+            }
+            if !Machine.makesSnapshots {
+                settings.logger.warning(
+                    "\(Machine.self) makes no snapshots: the log in \(directory.path) grows for ever, and each start applies all of it. Make \(Machine.self) Codable and Sendable, or give it makesSnapshots, snapshot() and restore(_:through:)"
+                )
+            }
             let loop = NIOLoop(opened.loop.next())
             var loops = NodeLoops.with(loop)
             loops.release = { [release = loops.release] in
@@ -66,7 +75,7 @@ final class DurableNode<Machine: StateMachine>: Sendable {
                 withExtendedLifetime(opened) {}
             }
             node = try RaftNode(
-                configuration: configuration, machine: machine, store: OpenedLog(log, recovered),
+                configuration: start.settings, machine: machine, store: OpenedLog(log, recovered),
                 transport: TLSTransport(server: server, tls: tls, loop: loop, bulk: opened.bulk.next()), loops: loops,
                 bootstrap: recovered.last == .zero ? initial : nil,
                 snapshots: SnapshotDirectory(directory: directory), peers: try directory.peers(),

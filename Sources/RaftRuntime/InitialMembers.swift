@@ -1,4 +1,5 @@
 public import Raft
+internal import RaftStorage
 
 /// What a node does when its data directory is empty. A directory with data says itself who the members are.
 ///
@@ -43,6 +44,14 @@ public struct InitialMembers: Sendable, ExpressibleByDictionaryLiteral {
 
     /// Refuse to start: for programs that begin a cluster or join one only when an operator says so, by a flag perhaps.
     public static let mustHaveData = InitialMembers(.refuse)
+
+    var origin: NodeStart.Origin {
+        switch start {
+        case .begin, .beginWith: .bootstrap
+        case .join: .join
+        case .refuse: .refuse
+        }
+    }
 
     /// The configuration that a new cluster begins with; nil when none is to begin.
     ///

@@ -15,6 +15,7 @@ struct AdminService: Sendable {
     /// Gives the other members their turns to make a backup.
     let backupTurns: BackupTurns
     let isWitness: Bool
+    let holdsVersion: Bool
     let now: @Sendable () -> Instant
 
     func offer(on server: RPCServer) {
@@ -24,6 +25,7 @@ struct AdminService: Sendable {
                 _ = try StatusRequest(decoding: call.request)
                 var status = MemberStatus(node.status)
                 status.certificates = MemberStatus.Certificates(tls.status)
+                status.holdsVersion = holdsVersion
                 status.activity = activity()
                 status.backups = backups?.status
                 call.respond(status.encoded())
@@ -199,6 +201,7 @@ extension MemberStatus {
                 peer.failure = $0.lastFailure
                 peer.roundTrip = $0.roundTrip
                 peer.incompatibility = $0.incompatibility
+                peer.stall = $0.stall
                 return peer
             },
             failureTolerance: status.failureTolerance,

@@ -5,16 +5,19 @@ internal import RaftKeyValue
 ///
 /// A lease never expires earlier than its time after it was granted or last kept alive, if the clock runs too fast by
 /// at most the configured drift. A new leader does not know when leases were last kept alive, so it restarts the time
-/// of every lease. A lease that the leader sees for the first time also starts then, which is later than it was
-/// granted, so it never expires too early.
+/// of every lease, less what ``LeadershipClock`` knows to have passed. A lease that the leader sees for the first time also
+/// starts then, which is later than it was granted, so it never expires too early.
 struct LeaseExpiryRules {
     private struct Course {
         var deadline: Duration
         /// When the end of the lease was proposed. Since then it cannot be kept alive.
         var endsSince: Duration?
+        /// Whether a keep-alive is in the log of this term.
+        var isLogged = false
     }
     /// The maximum clock drift in parts per million.
     let maximumClockDrift: Int
+    var clock = LeadershipClock()
     private var term: UInt64?
     private var courses: [UInt64: Course] = [:]
     /// The leases are checked in passes, page by page. This is the first id of the next page; 0 between two passes.
@@ -45,9 +48,11 @@ struct LeaseExpiryRules {
     /// - Parameters:
     ///   - leases: the existing leases from ``nextID`` on, sorted by id.
     ///   - hasMore: whether others may follow the last one.
+    ///   - renewed: returns the term of the last entry for the lease at a position.
     /// - Returns: the leases whose end must be proposed, in the given order.
     mutating func ending(
-        _ leases: [(id: UInt64, milliseconds: UInt64)], hasMore: Bool = false, now: Duration
+        _ leases: [(id: UInt64, milliseconds: UInt64)], hasMore: Bool = false, now: Duration,
+        renewed: (Int) -> UInt64 = { _ in .max }
     ) -> [UInt64] {
         guard term != nil else { return [] }
         if nextID == 0 {
@@ -55,12 +60,14 @@ struct LeaseExpiryRules {
             (seen, unseen) = ([], [])
         }
         var ending: [UInt64] = []
-        for (id, milliseconds) in leases {
+        for (position, (id, milliseconds)) in leases.enumerated() {
             while let earlier = unreached.first, earlier <= id {
                 if earlier < id { courses[earlier] = nil }
                 unreached = unreached.dropFirst()
             }
-            var course = courses[id] ?? Course(deadline: now + stretched(milliseconds))
+            var course =
+                courses[id]
+                ?? Course(deadline: now + stretched(milliseconds) - clock.idleTime(after: renewed(position)))
             if course.deadline <= now, course.endsSince.map({ now - $0 >= Self.retryInterval }) ?? true {
                 course.endsSince = now
                 ending.append(id)
@@ -83,17 +90,28 @@ struct LeaseExpiryRules {
     mutating func keepAlive(_ id: UInt64, milliseconds: UInt64, in term: UInt64, now: Duration) -> KeepAlive {
         guard term == self.term else { return .notLeading }
         guard courses[id]?.endsSince == nil else { return .ending }
-        if courses.updateValue(Course(deadline: now + stretched(milliseconds)), forKey: id) == nil { unseen.append(id) }
+        let course = Course(deadline: now + stretched(milliseconds), isLogged: isLogged(id))
+        if courses.updateValue(course, forKey: id) == nil { unseen.append(id) }
         return .kept
     }
 
+    /// Whether a keep-alive of the lease is in the log of this term.
+    func isLogged(_ id: UInt64) -> Bool { courses[id]?.isLogged == true }
+
+    mutating func noteLogged(_ id: UInt64, in term: UInt64) { if term == self.term { courses[id]?.isLogged = true } }
+
     /// Returns how much of a lease's time is left at least, in milliseconds; nil if the node does not lead in `term`.
     ///
-    /// - Parameter term: as in ``keepAlive(_:milliseconds:in:now:)``.
-    func left(_ id: UInt64, milliseconds: UInt64, in term: UInt64, now: Duration) -> UInt64? {
+    /// - Parameters:
+    ///   - term: as in ``keepAlive(_:milliseconds:in:now:)``.
+    ///   - renewed: the term of the last entry for the lease.
+    mutating func left(
+        _ id: UInt64, milliseconds: UInt64, in term: UInt64, now: Duration, renewed: UInt64 = .max
+    ) -> UInt64? {
         guard term == self.term else { return nil }
-        // The leader has not seen the lease yet, so its time begins later.
-        guard let course = courses[id] else { return milliseconds }
+        // If the leader has not seen the lease yet, its time begins now.
+        let course = courses[id] ?? Course(deadline: now + stretched(milliseconds) - clock.idleTime(after: renewed))
+        if courses.updateValue(course, forKey: id) == nil { unseen.append(id) }
         guard course.endsSince == nil, course.deadline > now else { return 0 }
         // The deadline includes the drift of the clock.
         return min(milliseconds, UInt64((course.deadline - now) / .milliseconds(1)))
@@ -131,21 +149,28 @@ final class LeaseExpirer: Sendable {
 
     /// Proposes the end of expired leases. Call it every ``tick``.
     func check() {
-        let term = term
-        rules.withLock { $0.lead(term?.rawValue) }
+        let (term, status, now) = (term, node.status, now())
+        let isCounted = status.leader != nil && status.applicationVersion >= KeyValueCommand.versionOfRenewals
+        rules.withLock { rules in
+            rules.clock.see(leaderOf: isCounted ? status.currentTerm.rawValue : nil, now: now)
+            rules.lead(term?.rawValue)
+        }
         if let term { checkPage(in: term) }
     }
 
     private func checkPage(in term: Term) {
         let first = rules.withLock { $0.nextID }
         node.read(.local) { machine in
-            try machine.reader().leaseTimes(from: first, limit: Self.pageCount)
+            let leases = try machine.reader().leaseTimes(from: first, limit: Self.pageCount)
+            // Until this leader has applied an entry of its own, a renewal of an earlier term may be missing.
+            let isComplete = machine.lastApplied?.term == term
+            return (leases, leases.map { isComplete ? machine.renewals.term(of: $0.id).rawValue : .max })
         } completion: { [self] result in
-            guard case .success(.success(let leases)) = result, self.term == term else { return }
+            guard case .success(.success(let (leases, terms))) = result, self.term == term else { return }
             let (ending, continues) = rules.withLock { rules -> ([UInt64], Bool) in
                 // A pass that takes longer than a tick is continued by only one of the two.
                 guard rules.nextID == first else { return ([], false) }
-                let ending = rules.ending(leases, hasMore: leases.count == Self.pageCount, now: now())
+                let ending = rules.ending(leases, hasMore: leases.count == Self.pageCount, now: now()) { terms[$0] }
                 return (ending, rules.nextID != 0)
             }
             // Only in this term: a new leader restarts the time of all leases.
@@ -162,14 +187,43 @@ final class LeaseExpirer: Sendable {
         _ completion: @escaping @Sendable (Result<UInt64?, RaftError>) -> Void
     ) {
         let begun = now()
-        asLeader(within: timeout, completion) { machine in
+        asLeader(within: timeout) { [self] (result: Result<Kept?, RaftError>) in
+            guard case .success(let kept?) = result, let term = kept.unloggedTerm else {
+                return completion(result.map { $0?.milliseconds })
+            }
+            logRenewal(of: id, in: term, within: timeout) { completion($0.map { kept.milliseconds }) }
+        } _: { machine in
             try machine.leaseMilliseconds(id)
         } _: { rules, milliseconds, term in
             switch rules.keepAlive(id, milliseconds: milliseconds, in: term, now: begun) {
-            case .kept: .success(milliseconds)
+            case .kept: .success(Kept(milliseconds: milliseconds, unloggedTerm: rules.isLogged(id) ? nil : Term(term)))
             case .ending: .success(nil)
             case .notLeading: .failure(Self.stoppedLeading(in: term))
             }
+        }
+    }
+
+    private struct Kept {
+        let milliseconds: UInt64
+        /// The leader's term, if its log has no keep-alive of the lease yet.
+        let unloggedTerm: Term?
+    }
+
+    /// Writes the entry that later leaders rely on; see ``LeadershipClock``.
+    private func logRenewal(
+        of id: UInt64, in term: Term, within timeout: Duration?,
+        _ completion: @escaping @Sendable (Result<Void, RaftError>) -> Void
+    ) {
+        let version = node.withStatus { $0.configuration?.policy.applicationVersion } ?? 0
+        guard version >= KeyValueCommand.versionOfRenewals else { return completion(.success(())) }
+        node.propose(.renewal(of: id), onlyInTerm: term, within: timeout ?? .seconds(5)) { [self] result in
+            guard case .failure(let error) = result else {
+                rules.withLock { $0.noteLogged(id, in: term.rawValue) }
+                return completion(.success(()))
+            }
+            // A keep-alive may be repeated whatever has become of its entry.
+            let hasMoved = [.outcomeUnknown, .leaderChanged].contains(error.code)
+            completion(.failure(RaftError(hasMoved ? .notLeader : error.code, error.message, leader: error.leader)))
         }
     }
 
@@ -179,16 +233,13 @@ final class LeaseExpirer: Sendable {
         _ completion: @escaping @Sendable (Result<LeaseStatus?, RaftError>) -> Void
     ) {
         asLeader(within: timeout, completion) { machine in
-            try machine.leaseMilliseconds(id).map { milliseconds in
-                LeaseStatus(id: id, milliseconds: milliseconds, leftMilliseconds: milliseconds, keys: [])
-            }
-        } _: { [now] rules, status, term in
-            guard let left = rules.left(id, milliseconds: status.milliseconds, in: term, now: now()) else {
+            try machine.leaseMilliseconds(id).map { ($0, machine.renewals.term(of: id).rawValue) }
+        } _: { [now] rules, found, term in
+            let (milliseconds, renewed) = found
+            guard let left = rules.left(id, milliseconds: milliseconds, in: term, now: now(), renewed: renewed) else {
                 return .failure(Self.stoppedLeading(in: term))
             }
-            var status = status
-            status.leftMilliseconds = left
-            return .success(status)
+            return .success(LeaseStatus(id: id, milliseconds: milliseconds, leftMilliseconds: left, keys: []))
         }
     }
 

@@ -70,8 +70,9 @@ public final class NodeService: Sendable {
             )
         }
         try StartupChecks.identity(tls.principal, configuration)
-        let mode = try StartupChecks.directory(configuration)
+        let mode = try NodeStart(configuration, settings).directoryMode()
         if let path = configuration.traces { try TraceFile.check(path) }
+        if let warning = TLSTransport.warning(for: settings) { logger.warning("\(warning)") }
         let limits = ContainerMemory.fit(connectionLimits(configuration.limits, logger), into: ContainerMemory.limit())
 
         let eventLoops = EventLoops()
@@ -148,17 +149,7 @@ public final class NodeService: Sendable {
         let directory = try DataDirectory.open(
             configuration.data, cluster: configuration.cluster, node: configuration.id, mode: mode,
             fileSystem: measured, using: &generator)
-        if mode == .create, configuration.firstStart == .bootstrap {
-            logger.warning("\(StartupChecks.firstStartWarning(configuration))")
-        }
-        var settings = settings
-        do throws(RaftError) { settings.skippedEntries = try directory.skippedEntries() } catch {
-            directory.close()
-            throw error
-        }
-        for id in settings.skippedEntries.sorted(by: { $0.index < $1.index }) {
-            logger.warning("entry \(id) is skipped, as set with `raft log skip`; every member must skip it")
-        }
+        var start = NodeStart(configuration, settings)
         let preparation = ThreadLoop(name: "raft-files")
         let certificates = Certificates(tls, logger: logger)
         var traces: TraceFile?
@@ -172,21 +163,12 @@ public final class NodeService: Sendable {
             let machine: KeyValueMachine
             do {
                 recovered = try log.open()
-                if configuration.isWitness { try Witness.repair(configuration.data, recovered, logger) }
-                let snapshot = try SnapshotDirectory.inspect(configuration.data, verifies: false)
-                    .lazy.compactMap { try? $0.manifest.get() }.first
-                (settings.addresses, settings.addressesAreOld) = try StartupChecks.newAddresses(
-                    configuration.members, recovered.configurations, configuration.data, snapshot: snapshot)
-                let newest = try ClusterConfiguration.newest(recovered.configurations, snapshot: snapshot)
-                let incarnation = directory.identity.incarnation
-                try StartupChecks.witness(configuration, incarnation, in: newest)
-                try StartupChecks.data(configuration, snapshot)
-                for warning in StartupChecks.warnings(configuration, incarnation, in: newest) {
-                    logger.warning("\(warning)")
+                for note in try start.check(directory, recovered) {
+                    logger.log(level: note.isWarning ? .warning : .notice, "\(note.text)")
                 }
                 let state = configuration.data + "/state"
                 // A witness may still have keys from before it was recorded.
-                if snapshot?.byteCount == 0 { try KeyValueMachine.erase(directory: state) }
+                if start.snapshot?.byteCount == 0 { try KeyValueMachine.erase(directory: state) }
                 machine = try KeyValueMachine(directory: state, background: preparation)
                 machine.isWitness = configuration.isWitness
                 try machine.discard(ifAbove: recovered.last)
@@ -200,6 +182,7 @@ public final class NodeService: Sendable {
             let spans = SpanRecorder(
                 seed: generator.next(), sampleInterval: traces == nil ? nil : .seconds(1), now: { loop.now },
                 onEnd: traces?.add)
+            var settings = start.settings
             settings.tracer = spans
             let ended = EndSignal()
             var loops = NodeLoops.with(loop)
@@ -207,12 +190,6 @@ public final class NodeService: Sendable {
             loops.release = {
                 release()
                 ended.signal()
-            }
-            if !settings.addresses.isEmpty, !settings.addressesAreOld {
-                let list = settings.addresses.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
-                logger.notice(
-                    "--members has new addresses that differ from the log: \(list.joined(separator: ",")). This node also tries to reach members there. Once they answer, the leader writes the new addresses to the log, and --members is no longer needed"
-                )
             }
             let isNew = recovered.last == .zero
             let snapshots = SnapshotDirectory(directory: directory)
@@ -274,7 +251,8 @@ public final class NodeService: Sendable {
                 node: node, snapshots: SnapshotReads(snapshots, on: loops.reads), tls: tls,
                 certificates: certificates.watcher,
                 activity: { [weak server] in server.map { activity.report($0, directory) } },
-                backups: backups?.maker, backupTurns: turns, isWitness: isWitness, now: { loop.now }
+                backups: backups?.maker, backupTurns: turns, isWitness: isWitness,
+                holdsVersion: !configuration.raisesClusterVersion, now: { loop.now }
             ).offer(on: server)
             try await node.start()
             let periodicTasks = PeriodicTasks(front, backups, placement, node, on: loop)
@@ -314,6 +292,9 @@ public final class NodeService: Sendable {
     ///
     /// - Parameter cause: the reason for the reload, for the log.
     public func reloadCertificates(_ cause: String) { certificates.watcher.reload(cause) }
+
+    /// Opens the file for traces again, after another program has moved it.
+    public func reopenTraces() { traces?.reopen() }
 
     /// Shuts the node down: it transfers its leadership, answers pending calls and syncs its state.
     public func stop() async { await node.stop() }

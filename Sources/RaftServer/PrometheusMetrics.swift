@@ -63,7 +63,10 @@ final class PrometheusMetrics: MetricsFactory {
         var text = ""
         var name: String?
         for (key, value) in all {
-            if key.name != name { text += "# TYPE \(key.name) \(type(of: value).kind)\n" }
+            if key.name != name {
+                if let help = MetricHelp.texts[key.name] { text += "# HELP \(key.name) \(help)\n" }
+                text += "# TYPE \(key.name) \(type(of: value).kind)\n"
+            }
             name = key.name
             value.write(key.name, key.dimensions, to: &text)
         }

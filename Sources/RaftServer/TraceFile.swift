@@ -91,9 +91,23 @@ final class TraceFile: Sendable {
 
     /// Continues in a new file.
     private func begin() {
-        guard rename(path, path + ".1") == 0, let file = try? Self.open(path) else { return }
+        // The file may have been moved away.
+        if rename(path, path + ".1") == 0 || errno == ENOENT { try? openAgain() }
+    }
+
+    private func openAgain() throws(RaftError) {
+        let file = try Self.open(path)
         Glibc.close(output.file)
-        (output.file, output.size) = (file, 0)
+        (output.file, output.size) = (file, Int(lseek(file, 0, SEEK_END)))
+    }
+
+    /// Continues in the file that has the path now, or in a new one.
+    func reopen() {
+        loop.post(
+            Block { [self] in
+                write()
+                do throws(RaftError) { try openAgain() } catch { logger.warning("\(error.message)") }
+            })
     }
 
     /// Writes what is waiting, closes the file and ends the thread. Nothing may be added afterwards.

@@ -1,8 +1,6 @@
-internal import Logging
 package import Raft
 internal import RaftClient
 package import RaftKeyValue
-internal import RaftStorage
 package import RaftTransport
 
 /// What a server does differently as a witness.
@@ -24,12 +22,5 @@ package enum Witness {
     /// The answer to a request for a backup.
     static func refusalOfBackup(by id: NodeID) -> RPCStatus {
         RPCStatus(RaftError(.snapshotFailed, "node \(id) is a witness and holds no data; save from another member"))
-    }
-
-    /// Takes a snapshot back into use that an earlier release has refused.
-    static func repair(_ directory: String, _ log: RecoveredLog, _ logger: Logger) throws(RaftError) {
-        guard let refused = try RefusedSnapshot.find(in: directory, purged: log.purged, last: log.last) else { return }
-        try refused.reinstate()
-        logger.notice("\(refused.manifest) is in use again: it is intact, but an earlier release has refused it")
     }
 }

@@ -61,12 +61,10 @@ public struct DirectoryCheck: Sendable {
                 return (.whole, "through \(manifest.last), \(manifest.byteCount) bytes, \(manifest.configuration)")
             }
         }
-        if let refused = try RefusedSnapshot.find(
-            in: log.path, purged: log.purged, last: log.last, fileSystem: fileSystem)
-        {
+        if let refused = try RefusedSnapshot.find(in: log.path, for: log.recovered(), fileSystem: fileSystem) {
             end = max(end, refused.manifest.last.index)
             let text =
-                "through \(refused.manifest.last), without state; an earlier release has refused it, and the next start with --witness uses it"
+                "through \(refused.manifest.last), intact; an earlier release has refused it, and the next start uses it"
             findings.append(Finding(part: "snapshot", path: refused.path, state: .repairable, text: text))
         }
         look("log", DataDirectory.logPath(log.path)) { () throws(RaftError) in

@@ -57,11 +57,13 @@ public final class OfflineLog: LogStore {
     /// - Throws: the error with which a start would fail: ``damage``, or that of the vote file.
     public func open() throws(RaftError) -> RecoveredLog {
         if let damage { throw damage }
-        return RecoveredLog(
-            hardState: try VoteFile.inspect(
-                path + "/vote", incarnation: identity.incarnation, fileSystem: fileSystem
-            ).state,
-            purged: purged, termStarts: recovery.shape.termStarts, last: last,
+        return recovered(
+            with: try VoteFile.inspect(path + "/vote", incarnation: identity.incarnation, fileSystem: fileSystem).state)
+    }
+
+    func recovered(with hardState: HardState = HardState()) -> RecoveredLog {
+        RecoveredLog(
+            hardState: hardState, purged: purged, termStarts: recovery.shape.termStarts, last: last,
             configurations: recovery.configurations, incarnation: identity.incarnation)
     }
 

@@ -1,9 +1,9 @@
 package import Raft
 
-/// A snapshot without state that an earlier release has renamed as damaged, although it is intact.
+/// A snapshot that an earlier release has renamed as damaged, although it is intact.
 ///
-/// The key-value state of a witness refused the leader's snapshot after the log had been purged for it. The witness cannot
-/// start until the file has its name again.
+/// Those releases did so for any error of a restore: a full disk, a program that could not read the state, or a witness's
+/// snapshot without state. The node cannot start until the file has its name again.
 package struct RefusedSnapshot {
     private static let suffix = ".broken"
 
@@ -15,13 +15,11 @@ package struct RefusedSnapshot {
 
     /// Looks for such a snapshot in a data directory. Changes nothing.
     ///
-    /// - Parameters:
-    ///   - purged: the entry after which the log begins.
-    ///   - last: the last entry of the log.
     /// - Returns: nil if there is none from which the log continues, or if the log needs none.
     package static func find(
-        in directory: String, purged: LogID, last: LogID, fileSystem: any FileSystem = POSIXFileSystem()
+        in directory: String, for log: RecoveredLog, fileSystem: any FileSystem = POSIXFileSystem()
     ) throws(RaftError) -> RefusedSnapshot? {
+        let purged = log.purged
         let folder = withoutTrailingSlashes(directory) + "/snapshots"
         guard purged.index > 0, try fileSystem.kind(of: folder) == .directory else { return nil }
         let usable = try SnapshotDirectory.inspect(directory, verifies: false, fileSystem: fileSystem)
@@ -31,11 +29,13 @@ package struct RefusedSnapshot {
             guard let reader = try? SnapshotFileReader(folder + "/" + name, isNamed: false, fileSystem: fileSystem)
             else { continue }
             let found = RefusedSnapshot(manifest: reader.manifest, folder: folder, fileSystem: fileSystem)
-            let end = found.manifest.last.index
-            if found.manifest.byteCount == 0, found.path == folder + "/" + name, end >= purged.index, end <= last.index
-            {
-                return found
-            }
+            let end = found.manifest.last
+            // One that contradicted the log was set aside with good reason.
+            let isOfLog =
+                end == purged
+                || (end.index > purged.index && end.index <= log.last.index
+                    && (log.termStarts.last { $0.index <= end.index } ?? purged).term == end.term)
+            if isOfLog, found.path == folder + "/" + name, (try? reader.verify()) != nil { return found }
         }
         return nil
     }
@@ -44,5 +44,16 @@ package struct RefusedSnapshot {
     package func reinstate() throws(RaftError) {
         try fileSystem.rename(path, to: String(path.dropLast(Self.suffix.count)))
         try fileSystem.syncDirectory(folder)
+    }
+}
+
+extension SnapshotDirectory: RepairableSnapshotStore {
+    package func takeBack(for log: RecoveredLog) throws(RaftError) -> String? {
+        guard let refused = try RefusedSnapshot.find(in: directory.path, for: log, fileSystem: directory.fileSystem)
+        else { return nil }
+        let lock = try directory.locked()
+        defer { lock.release() }
+        try refused.reinstate()
+        return "\(refused.manifest) is in use again: it is intact, but an earlier release has refused it"
     }
 }

@@ -5,7 +5,7 @@ public import Raft
 /// A snapshot gets its name after its bytes are durable, and is used only after its name is. An older snapshot is kept
 /// until the log no longer continues from it.
 public final class SnapshotDirectory: SnapshotStore {
-    private let directory: DataDirectory
+    let directory: DataDirectory
     private let path: String
     /// Newest first.
     private let manifests = Locked<[SnapshotManifest]>([])
@@ -48,6 +48,15 @@ public final class SnapshotDirectory: SnapshotStore {
     }
 
     public func begin(_ origin: SnapshotOrigin) throws -> any SnapshotWriter {
+        do { return try makeWriter(origin) } catch {
+            // Somebody may have removed the folder to make room.
+            guard try fileSystem.kind(of: path) == nil else { throw error }
+            try fileSystem.makeDirectories(path)
+            return try makeWriter(origin)
+        }
+    }
+
+    private func makeWriter(_ origin: SnapshotOrigin) throws(RaftError) -> SnapshotFileWriter {
         try SnapshotFileWriter(
             temporary: Self.temporaryName(origin), in: path, fileSystem: fileSystem, lock: try directory.locked(),
             gathers: origin == .own ? SnapshotFileWriter.gatheredBytes : 0
@@ -81,7 +90,9 @@ public final class SnapshotDirectory: SnapshotStore {
         let lock = try directory.locked()
         defer { lock.release() }
         let gone = take { position, manifest in position > 1 || (position == 1 && manifest.last.index < index) }
-        for manifest in gone { try fileSystem.remove(path + "/" + SnapshotFile.name(of: manifest)) }
+        for file in gone.map({ path + "/" + SnapshotFile.name(of: $0) }) {
+            do { try fileSystem.remove(file) } catch { if try fileSystem.kind(of: file) != nil { throw error } }
+        }
         if !gone.isEmpty { try fileSystem.syncDirectory(path) }
     }
 

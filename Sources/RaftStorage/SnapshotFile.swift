@@ -75,7 +75,13 @@ enum SnapshotFile {
         guard checksum == stored else {
             throw damaged("the manifest's checksum \(stored.hex) does not match \(checksum.hex)")
         }
-        let manifest = try SnapshotManifest(decoding: bytes)
+        let manifest: SnapshotManifest
+        do { manifest = try SnapshotManifest(decoding: bytes) } catch {
+            throw RaftError(
+                .wrongDirectory,
+                "\(file.path) is intact, but this release cannot read it: \(error.message); run the release that wrote it"
+            )
+        }
         guard manifest.byteCount <= UInt64(size),
             end(of: manifest.byteCount) + length + trailerSize == size
         else {

@@ -38,8 +38,8 @@ package struct StartedMark: Sendable {
         guard try !isThere() else { return }
         let text = """
             \(title)
-            As long as this file is here, no new cluster is begun when that directory is empty: its disk may be lost or not
-            mounted. Remove this file only to begin a new cluster on purpose.
+            If that directory is empty, its disk may be lost or not mounted. As long as this file is here, a program begins no
+            new cluster there, and `raft serve --bootstrap` warns. Remove this file only to begin a new cluster on purpose.
 
             """
         try fileSystem.replace(path, with: Array(text.utf8))

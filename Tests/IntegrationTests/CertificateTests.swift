@@ -79,6 +79,38 @@ struct CertificateTests {
         try String(contentsOfFile: cluster.file(name), encoding: .utf8)
     }
 
+    @Test("A watch and the renewal of a lease go on after the authority was replaced")
+    func runningCommands() async throws {
+        let cluster = try await ServedCluster(1)
+        try await cluster.bootstrap([1])
+        try await cluster.putUntilDone("a", "1")
+        let lease = try await cluster.require("lease", "grant", "20s").filter(\.isNumber)
+        let programs = try [["watch", "a"], ["lease", "keep-alive", lease]].map {
+            try RaftProgram.start($0 + ["--context", "context.json"], in: cluster.directory.path)
+        }
+        func untilWatched(_ value: String) async throws {
+            try await eventually("the watch prints \(value)") {
+                guard programs.allSatisfy(\.isRunning) else { throw Unexpected(programs.map(\.errors).joined()) }
+                try await cluster.putUntilDone("a", value)
+                return programs[0].output.contains(value)
+            }
+        }
+        try await untilWatched("before")
+        try await cluster.require("cert", "ca", "--name", "second", "--cert", "ca2.pem", "--key", "ca2-key.pem")
+        try (text(cluster, "ca.pem") + text(cluster, "ca2.pem"))
+            .write(toFile: cluster.file("ca.pem"), atomically: true, encoding: .utf8)
+        try await taken(cluster, [1], times: 1)
+        for name in ["client-app", "peer-1"] {
+            try await cluster.require(
+                "cert", "rotate", "--cert", "\(name).pem", "--key", "\(name)-key.pem", "--ca", "ca2.pem", "--ca-key",
+                "ca2-key.pem")
+        }
+        try text(cluster, "ca2.pem").write(toFile: cluster.file("ca.pem"), atomically: true, encoding: .utf8)
+        try await cluster.stop(1)
+        try await cluster.start(1, data: "data-1")
+        try await untilWatched("after")
+    }
+
     @Test("All certificates and the authority are replaced during writes: no write fails and no node campaigns")
     func rotation() async throws {
         // Long enough that a busy machine does not make a follower campaign. Only the steps of this test could.

@@ -74,6 +74,43 @@ struct ClusterStatusTests {
         )
     }
 
+    @Test("A leader that only this client cannot reach is named, if its followers make a majority with it")
+    func unheardLeader() {
+        var follower = node(1, "follower")
+        follower.leader = .init(id: 2, address: "h:2")
+        let status = ClusterStatus(cluster: "dev", answers: [("h:1", .success(follower)), ("h:2", dead)])
+        #expect(status.leader == 2)
+        #expect(status.notes.first == "node 2 leads, as its followers say, but does not answer this client")
+        follower.members += (4...5).map { .init(id: NodeID($0), address: "h:\($0)", isVoter: true) }
+        let few = ClusterStatus(cluster: "dev", answers: [("h:1", .success(follower)), ("h:2", dead)])
+        #expect(few.leader == nil && few.notes.first?.hasPrefix("node 1 hears node 2 as leader, but too few") == true)
+    }
+
+    @Test("Members that hold the versions are named, and so is one that does not catch up")
+    func heldAndStalled() {
+        var (leader, follower) = (node(1, "leader"), node(2, "follower"))
+        follower.holdsVersion = true
+        leader.peers = [.init(id: 2, matchIndex: 0, isReachable: true)]
+        leader.peers[0].stall = "has stored nothing for 12 s"
+        let status = ClusterStatus(cluster: "dev", answers: [("h:1", .success(leader)), ("h:2", .success(follower))])
+        #expect(status.notes.contains("node 2 answers but does not catch up: it has stored nothing for 12 s"))
+        #expect(status.notes.contains { $0.hasPrefix("the versions are held by node 2 (--hold-cluster-version)") })
+        #expect(ClusterVersionView(status).json.text.hasSuffix(#""heldBy":[2]}"#))
+    }
+
+    @Test("Control characters from the cluster reach no terminal, in a table, in a note or in JSON")
+    func controlCharacters() {
+        let text = "a\u{1B}[2J\u{9B}\u{202E}\nb"
+        var leader = node(1, "leader", stopReason: text)
+        leader.members[0].zone = text
+        let status = ClusterStatus(cluster: "dev", answers: [("h:1", .success(leader))])
+        let escaped = #"a\x1b[2J\xc2\x9b\xe2\x80\xae\x0ab"#
+        #expect(status.table.text(color: false).contains(escaped) && status.notes.contains { $0.contains(escaped) })
+        #expect(MemberView(status).json.text.contains(#"a\u001b[2J\u009b\u202e\nb"#))
+        let printed = Console.printable("\u{1B}[1mbold\u{1B}[0m\u{1B}]0;title\u{07}\n", color: true)
+        #expect(printed == Array("\u{1B}[1mbold\u{1B}[0m\\x1b]0;title\\x07\n".utf8))
+    }
+
     @Test("A node's reason for having no leader is shown below the table and to programs")
     func noLeader() {
         var witness = node(3, "follower")

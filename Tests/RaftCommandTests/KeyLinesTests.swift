@@ -33,6 +33,29 @@ struct KeyLinesTests {
         }
     }
 
+    @Test("A line with a misspelt field is refused, because it would empty its key; a lease is noticed")
+    func fields() throws {
+        func parse(_ text: String) throws(Failure) -> KeyLines.Line? { try KeyLines.parse(text.utf8, number: 3) }
+        let failure = #expect(throws: Failure.self) { try parse(#"{"key":"YQ==","Value":"MQ=="}"#) }
+        #expect(failure?.message.contains(#"it has the field "Value""#) == true)
+        for (lease, hasLease) in [("7587", true), (#""7587""#, true), ("7.587e18", true), ("0", false)] {
+            #expect(try parse(#"{"key":"YQ==","lease":\#(lease)}"#)?.hasLease == hasLease)
+        }
+    }
+
+    @Test("Text is the same in UTF-8 and UTF-16, with and without a byte order mark, however it is divided")
+    func encodings() throws {
+        let text = "{\"key\":\"ä😀\"}\r\n"
+        for encoding in [String.Encoding.utf8, .utf16LittleEndian, .utf16BigEndian] {
+            for mark in ["", "\u{FEFF}"] {
+                let bytes = Array(try #require((mark + text).data(using: encoding)))
+                var decoder = TextDecoder()
+                let decoded = bytes.flatMap { decoder.add([$0], isLast: false) } + decoder.add([], isLast: true)
+                #expect(decoded == Array(text.utf8), "\(encoding)")
+            }
+        }
+    }
+
     @Test("Puts are grouped into batches that a server accepts, and a repeated key goes into the next batch")
     func batches() {
         var batches = PutBatches()

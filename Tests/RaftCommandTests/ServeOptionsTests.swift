@@ -198,6 +198,10 @@ struct ServeOptionsTests {
                 "RAFT_ELECTON_TIMEOUT is not a setting and has no effect; did you mean RAFT_ELECTION_TIMEOUT?",
                 "RAFT_MEMBER is not a setting and has no effect; did you mean RAFT_MEMBERS?",
             ])
+        #expect(
+            ServeOptions.misspelled(["RAFT_SOMETHING_ELSE"]) == [
+                "RAFT_SOMETHING_ELSE is not a setting and has no effect; `raft serve --help` lists them"
+            ])
     }
 
     @Test(

@@ -161,6 +161,54 @@ struct RaftRuntimeTests {
         #expect(warnings().count == 1)
     }
 
+    @Test("A voter with data does not start as a witness")
+    func voterAsWitness() async throws {
+        let lab = try RuntimeLab()
+        try await withRaftNode(
+            id: 1, directory: lab.data(1), machine: Counter(), listen: "127.0.0.1:0", tls: lab.files(1),
+            members: [1: "127.0.0.1:9"], configure: { $0.zone = "berlin" }, logger: lab.logger
+        ) { node in
+            while node.status.configuration?.zone(of: 1) == nil { try await Task.sleep(for: .milliseconds(5)) }
+            _ = try await RuntimeLab.add(1, node)
+        }
+        let error = await #expect(throws: RaftError.self) { try await lab.run(with: WitnessMachine()) { _ in } }
+        #expect(error?.message.contains("node 1 is a voter with data") == true)
+    }
+
+    @Test("An address that no member can have is refused, among the initial members and later")
+    func addresses() async throws {
+        let lab = try RuntimeLab()
+        #expect(try await refusal(lab, members: [1: "https://a:1"])?.message.contains("is a URL") == true)
+        try await lab.run { node in
+            _ = try await RuntimeLab.add(1, node)
+            for address in ["b", "b:0", "b:1\n", "b\u{1B}[2J:1", "::1:7001", "b\u{200B}:1"] {
+                let added = await #expect(throws: RaftError.self) { try await node.membership.add(2, at: address) }
+                let moved = await #expect(throws: RaftError.self) {
+                    try await node.membership.changeAddress(of: 1, to: address)
+                }
+                #expect(added?.code == .invalidConfiguration && moved?.code == .invalidConfiguration)
+                #expect(added?.message.unicodeScalars.contains { $0.value < 32 } == false)
+            }
+        }
+    }
+
+    @Test("A task that is cancelled already proposes nothing")
+    func cancelled() async throws {
+        try await RuntimeLab().run { node in
+            _ = try await RuntimeLab.add(1, node)
+            await Task {
+                withUnsafeCurrentTask { $0?.cancel() }
+                for options in [ProposalOptions(), .init(forwarding: .toLeader())] {
+                    let error = await #expect(throws: RaftError.self) {
+                        try await node.propose(.init(amount: 10), options: options)
+                    }
+                    #expect(error?.code == .cancelled && error?.outcome == .nothingHappened)
+                }
+            }.value
+            #expect(try await RuntimeLab.add(1, node) == 2)
+        }
+    }
+
     // MARK: Several nodes
 
     @Test("Three nodes take commands at any of them; a fourth one joins; all have everything after a restart")

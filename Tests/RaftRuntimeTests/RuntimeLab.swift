@@ -57,12 +57,30 @@ struct RuntimeLab {
             configure: Self.quick, logger: logger, body)
     }
 
-    /// Adds to the counter as soon as somebody leads.
+    /// The only member, with any state machine. It purges its log up to each snapshot.
+    func run<Machine: StateMachine, Value: Sendable>(
+        with machine: sending Machine, _ body: @escaping @Sendable (RaftNode<Machine>) async throws -> Value
+    ) async throws -> Value {
+        try await withRaftNode(
+            id: 1, directory: data(1), machine: machine, listen: "127.0.0.1:0", tls: files(1),
+            members: [1: "127.0.0.1:9"],
+            configure: {
+                Self.quick(&$0)
+                $0.maximumKeptEntries = 0
+            }, logger: logger, body)
+    }
+
     static func add(_ amount: Int, _ node: RaftNode<Counter>) async throws -> Int {
+        try await propose(.init(amount: amount), node)
+    }
+
+    /// Proposes as soon as somebody leads.
+    @discardableResult
+    static func propose<Machine>(_ command: Machine.Command, _ node: RaftNode<Machine>) async throws -> Machine.Output
+    where Machine.Output: ReplicatedOutput {
         while true {
             do {
-                return try await node.propose(
-                    .init(amount: amount), options: .init(timeout: .seconds(20), forwarding: .toLeader()))
+                return try await node.propose(command, options: .init(timeout: .seconds(20), forwarding: .toLeader()))
             } catch {
                 guard error.outcome == .nothingHappened, error.code != .cancelled else { throw error }
                 try await Task.sleep(for: .milliseconds(20))

@@ -19,6 +19,31 @@ struct LeaseRulesTests {
         #expect(rules.ending([leases[1]], now: .seconds(122)) == [2])
     }
 
+    @Test("A lease ends although no leader lasts for its time, and never before its time after a keep-alive")
+    func movingLeadership() {
+        var rules = LeaseExpiryRules(maximumClockDrift: 0)
+        var ends: [UInt64: Int] = [:]
+        // A term lasts 4 s. Lease 1 was last kept alive in term 1, which ends at 4 s, and lease 2 in term 3.
+        for second in 0..<60 {
+            let term = UInt64(second / 4 + 1)
+            rules.clock.see(leaderOf: term, now: .seconds(second))
+            rules.lead(term % 2 == 1 ? term : nil)
+            for id in rules.ending(leases, now: .seconds(second), renewed: { $0 == 0 ? 1 : min(term, 3) }) {
+                ends[id] = ends[id] ?? second
+            }
+        }
+        #expect(ends == [1: 16, 2: 32])
+    }
+
+    @Test("Time without a leader does not count against a lease")
+    func withoutLeader() {
+        var clock = LeadershipClock()
+        for (second, term) in [(0, 1), (1, 2), (3, 2), (4, nil), (100, 3), (101, 3)] as [(Int, UInt64?)] {
+            clock.see(leaderOf: term, now: .seconds(second))
+        }
+        #expect([0, 1, 2, 3].map { clock.idleTime(after: $0) } == [.seconds(3), .seconds(3), .seconds(1), .zero])
+    }
+
     @Test("Leases are checked page by page, and one that has ended is forgotten wherever it was")
     func pages() {
         func page(_ ids: UInt64...) -> [(id: UInt64, milliseconds: UInt64)] { ids.map { ($0, 10_000) } }

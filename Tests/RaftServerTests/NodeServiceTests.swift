@@ -166,8 +166,20 @@ struct NodeServiceTests {
             #expect(await service.untilEnded() == nil)
         }
         let warnings = lines.withLock { $0.filter { $0.hasPrefix("created a new data directory") } }
-        #expect(warnings == [StartupChecks.firstStartWarning(try configuration())])
+        #expect(warnings.count == 1)
         #expect(warnings.first?.contains("If node 1 was ever part of this cluster, stop it now") == true)
+    }
+
+    @Test("A node that is bootstrapped again says that its data was lost")
+    func bootstrappedAgain() async throws {
+        let lines = Locked<[String]>([])
+        for isSecond in [false, true] {
+            let service = try await NodeService.start(
+                try configuration(), logger: Logger(label: "test") { _ in WarningLog(lines: lines) })
+            await service.stop()
+            #expect(lines.withLock { $0.contains { $0.contains("node 1 has had data there") } } == isSecond)
+            try FileManager.default.removeItem(atPath: try configuration().data)
+        }
     }
 
     @Test("Every call has its effect, and many concurrent calls do not disturb each other")

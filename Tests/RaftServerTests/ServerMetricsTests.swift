@@ -79,8 +79,11 @@ struct ServerMetricsTests {
             "raft_log_sync_seconds_count 1", "raft_disk_bytes 100", "raft_disk_free_bytes 40", "raft_backups 3",
             "raft_backup_interval_seconds 3600", "raft_backup_age_seconds 60", "raft_backup_is_failing 1",
         ] { #expect(lines.contains { $0 == line }, "\(line)") }
-        // Every line is a type or a value with its name.
-        for line in lines where !line.hasPrefix("# TYPE raft_") {
+        for (before, line) in zip([""] + lines, lines) where line.hasPrefix("# TYPE ") {
+            #expect(before.hasPrefix("# HELP \(line.split(separator: " ")[2]) "), "\(line)")
+        }
+        // Every other line is a value with its name.
+        for line in lines where !line.hasPrefix("# TYPE raft_") && !line.hasPrefix("# HELP raft_") {
             #expect(line.wholeMatch(of: /raft_[a-z_]+(\{.*\})? (NaN|[0-9.e+-]+)/) != nil, "\(line)")
         }
     }

@@ -58,5 +58,9 @@ struct SkippedEntryTests {
                 _ = try await client.put([number], [2])
             }
         }
+        // A member that is added later does not skip the entry, so it must not find it in the log.
+        try await lab.withService(configuration) { service, _ in
+            while service.status.purged < id.index { try await Task.sleep(for: .milliseconds(5)) }
+        }
     }
 }

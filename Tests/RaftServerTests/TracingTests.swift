@@ -102,6 +102,21 @@ struct TracingTests {
         #expect(newest["span 199"] != nil && !earlier.isEmpty && Set(newest.keys).isDisjoint(with: earlier.keys))
     }
 
+    @Test("A file that was moved away is continued under its old name when it is opened again")
+    func reopened() async throws {
+        let path = lab.directory.file("traces.jsonl")
+        let file = try TraceFile(path, cluster: "test", node: 1, maximumBytes: 1 << 20, logger: lab.logger)
+        try FileManager.default.moveItem(atPath: path, toPath: path + ".old")
+        file.reopen()
+        while !FileManager.default.fileExists(atPath: path) { try await Task.sleep(for: .milliseconds(1)) }
+        file.add(
+            RecordedSpan(
+                kind: .step, name: "later", trace: TraceID(high: 1, low: 1), id: 1, parent: 0, began: .zero,
+                ended: .zero))
+        await file.close()
+        #expect(try read(path)["later"] != nil)
+    }
+
     @Test("A line has the form of OpenTelemetry, whatever the texts contain")
     func line() {
         var span = RecordedSpan(

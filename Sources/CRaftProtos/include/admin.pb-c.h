@@ -131,10 +131,14 @@ struct  Raft__Admin__V1__Peer
    * Why the peer gets no entries although it can be reached: it is too old to read or apply them. Empty if it gets them.
    */
   char *incompatibility;
+  /*
+   * Why the peer does not catch up although it answers. Empty if it does.
+   */
+  char *stall;
 };
 #define RAFT__ADMIN__V1__PEER__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__peer__descriptor) \
-    , 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0, (char *)protobuf_c_empty_string }
+    , 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string }
 
 
 /*
@@ -410,10 +414,14 @@ struct  Raft__Admin__V1__StatusResponse
    * Only on the leader of a cluster in which a witness votes.
    */
   Raft__Admin__V1__Copies *copies;
+  /*
+   * Whether the node, as leader, raises the versions only on request.
+   */
+  protobuf_c_boolean holds_version;
 };
 #define RAFT__ADMIN__V1__STATUS_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__status_response__descriptor) \
-    , 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, 0,NULL, 0,NULL, (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, NULL, 0,NULL, 0, (char *)protobuf_c_empty_string, NULL, 0, NULL, NULL, NULL }
+    , 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, 0,NULL, 0,NULL, (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, NULL, 0,NULL, 0, (char *)protobuf_c_empty_string, NULL, 0, NULL, NULL, NULL, 0 }
 
 
 /*

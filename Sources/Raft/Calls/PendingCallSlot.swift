@@ -26,6 +26,12 @@ final class PendingCallSlot: @unchecked Sendable {
     }
 }
 
+/// Throws if the calling task is cancelled already, so that its call is never made.
+@inline(__always)
+func checkCancellation() throws(RaftError) {
+    if Task.isCancelled { throw RaftError(.cancelled, "the calling task was cancelled before the call") }
+}
+
 /// Suspends the caller's task until the pending call resumes it or the task is cancelled.
 ///
 /// - Parameter begin: Creates the pending call and gives it to the node.
@@ -46,6 +52,7 @@ func waiting<Value: Sendable>(
     _ slot: PendingCallSlot? = nil,
     _ body: (@escaping @Sendable (Result<Value, RaftError>) -> Void) -> Void
 ) async throws(RaftError) -> Value {
+    if slot != nil { try checkCancellation() }
     let result = await withTaskCancellationHandler {
         await withUnsafeContinuation { (continuation: UnsafeContinuation<Result<Value, RaftError>, Never>) in
             body { continuation.resume(returning: $0) }

@@ -19,6 +19,7 @@ enum Snapshotting {
         case .snapshotFailed(let id, let error):
             let callers = state.snapshots.end(id)
             state.snapshots.failed(now: state.now, &state.random)
+            state.snapshots.failures = (state.snapshots.failures.count + 1, error.message)
             effects.add(.fail(callers, error))
             effects.warn("snapshot \(id) could not be built: \(error.message)")
         case .snapshotUnreadable(let id, let error):
@@ -65,7 +66,8 @@ enum Snapshotting {
     ) {
         guard state.snapshots.isEnabled else { return }
         build(&state, &effects)
-        purge(&state, held: held, lagging: lagging, &effects)
+        // The log is all that is left of a snapshot that cannot be read.
+        if state.snapshots.damaged == nil { purge(&state, held: held, lagging: lagging, &effects) }
     }
 
     private static func build(_ state: inout NodeState, _ effects: inout Effects) {
@@ -89,7 +91,7 @@ enum Snapshotting {
         }
         guard state.snapshots.mayBegin(state.now), applied > 0 else { return }
         guard
-            isWanted
+            isWanted || state.lastSkipped(through: applied) > from
                 || state.settings.snapshotPolicy.isDue(
                     entries: applied.distance(above: from), bytes: state.log.bytes(after: from, through: applied),
                     stateBytes: newest?.byteCount ?? 0, age: state.now - state.snapshots.since,
@@ -128,6 +130,15 @@ extension NodeState {
         let last = manifest.last.index
         let byEntries = last.advanced(by: -settings.maximumKeptEntries)
         let byBytes = log.index(before: last, maximumBytes: settings.maximumKeptBytes)
-        snapshots.note(manifest, purgeable: max(byEntries, byBytes), now: now)
+        snapshots.note(manifest, purgeable: max(byEntries, byBytes, lastSkipped(through: last)), now: now)
+    }
+
+    /// The last entry of the log that this node skips; 0 if there is none. It is purged as soon as possible: a member that
+    /// is added later does not skip it, and must get a snapshot instead.
+    func lastSkipped(through index: LogIndex) -> LogIndex {
+        guard !settings.skippedEntries.isEmpty else { return 0 }
+        return settings.skippedEntries.filter { $0.index <= index && log.term(at: $0.index) == $0.term }.map(\.index)
+            .max()
+            ?? 0
     }
 }

@@ -18,6 +18,8 @@ struct SnapshotState: Sendable {
     /// The last few snapshots that could not be read. A peer that is being sent one of them gets another snapshot.
     private(set) var unreadable: [SnapshotID] = []
     var receiver = IncomingSnapshot()
+    /// How many builds in a row have failed, and why the last one did.
+    var failures = (count: 0, reason: "")
 
     /// Callers that wait for the current build.
     private var callers: [PendingSnapshot] = []
@@ -64,6 +66,7 @@ struct SnapshotState: Sendable {
     }
 
     mutating func succeeded() {
+        failures = (0, "")
         backoff.reset()
         notBefore = nil
     }

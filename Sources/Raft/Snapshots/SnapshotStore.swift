@@ -26,6 +26,14 @@ public protocol SnapshotStore: AnyObject, Sendable {
     func close()
 }
 
+/// A store in which an earlier release may have set an intact snapshot aside.
+package protocol RepairableSnapshotStore {
+    /// Takes such a snapshot back into use if the log needs it. Call it before the store is opened.
+    ///
+    /// - Returns: A line for the log; nil if there is none.
+    func takeBack(for log: RecoveredLog) throws(RaftError) -> String?
+}
+
 /// The contents of a snapshot store when it is opened.
 public struct RecoveredSnapshots: Sendable {
     /// The complete snapshots, newest first. Damage to their bytes is found only when they are read.

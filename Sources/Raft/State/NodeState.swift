@@ -111,6 +111,9 @@ struct NodeState: ~Copyable, Sendable {
         // The previous process may have ended after a snapshot but before the purge that it allows.
         if let newest = snapshots.newest {
             snapshots.mayPurge(through: newest.last.index.advanced(by: -settings.maximumKeptEntries))
+            for id in settings.skippedEntries where id.index <= newest.last.index {
+                snapshots.mayPurge(through: id.index)
+            }
         }
         self.snapshots = snapshots
         self.random = random

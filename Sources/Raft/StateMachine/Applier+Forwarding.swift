@@ -6,7 +6,9 @@ extension Applier {
     ) throws(RaftError) -> Proposal {
         let payload = request.payload
         func command(_ bytes: ArraySlice<UInt8>, _ kind: EntryKind) throws -> Proposal {
-            _ = try Machine.Command(decoding: bytes)
+            func decode() throws { _ = try Machine.Command(decoding: bytes) }
+            // So that this leader learns whether a command needs the next version.
+            if let form = settings.dataForm { try form.using({ .first }, decode) } else { try decode() }
             guard let codec = OutputCodec<Machine.Output>.found else {
                 throw RaftError(
                     .corrupt,

@@ -31,12 +31,20 @@ extension Applier {
     func restore(_ contents: inout SnapshotContents, through last: LogID, isStart: Bool) throws {
         var table = try contents.takeSessions()
         try machine.restore(&contents, through: last, sessions: table.records)
+        localProperties.restore(&machine)
         // Until the configuration says that this node is a witness, it may get a snapshot with state.
         if settings.isWitness, codec == nil { table = SessionTable() }
         table.keepsChanges = Machine.sessions == .kept
         sessions = table
         sessionsFrom = (last.index, isStart)
         countSessions()
+    }
+
+    /// Encodes an output in the form that every member can read at this entry.
+    private func encode(_ output: Machine.Output, _ codec: OutputCodec<Machine.Output>) -> [UInt8] {
+        guard let form = settings.dataForm else { return codec.encode(output) }
+        let version = configuration?.configuration.policy.version ?? .first
+        return form.using({ version }, { codec.encode(output) })
     }
 
     // MARK: Applying
@@ -69,7 +77,7 @@ extension Applier {
             guard let request = step.request, case .applied(let place) = step.outcome, place < outputs.count else {
                 continue
             }
-            let dropped = sessions.record(codec.encode(outputs[place]), of: request.sequence, in: request.session)
+            let dropped = sessions.record(encode(outputs[place], codec), of: request.sequence, in: request.session)
             if dropped > 0 { settings.reached(.sessionReplyDropped) }
         }
     }
@@ -199,7 +207,7 @@ extension Applier {
         switch step.outcome {
         case .applied(let place):
             event.outcome = .applied
-            if place < outputs.count { event.reply = codec.encode(outputs[place]) }
+            if place < outputs.count { event.reply = encode(outputs[place], codec) }
         case .repeated(let first, let reply, let place):
             event.outcome = .repeated
             hooks.reached(.retryRepeated)
@@ -209,7 +217,7 @@ extension Applier {
             }
             if case .kept(let bytes) = reply { event.reply = bytes }
             if let place, place < outputs.count {
-                event.reply = codec.encode(outputs[place])
+                event.reply = encode(outputs[place], codec)
                 hooks.reached(.retryInSameRun)
             }
         case .refused(.acknowledged): hooks.reached(.retryAcknowledged)

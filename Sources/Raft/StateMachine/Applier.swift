@@ -20,11 +20,13 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
     // Exclusivity is not checked at run time: no access here overlaps another, and a state machine never sees its
     // Applier.
     @exclusivity(unchecked) var machine: Machine
-    private let builder: SnapshotBuilder?
+    let builder: SnapshotBuilder?
     @exclusivity(unchecked) private var lastApplied: LogIndex = 0
     @exclusivity(unchecked) private var lastAppliedID: LogID = .zero
     /// The configuration that was in force at `lastApplied`.
-    private var configuration: (id: LogID, configuration: ClusterConfiguration)?
+    private(set) var configuration: (id: LogID, configuration: ClusterConfiguration)?
+    /// What a restore must not take from the state machine.
+    var localProperties = LocalProperties<Machine>()
     private var clusterGenerationID: UInt64?
     /// The number of installed snapshots. A result that belongs to an earlier one is ignored.
     private var installs = 0
@@ -158,47 +160,6 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
         }
     }
 
-    /// Opens the state machine. If its state is lost, or too old for the log, restores the newest readable snapshot. An
-    /// older snapshot is used if the log continues from it.
-    private func opened(_ start: ApplierStart) throws(RaftError) -> LogID? {
-        do { try machine.open(logEnd: start.logEnd) } catch {
-            throw RaftError(.stateMachine, "the state machine could not be opened: \(error)")
-        }
-        let applied = machine.lastApplied
-        if let applied, applied.index > start.logEnd.index {
-            throw RaftError(
-                .stateMachine, "the state machine has applied entry \(applied), but the log ends at \(start.logEnd)")
-        }
-        if let applied, applied.index >= start.purged.index {
-            try openSessions()
-            return applied
-        }
-        if start.purged == .zero, start.snapshots.isEmpty { return applied }
-        var reasons: [String] = []
-        if let store = builder?.store {
-            for manifest in start.snapshots {
-                do {
-                    let reader = try store.reader(of: manifest.id)
-                    // Verify before the state machine discards its state.
-                    try reader.verify()
-                    var contents = SnapshotContents(reader)
-                    try restore(&contents, through: manifest.last, isStart: true)
-                    return manifest.last
-                } catch {
-                    reasons.append("\(manifest): \(error)")
-                    try? store.setAside(manifest.id)
-                }
-            }
-        }
-        // The whole log is there, so an empty state machine can apply all of it again.
-        if start.purged == .zero, applied == nil { return nil }
-        let found = reasons.isEmpty ? "there is none" : reasons.joined(separator: "; ")
-        throw RaftError(
-            .corrupt,
-            "the log begins after entry \(start.purged), and no snapshot that it continues from can be read: \(found). Damaged snapshots were renamed; nothing else was changed. Remove this member and add it again with an empty directory and a new id"
-        )
-    }
-
     // MARK: Snapshots
 
     private func beginBuild(_ id: SnapshotID) {
@@ -211,7 +172,12 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
             // A recorded witness gets no commands, so what it has applied before is out of date.
             let isEmpty = settings.isWitness && configuration.configuration.isWitness(settings.id)
             let version = configuration.configuration.policy.applicationVersion
-            let view = isEmpty ? StateSnapshot { _ in } : try machine.snapshot(for: version)
+            let state = isEmpty ? StateSnapshot { _ in } : try machine.snapshot(for: version)
+            let view = StateSnapshot {
+                [form = settings.dataForm, known = configuration.configuration.policy.version] sink in
+                guard let form else { return try state.write(to: sink) }
+                try form.using({ known }, { try state.write(to: sink) })
+            }
             let sessions = isEmpty ? SessionTable() : sessions
             builder.build(
                 id, of: view, sessions: sessions, through: lastAppliedID, configuration: configuration.configuration,

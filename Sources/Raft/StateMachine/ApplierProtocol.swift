@@ -48,6 +48,8 @@ struct ApplierStart: Sendable {
     /// The configurations of the snapshots, then those in the log, in order of index.
     var configurations: [(id: LogID, configuration: ClusterConfiguration)] = []
     var clusterGenerationID: UInt64?
+    /// Filled in by the Applier: the snapshots that it could not restore, and lines for the log.
+    let findings = Locked<(unusable: [SnapshotID], warnings: [String])>(([], []))
 }
 
 /// A caller that reads the state machine. The read runs where the state machine runs.

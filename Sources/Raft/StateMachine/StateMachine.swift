@@ -127,6 +127,16 @@ public protocol StateMachine: SendableMetatype {
     /// - Throws: If the snapshot cannot be restored. The node then stops with this error as the reason.
     mutating func restore(_ contents: inout SnapshotContents, through last: LogID) throws
 
+    /// Returns what the node puts back after each restore, for a `restore` that replaces the whole value. Called once,
+    /// after ``open(logEnd:)`` and before any command.
+    ///
+    /// ```swift
+    /// func localProperties() -> LocalProperties<Self> { LocalProperties { [logger] in $0.logger = logger } }
+    /// ```
+    ///
+    /// The default keeps nothing. With RaftCodable, it keeps the properties that are not coded.
+    func localProperties() -> LocalProperties<Self>
+
     /// Writes out everything that must be on disk before a clean shutdown.
     ///
     /// Called once, after the last `apply`. It is also called if the node stops because a command could not be decoded,
@@ -161,6 +171,7 @@ extension StateMachine {
     public var lastApplied: LogID? { nil }
     public var stateDigest: UInt64? { nil }
     public mutating func close() throws {}
+    public func localProperties() -> LocalProperties<Self> { LocalProperties() }
     public static var makesSnapshots: Bool { false }
     public mutating func snapshot() throws -> StateSnapshot {
         throw RaftError(.snapshotFailed, "\(Self.self) makes no snapshots")

@@ -7,19 +7,35 @@ extension Supervisor {
     /// loop.
     nonisolated func open() throws -> SnapshotRecovery {
         let log = try store.open()
+        if let taken = try (snapshotStore as? any RepairableSnapshotStore)?.takeBack(for: log) {
+            logger.notice("\(taken)")
+        }
         let found = try snapshotStore?.open()
         for line in found?.damaged ?? [] { logger.error("a snapshot is damaged and was renamed: \(line)") }
-        let recovery = try SnapshotRecovery(log, found?.manifests ?? []) { [snapshotStore, logger] manifest in
-            do {
-                try snapshotStore?.reader(of: manifest.id).verify()
-                return true
-            } catch {
-                logger.error("\(manifest) is damaged and was renamed: \(error)")
-                try? snapshotStore?.setAside(manifest.id)
-                return false
+        var passing: RaftError?
+        let result = Result {
+            try SnapshotRecovery(log, found?.manifests ?? []) { manifest in
+                do throws(RaftError) {
+                    _ = try snapshotStore?.verifiedReader(of: manifest)
+                    return true
+                } catch {
+                    if error.code == .corrupt { logger.error("\(error.message)") } else { passing = error }
+                    return false
+                }
             }
         }
+        if let passing { throw passing }
+        let recovery = try result.get()
         if !recovery.operations.isEmpty { try store.write(recovery.operations) }
+        return recovery
+    }
+
+    /// Logs what the Applier has found at its start, and adds it to the recovery.
+    nonisolated func noting(_ start: ApplierStart, in recovery: SnapshotRecovery) -> SnapshotRecovery {
+        let findings = start.findings.withLock { $0 }
+        for warning in findings.warnings { logger.warning("\(warning)") }
+        var recovery = recovery
+        recovery.unusable = findings.unusable
         return recovery
     }
 

@@ -182,6 +182,7 @@ actor Supervisor: Activated {
             logEnd: recovery.log.last, purged: recovery.log.purged, snapshots: recovery.snapshots,
             configurations: recovery.configurations, clusterGenerationID: recovery.membership.clusterGenerationID)
         applier.open(start) { [self] applied in
+            let recovery = noting(start, in: recovery)
             loops.loop.post(
                 Block { self.onLoop { $0.ready(recovery, applied, initialConfiguration: initialConfiguration, done) } })
         }
@@ -206,6 +207,8 @@ actor Supervisor: Activated {
             snapshots: SnapshotState(
                 builder: recovered.incarnation, isEnabled: snapshotStore != nil && applier.makesSnapshots,
                 newest: recovery.snapshots.first, now: loops.loop.now))
+        // The log behind these must stay until there is another one.
+        for id in recovery.unusable { state.snapshots.noteDamage(id) }
         var status = NodeStatus(
             state, role: .learner, cluster: settings.cluster, incarnation: recovered.incarnation)
         status.role = state.isVoter ? .follower : .learner

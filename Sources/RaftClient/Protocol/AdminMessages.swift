@@ -19,7 +19,7 @@ extension MemberStatus {
         let addresses = members.reduce(0) { $0 + $1.address.utf8.count + ($1.zone?.utf8.count ?? 0) + 160 }
         let reasons =
             [stopReason, logShortage, noLeaderReason, backups?.problem] + peers.map(\.failure)
-            + peers.map(\.incompatibility)
+            + peers.map(\.incompatibility) + peers.map(\.stall)
         let texts = reasons.reduce(certificates?.byteCount ?? 0) { $0 + ($1?.utf8.count ?? 0) }
         let arena = MessageArena(budget: addresses + peers.count * 160 + 16_384 + texts)
         var message = Raft__Admin__V1__StatusResponse()
@@ -75,6 +75,7 @@ extension MemberStatus {
                 field.steady_for = (peer.steadyFor ?? .zero).milliseconds
                 field.failure = arena.string(peer.failure ?? "")
                 field.incompatibility = arena.string(peer.incompatibility ?? "")
+                field.stall = arena.string(peer.stall ?? "")
                 field.round_trip = peer.roundTrip.map(wireNanoseconds) ?? 0
                 return field
             })
@@ -91,6 +92,7 @@ extension MemberStatus {
         policy.lease_window = leaseWindow.map(wireNanoseconds) ?? 0
         message.policy = arena.one(policy)
         message.supported_version = UInt32(supportedVersion.rawValue)
+        message.holds_version = holdsVersion ? 1 : 0
         message.activity = activity.map { arena.one($0.message(arena)) }
         message.backups = backups.map { arena.one($0.message(arena)) }
         message.copies = copies.map { arena.one($0.message(arena)) }
@@ -148,6 +150,7 @@ extension MemberStatus {
                             steadyFor: $0.pointee.is_steady == 0 ? nil : .milliseconds($0.pointee.steady_for))
                         peer.failure = ProtobufCodec.text($0.pointee.failure)
                         peer.incompatibility = ProtobufCodec.text($0.pointee.incompatibility)
+                        peer.stall = ProtobufCodec.text($0.pointee.stall)
                         if $0.pointee.round_trip > 0 {
                             peer.roundTrip = duration(wireNanoseconds: $0.pointee.round_trip)
                         }
@@ -169,6 +172,7 @@ extension MemberStatus {
                 status.leaseWindow = policy.lease_window > 0 ? duration(wireNanoseconds: policy.lease_window) : nil
             }
             status.supportedVersion = max(ClusterVersion(rawValue: UInt16(clamping: message.supported_version)), .first)
+            status.holdsVersion = message.holds_version != 0
             status.activity = message.activity.map { Activity($0.pointee) }
             status.backups = message.backups.map { Backups($0.pointee) }
             status.copies = message.copies.map { CopyStatus($0.pointee) }

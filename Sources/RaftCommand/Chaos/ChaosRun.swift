@@ -338,7 +338,9 @@ final class ChaosRun: Sendable {
         let begin = clock.now
         while true {
             try cluster.check()
-            if let status = await cluster.status(), let leader = status.leader { return (leader, status.term) }
+            if let status = await cluster.status(), let leader = status.leading?.id.rawValue {
+                return (leader, status.term)
+            }
             guard clock.now - begin < limit else {
                 throw ChaosFailure("there was no leader \(limit.formatted) after all faults were healed")
             }

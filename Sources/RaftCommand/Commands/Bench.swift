@@ -171,7 +171,7 @@ struct Bench: AsyncParsableCommand {
     ) async throws -> BenchReport {
         let signals = Signals([.interrupt, .terminate])
         let isTerminal = isatty(2) != 0
-        defer { if isTerminal { Console.error("\r\u{1B}[K", prefix: "", ending: "") } }
+        defer { if isTerminal { Console.replaceLine(with: "") } }
         return try await withThrowingTaskGroup(of: BenchReport?.self) { group in
             group.addTask { try await body() }
             group.addTask {
@@ -187,9 +187,8 @@ struct Bench: AsyncParsableCommand {
                     while (try? await Task.sleep(for: .milliseconds(500))) != nil {
                         let (done, failed, p99) = run.progress
                         let seconds = (ContinuousClock.now - start).components.seconds
-                        Console.error(
-                            "\r\u{1B}[K\(seconds) s: \(done) done, p99 \(BenchReport.shown(p99)), \(failed) failed",
-                            prefix: "", ending: "")
+                        Console.replaceLine(
+                            with: "\(seconds) s: \(done) done, p99 \(BenchReport.shown(p99)), \(failed) failed")
                     }
                     return nil
                 }

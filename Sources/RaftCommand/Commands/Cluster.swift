@@ -46,6 +46,8 @@ struct ClusterVersionView: Hashable {
     var version: UInt64
     var commandVersion: UInt64
     var members: [Member]
+    /// The members that raise the versions only on request.
+    var holders: [NodeID]
 
     struct Member: Hashable {
         var id: UInt64
@@ -55,6 +57,7 @@ struct ClusterVersionView: Hashable {
 
     init(_ status: ClusterStatus) {
         let statuses = status.nodes.compactMap(\.status)
+        holders = status.holders
         let newest = statuses.max { ($0.commit, $0.last) < ($1.commit, $1.last) }
         version = UInt64(newest?.policy.version.rawValue ?? 1)
         commandVersion = UInt64(newest?.policy.applicationVersion ?? 0)
@@ -68,7 +71,7 @@ struct ClusterVersionView: Hashable {
         "cluster version \(version)\nversion \(commandVersion) of the server's commands\n"
             + members.map { member in
                 "node \(member.id) \(member.version.map { "can read version \($0)" } ?? "did not answer")\n"
-            }.joined()
+            }.joined() + (ClusterStatus.note(ofHolders: holders).map { $0 + "\n" } ?? "")
     }
 
     var json: JSON {
@@ -77,6 +80,7 @@ struct ClusterVersionView: Hashable {
             .init(
                 "members",
                 .array(members.map { .object([.init("id", .number($0.id)), .init("version", .number($0.version))]) })),
+            .init("heldBy", .array(holders.map { .number($0.rawValue) })),
         ])
     }
 }

@@ -26,7 +26,9 @@ struct Get: AsyncParsableCommand, TakesBytes {
         }
         switch options.output {
         case .table:
-            if let found { try Console.out(found.value + (Console.isOutputTerminal ? [10] : [])) }
+            guard let found else { break }
+            guard Console.isOutputTerminal else { return try Console.out(found.value) }
+            try Console.out((String(validating: found.value, as: UTF8.self) ?? ByteText.shown(found.value)) + "\n")
         case .json: try Console.out(Self.json(key, found).text + "\n")
         }
         if found == nil { throw Failure(.absent, "key \"\(ByteText.shown(key))\" does not exist") }

@@ -1,5 +1,6 @@
 internal import ArgumentParser
 internal import RaftClient
+internal import RaftEtcd
 internal import RaftKeyValue
 internal import RaftKeyValueModel
 internal import RaftServer
@@ -11,7 +12,8 @@ struct KeyImport: AsyncParsableCommand, TakesBytes {
         abstract: "Set keys from lines of standard input, or copy them from a running etcd.",
         discussion: """
             With -, existing keys get the new value; keys that are not in the input are kept. The lines are applied in \
-            order, in batches. After a failure, import the same lines again: that is safe.
+            order, in batches. After a failure, import the same lines again: that is safe. Lines have no leases: \
+            the command says how many keys have lost theirs.
 
             With --etcd, all keys of an etcd cluster (3.4 or newer) are copied with their leases, and then its changes, \
             in their order, until you press Ctrl-C. Before the end all keys are compared once more:
@@ -20,6 +22,8 @@ struct KeyImport: AsyncParsableCommand, TakesBytes {
               2. raft kv import --etcd https://a.example:2379
               3. When every change is copied, stop the programs that write to etcd, and press Ctrl-C.
               4. When the command has ended, start the programs with the addresses of this cluster.
+
+            If etcd comes back with older or other data, the command ends and removes nothing.
 
             Write nothing to the copied keys here before the command has ended: it would be overwritten. After an \
             interruption, run it again with --replace; only what differs is written. Revisions and versions of keys are \
@@ -96,10 +100,27 @@ struct KeyImport: AsyncParsableCommand, TakesBytes {
                 count += batch.count
             }
             var lines = LineReader()
-            while let line = try lines.next() {
-                number += 1
-                guard let (key, value) = try KeyLines.parse(line, number: number) else { continue }
-                if let full = batches.add(key, value) { try await put(full) }
+            var leasedCount = 0
+            defer {
+                if leasedCount > 0 {
+                    Console.error(
+                        "\(leasedCount) keys had a lease, and have none here, so they never expire; `raft kv import --etcd` copies leases"
+                    )
+                }
+            }
+            while true {
+                let parsed: KeyLines.Line?
+                do throws(Failure) {
+                    guard let line = try lines.next() else { break }
+                    number += 1
+                    parsed = try KeyLines.parse(line, number: number)
+                } catch {
+                    try await put(batches.take())
+                    throw error
+                }
+                guard let parsed else { continue }
+                if parsed.hasLease { leasedCount += 1 }
+                if let full = batches.add(parsed.key, parsed.value) { try await put(full) }
             }
             try await put(batches.take())
             return count
@@ -119,7 +140,9 @@ struct KeyImport: AsyncParsableCommand, TakesBytes {
         settings.limits.maximumValueBytes = maxValueBytes
         settings.timeout = options.timeout.duration
         try await options.withClient(.client, usesSessions: true, forwarding: forwarding, saysWaiting: false) {
-            [settings] client, _ in
+            [settings] client, context in
+            var settings = settings
+            settings.ownClusterID = EtcdHeader.clusterID(of: context.cluster)
             let job = EtcdImport(
                 from: source, to: ClusterTarget(client: client), settings, clock: client.clock
             ) { Console.error($0) }

@@ -54,7 +54,8 @@ struct LeaseKeepAlive: AsyncParsableCommand {
         commandName: "keep-alive",
         abstract: "Keep a lease alive until this program is stopped.",
         discussion: """
-            Renews the lease three times within its time. The exit code is 3 if the lease has ended. A node that is not the \
+            Renews the lease three times within its time. After an error it tries again until that time is over. \
+            The exit code is 3 if the lease has ended. A node that is not the \
             leader always forwards the request, even without --forward.
 
             \(Failure.exitCodeHelp)
@@ -67,13 +68,24 @@ struct LeaseKeepAlive: AsyncParsableCommand {
 
     func run() async throws {
         try await options.withClient(.client, forwarding: forwarding, saysWaiting: false) { client, _ in
+            // Until when the lease lasts at least. An error is not final before that.
+            var end: ContinuousClock.Instant?
             while true {
-                guard let time = try await client.keepLeaseAlive(lease) else {
-                    throw Failure(.absent, "there is no lease \(lease)")
+                let sent = ContinuousClock.now
+                do throws(RaftClientError) {
+                    guard let time = try await client.keepLeaseAlive(lease) else { break }
+                    end = sent + time
+                } catch {
+                    guard let end, ContinuousClock.now < end else { throw error }
+                    Console.error("\(error.message); trying again")
+                    try await Task.sleep(for: .milliseconds(500))
+                    continue
                 }
+                let time = (end ?? sent) - sent
                 if once { return try Console.out("\(time.formatted)\n", orExitWith: .unwritten) }
                 try await Task.sleep(for: time / 3)
             }
+            throw Failure(.absent, "there is no lease \(lease)")
         }
     }
 }

@@ -153,7 +153,7 @@ struct NodeArgument: Hashable {
 /// The name of a zone on the command line.
 enum ZoneArgument {
     static func parse(_ text: String) throws(ArgumentProblem) -> String {
-        if let reason = ClusterConfiguration.fault(ofZone: text) { throw ArgumentProblem(reason) }
+        if let reason = MemberText.fault(ofZone: text) { throw ArgumentProblem(reason) }
         return text
     }
 }

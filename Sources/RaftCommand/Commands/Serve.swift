@@ -13,7 +13,7 @@ struct Serve: AsyncParsableCommand {
             needs --join. Later starts need neither: the node finds the members in its data directory.
 
             The certificate, key, authorities and revocation lists are reloaded when their files change, and on SIGHUP. No \
-            restart is needed.
+            restart is needed. SIGHUP also opens the file of --trace again.
 
             The log is written to standard error.
 
@@ -49,6 +49,7 @@ struct Serve: AsyncParsableCommand {
             for await signal in signals.events {
                 guard signal != .hangUp else {
                     service.reloadCertificates("SIGHUP")
+                    service.reopenTraces()
                     continue
                 }
                 logger.notice("stopping: \(signal)")

@@ -88,7 +88,9 @@ struct SnapshotSave: AsyncParsableCommand {
         let status = try await Status.gather(client, context)
         guard let leader = status.nodes.first(where: { $0.id == status.leader && $0.status?.role == "leader" }) else {
             throw RaftClientError(
-                .unavailable, "there is no leader; wait for one, or save the state of one node with --endpoint")
+                .unavailable,
+                "\(status.leader.map { "node \($0) leads, but does not answer this client" } ?? "there is no leader"); wait for one, or save the state of one node with --endpoint"
+            )
         }
         return leader.address
     }

@@ -48,7 +48,15 @@ struct Status: AsyncParsableCommand {
             throw RaftClientError(
                 isRefused ? .notAuthorized : .unavailable, errors.map(\.message).joined(separator: "; "))
         }
-        return ClusterStatus(cluster: context.cluster, answers: answers)
+        let status = ClusterStatus(cluster: context.cluster, answers: answers)
+        guard status.leading == nil, answers.contains(where: { (try? $0.result.get())?.leader != nil }) else {
+            return status
+        }
+        // While this client waited for the leader, its followers may have given it up.
+        let again = await ask(client, status.nodes.compactMap(\.answeredAt), timeout: timeout)
+        return ClusterStatus(
+            cluster: context.cluster, answers: answers.map { old in again.first { $0.endpoint == old.endpoint } ?? old }
+        )
     }
 
     /// Asks the endpoints concurrently. The answers are in their order.

@@ -65,6 +65,9 @@ extension EtcdImport {
         while !comparison.isComplete {
             if let start = comparison.sourceStart {
                 let page = try await pages.read(from: start, connection, timeout: settings.pageTimeout)
+                // A proxy may keep the connection while etcd behind it changes.
+                if start == settings.range.from { _ = try await newestRevision(connection) }
+                state.withLock { $0.history.note(page.entries, at: pages.revision) }
                 let entries = try page.entries.filter(accepts)
                 summary.keyCount += entries.count
                 summary.skippedCount += page.entries.count - entries.count

@@ -33,6 +33,9 @@ extension EtcdImport {
             var (applied, told) = (Int64(0), Int64(0))
             for update in try await watch.next() {
                 try check(update)
+                state.withLock { state in
+                    state.history.note(update.events.filter { !$0.isDeletion }.map(\.entry), at: update.revision)
+                }
                 for revision in events.add(update) {
                     full += batches.add(try changes(revision))
                     applied = revision.number

@@ -20,6 +20,8 @@ final class EtcdImport: Sendable {
         /// Whether to end when all changes are copied, without ``EtcdImport/stop()``.
         var endsWhenCaughtUp = false
         var limits = ImportLimits()
+        /// The id that the target has in etcd's protocol.
+        var ownClusterID: UInt64?
         /// The timeout of a call to etcd.
         var timeout: Duration = .seconds(5)
         /// The timeout of a call that returns many keys.
@@ -61,6 +63,7 @@ final class EtcdImport: Sendable {
         /// The newest revision for which etcd says that the watch has everything.
         var toldRevision: Int64 = 0
         var dividedCount = 0
+        var history = SourceHistory()
     }
 
     let source: EtcdClient
@@ -103,6 +106,8 @@ final class EtcdImport: Sendable {
     static let continuation = "run the same command with --replace to continue"
 
     func run() async throws -> Summary {
+        // First, because the next refusal advises --replace.
+        if settings.ownClusterID != nil { try await connected { _ in } }
         try await checkTarget()
         var isLast = false
         while true {
@@ -152,11 +157,12 @@ final class EtcdImport: Sendable {
             var isConnected = false
             do {
                 let connection = try await source.connect { connection throws(RPCStatus) in
-                    _ = try await self.newestRevision(connection)
+                    _ = try await self.probe(connection)
                 }
                 defer { connection.close() }
                 isConnected = true
                 state.withLock { $0.hasConnected = true }
+                try await checkSource(connection)
                 return try await body(connection)
             } catch let error as RPCStatus {
                 try Task.checkCancellation()
@@ -167,11 +173,11 @@ final class EtcdImport: Sendable {
         }
     }
 
-    /// The newest revision of etcd, read with a quorum.
-    func newestRevision(_ connection: EtcdConnection) async throws(RPCStatus) -> Int64 {
+    /// A cheap read with a quorum, for its header.
+    func probe(_ connection: EtcdConnection) async throws(RPCStatus) -> EtcdRangeResponse {
         // A user may be allowed to read nothing but the range.
         let first = settings.range.from.isEmpty ? [0] : settings.range.from
-        return try await connection.range(.single(first), keysOnly: true, timeout: settings.timeout).revision
+        return try await connection.range(.single(first), keysOnly: true, timeout: settings.timeout)
     }
 }
 

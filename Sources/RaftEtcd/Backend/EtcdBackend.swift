@@ -93,6 +93,12 @@ package struct EtcdHeader: Hashable, Sendable {
     /// The revision that the answer reflects.
     package var revision: Int64
     package var term: UInt64
+
+    /// The id of one of our clusters: the same number on every member (FNV-1a).
+    package static func clusterID(of name: String) -> UInt64 {
+        name.utf8.reduce(0xCBF2_9CE4_8422_2325) { ($0 ^ UInt64($1)) &* 0x100_0000_01B3 }
+    }
+
     package init(clusterID: UInt64, memberID: UInt64, revision: Int64, term: UInt64) {
         self.clusterID = clusterID
         self.memberID = memberID

@@ -87,6 +87,8 @@ package struct EtcdRangeResponse: Hashable, Sendable {
     package var hasMore: Bool
     /// The number of keys in the range, whatever the limit and the bounds for revisions are.
     package var count: Int64
+    /// The cluster that has answered. Set only by our client.
+    package var clusterID: UInt64 = 0
     package init(revision: Int64, entries: [EtcdKeyValue], hasMore: Bool = false, count: Int64) {
         self.revision = revision
         self.entries = entries

@@ -35,7 +35,11 @@ extension EtcdConnection {
         var response = EtcdRangeResponse(revision: 0, entries: [], count: 0)
         try Self.forEachField(of: bytes[...]) { number, value throws(RPCStatus) in
             switch (number, value) {
-            case (1, .bytes(let header)): response.revision = try Self.revision(header)
+            case (1, .bytes(let header)):
+                response.revision = try Self.revision(header)
+                try Self.forEachField(of: header) { number, value in
+                    if number == 1, case .varint(let id) = value { response.clusterID = id }
+                }
             case (2, .bytes(let entry)): response.entries.append(try EtcdKeyValue(decoding: entry))
             case (3, .varint(let flag)): response.hasMore = flag != 0
             case (4, .varint(let count)): response.count = Int64(bitPattern: count)

@@ -94,7 +94,8 @@ extension EtcdStore {
     /// The address in the only URL of a member.
     private static func address(_ urls: [String]) -> String? {
         guard urls.count == 1, let url = urls.first, url.hasPrefix("https://") else { return nil }
-        return String(url.dropFirst("https://".count))
+        let address = String(url.dropFirst("https://".count))
+        return MemberText.fault(ofAddress: address) == nil ? address : nil
     }
 
     func status(for caller: EtcdCaller, answer: @escaping Answer<EtcdStatus>) {

@@ -48,8 +48,7 @@ final class EtcdStore: EtcdBackend {
         self.maximumValueBytes = maximumValueBytes
         self.eventLoop = eventLoop
         self.callLeader = callLeader
-        // The same number on every member (FNV-1a).
-        clusterID = cluster.utf8.reduce(0xCBF2_9CE4_8422_2325) { ($0 ^ UInt64($1)) &* 0x100_0000_01B3 }
+        clusterID = EtcdHeader.clusterID(of: cluster)
     }
 
     var header: EtcdHeader {

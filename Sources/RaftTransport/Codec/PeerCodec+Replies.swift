@@ -138,8 +138,10 @@ extension PeerCodec {
                         outcome: outcome))
             case RAFT__PEER__V1__PEER_REPLY__BODY_HEARTBEAT:
                 guard let body = envelope.pointee.heartbeat?.pointee else { throw refuse("no body") }
-                let zone = ProtobufCodec.string(body.zone)
+                var zone = ProtobufCodec.string(body.zone)
                 guard zone.isEmpty || ClusterConfiguration.fault(ofZone: zone) == nil else { throw refuse("zone") }
+                // An earlier release allows more names. Its member works, but its zone is not recorded.
+                if !zone.isEmpty, MemberText.fault(ofZone: zone) != nil { zone = "" }
                 var reply = HeartbeatReply(
                     term: Term(body.term), stream: StreamID(rawValue: body.stream), round: body.round,
                     isRejected: body.is_rejected != 0, mark: body.mark, isFull: body.is_full != 0,

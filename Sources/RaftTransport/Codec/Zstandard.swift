@@ -1,4 +1,5 @@
 internal import Glibc
+package import Raft
 
 /// Compresses entries for long ways, with the system's libzstd. It is opened at run time, so that nobody needs it to build or
 /// to run a node; without it, entries are sent as they are.
@@ -71,5 +72,13 @@ struct CompressionGauge: Sendable {
         nextSkips = hasSaved ? 8 : min(nextSkips * 2, 256)
         skips = hasSaved ? 0 : nextSkips
         skippedBytes = 0
+    }
+}
+
+extension TLSTransport {
+    /// Says that a node with these settings would compress, but cannot; nil otherwise.
+    package static func warning(for settings: Configuration) -> String? {
+        guard settings.compressesForDistantMembers, Zstandard.shared == nil else { return nil }
+        return "libzstd.so.1 was not found, so nothing is compressed for distant members; install libzstd1"
     }
 }

@@ -104,6 +104,7 @@ public final class RPCConnection: Sendable {
     package func call(
         _ method: Method, _ request: [UInt8], timeout: Duration, endsInDoubt: Bool
     ) async throws(RPCStatus) -> [UInt8] {
+        guard !Task.isCancelled else { throw RPCStatus(.cancelled, "the caller cancelled", wasSent: false) }
         let call = ClientCall(method, request, deadline: .now() + timeout.timeAmount, endsInDoubt: endsInDoubt)
         let result = await withTaskCancellationHandler {
             // An unchecked continuation saves one allocation per call. `ClientCall` completes each call exactly once.

@@ -89,6 +89,12 @@ public final class TLSContext: Sendable {
         return try result.get()
     }
 
+    /// Reloads the files if they have changed. If they cannot be used, for example while they are replaced, the earlier
+    /// ones stay in use.
+    package func reloadIfChanged() {
+        if files.all.map({ FileStamp($0) }) != current.stamps { _ = try? reload() }
+    }
+
     /// The wall-clock time that certificates are checked against, in seconds since 1970-01-01 UTC.
     public static var now: Int64 { UTC.now }
 

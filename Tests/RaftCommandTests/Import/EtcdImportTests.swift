@@ -205,6 +205,34 @@ struct EtcdImportTests {
         }
     }
 
+    @Test("An etcd that comes back with another history ends the import, which removes nothing", arguments: [0, 9])
+    func wentBack(newChangeCount: Int) async throws {
+        try await withLab { lab in
+            for value in ["1", "2", "3"] { lab.etcd.commit(["a": value, "b": value]) }
+            let job = try lab.job()
+            let running = Task { try await job.run() }
+            try await lab.untilReported("every change of etcd is copied")
+            lab.etcd.state.withLock { state in
+                (state.events, state.revision, state.watches) = ([], 1, [])
+                for _ in 0..<newChangeCount { state.commit(["z": "0"]) }
+            }
+            lab.etcd.dropConnections()
+            let failure = await #expect(throws: Failure.self) { try await running.value }
+            #expect(failure?.message.contains("it has lost data") == true)
+            #expect(lab.target.keys == ["a": "3", "b": "3"])
+        }
+    }
+
+    @Test("An import from the cluster itself is refused")
+    func itself() async throws {
+        try await withLab { lab in
+            var settings = EtcdImport.Settings()
+            settings.ownClusterID = 1
+            let failure = await #expect(throws: Failure.self) { try await lab.job(settings).run() }
+            #expect(failure?.message.hasPrefix("--etcd names this cluster itself") == true)
+        }
+    }
+
     @Test("A later change that cannot be copied ends the import with the reason")
     func laterFailure() async throws {
         try await withLab { lab in

@@ -118,12 +118,24 @@ extension LeaderRules {
             let copies = DataCopies(configuration, progress, state)
             // An earlier leader may have acknowledged everything before this term.
             status.copies = copies.status(through: max(state.commitIndex, openingIndex.previous))
+            for at in progress.indices { status.peers[at].stall = stall(of: progress[at], copies, state) }
             status.failureTolerance = failureTolerance(configuration, copies, status.copies, state)
         }
         status.comparedIndex = states.comparedIndex
         if !states.differing.isEmpty || !status.differingMembers.isEmpty {
             status.differingMembers = states.differing.filter { state.membership.current?.contains($0) == true }
         }
+    }
+
+    /// Why a peer that answers does not catch up; nil if it does, or if the status has another field for the reason.
+    private func stall(of peer: Progress, _ copies: DataCopies, _ state: borrowing NodeState) -> String? {
+        if isStranded(peer, state) {
+            return "needs a snapshot, and the leader cannot make one: \(state.snapshots.failures.reason)"
+        }
+        guard peer.stream != nil, peer.isFull != true, !peer.isIncompatible, !peer.isWitness,
+            !copies.isSilent(peer.peer), copies.isAbsent(peer.peer)
+        else { return nil }
+        return "has stored nothing for \((state.now - peer.presence.advancedAt).components.seconds) s; see its log"
     }
 
     /// Whether a write was committed with fewer copies than a report shows. That must not wait for the next heartbeat.
@@ -158,10 +170,14 @@ extension LeaderRules {
         _ configuration: ClusterConfiguration, _ copies: DataCopies, _ shown: CopyStatus?, _ state: borrowing NodeState
     ) -> Int? {
         let (me, hasRoom) = (state.me, state.logShortage == nil)
+        let stalled = progress.filter { stall(of: $0, copies, state) != nil }.map(\.peer)
         func answers(_ id: NodeID) -> Bool {
             if id == me { return hasRoom }
             return !copies.isSilent(id)
-                && progress.contains { $0.peer == id && $0.stream != nil && $0.isFull != true && !$0.isIncompatible }
+                && progress.contains { peer in
+                    peer.peer == id && peer.stream != nil && peer.isFull != true && !peer.isIncompatible
+                        && !stalled.contains(id)
+                }
         }
         var spare = configuration.voterSets.map { $0.count(where: answers) - VoterQuorum.majority(of: $0.count) }
         if let shown { spare.append(shown.holders.count(where: answers) - 1) }

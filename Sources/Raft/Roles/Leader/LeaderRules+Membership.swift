@@ -90,6 +90,7 @@ extension LeaderRules {
     }
 
     private func refusal(of order: PendingMembershipChange, _ state: borrowing NodeState) -> RaftError? {
+        if let refusal = order.request.refusalOfText(needsPorts: state.settings.needsPorts) { return refusal }
         if let transfer {
             return RaftError(
                 .notLeader, "node \(state.me) is transferring leadership to node \(transfer.target); try again there",

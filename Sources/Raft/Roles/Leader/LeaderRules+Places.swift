@@ -25,7 +25,9 @@ extension LeaderRules {
         }
         // As long as nothing needs the next version, an older release can still be started.
         func placing(_ members: [ClusterConfiguration.Member]) -> ClusterConfiguration? {
-            guard !policy.isSameExceptForVersion(as: configuration.policy) || members != configuration.members
+            guard
+                !policy.isSameExceptForVersion(as: configuration.policy) || members != configuration.members
+                    || policy.version > max(configuration.policy.version, .places)
             else { return nil }
             return MembershipChange.placing(members, policy, in: bound(configuration, state))
         }

@@ -36,6 +36,15 @@ extension LeaderRules {
         return slowest
     }
 
+    /// Whether a peer needs a snapshot, and this leader has failed to replace its unreadable one.
+    func isStranded(_ peer: Progress, _ state: borrowing NodeState) -> Bool {
+        guard state.snapshots.damaged != nil, state.snapshots.failures.count > 0, peer.stream != nil else {
+            return false
+        }
+        if case .snapshot = peer.state { return true }
+        return peer.nextIndex <= state.log.purged.index
+    }
+
     /// Sends a snapshot because the peer's next entry was purged. If a newer one is being built, waits for that
     /// instead.
     mutating func sendSnapshot(

@@ -31,6 +31,7 @@ extension LeaderRules {
             case .isPreferred: ", which is preferred as leader"
             case .isFull: ", which has room for more entries"
             case .lacksZones: ", which reaches enough zones for the copies of each write"
+            case .lacksSnapshot: ", because this node cannot make a snapshot for a member that needs one"
             case .differs: ", because the state of this node differs from that of most members"
             }
         effects.info("term \(state.currentTerm): transferring leadership to node \(target)\(reason)")
@@ -170,6 +171,13 @@ extension LeaderRules {
             if !isWaiting { passIfPossible(.differs, includesNever: true, state, &effects) { $0.isFull != true } }
             return
         }
+        // Not at once after an election: if no member can make one, leadership would never rest.
+        if state.snapshots.failures.count > 1, !isWaiting, progress.contains(where: { isStranded($0, state) }),
+            state.now - leadership.since >= state.timing.electionTimeout.upperBound * 5
+        {
+            passIfPossible(.lacksSnapshot, includesNever: true, state, &effects) { $0.isFull != true }
+            if transfer != nil { return }
+        }
         switch state.preference {
         case .preferred: return
         case .never:
@@ -244,7 +252,7 @@ extension LeaderRules {
         state.settings.reached(.transferFailed)
         state.settings.reached(.transferTimedOut)
         switch failed.cause {
-        case .neverLeads, .isPreferred, .isFull, .lacksZones, .differs: leadership.failedAt = state.now
+        case .neverLeads, .isPreferred, .isFull, .lacksZones, .differs, .lacksSnapshot: leadership.failedAt = state.now
         case .asked, .stopping: break
         }
         let lag = position(of: failed.target).map { progress[$0].lag(behind: state.log.last.index) } ?? 0

@@ -22,6 +22,9 @@ extension LeaderRules {
     ) {
         guard let common = commonVersions(configuration, state) else { return }
         policy.version = max(policy.version, common.cluster)
+        if state.settings.dataForm?.isNeeded != true {
+            policy.version = min(policy.version, max(configuration.policy.version, .places))
+        }
         // The first version has no place for it.
         guard policy.version >= .places else { return }
         policy.applicationVersion = max(policy.applicationVersion, common.application)

@@ -139,6 +139,8 @@ struct LeaderRules: RoleRules {
         case .transfer(let target, let call):
             beginTransfer(to: target, call, state, &effects)
         case .changeMembership(let order):
+            // A sole member may have written what needs the next version.
+            if progress.isEmpty, state.settings.dataForm?.isNeeded == true { adaptToPlaces(&state, &effects) }
             changeMembership(order, &state, &effects)
         case .awaitCopies(let zones, let call):
             copies.append((max(state.commitIndex, openingIndex), zones, call))

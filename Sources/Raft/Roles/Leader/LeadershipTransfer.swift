@@ -15,6 +15,8 @@ struct LeadershipTransfer: Sendable {
         case lacksZones
         /// This node's state differs from that of most members.
         case differs
+        /// This node cannot make the snapshot that a member needs.
+        case lacksSnapshot
     }
 
     let target: NodeID

@@ -1,10 +1,9 @@
 import Raft
+import RaftStorage
 import Testing
 
-@testable import RaftServer
-
 @Suite("Checks of the member list at startup")
-struct StartupChecksTests {
+struct MemberListChecksTests {
     private func members(_ addresses: String...) throws -> ClusterConfiguration {
         try ClusterConfiguration(
             voters: addresses.enumerated().map { .init(id: NodeID(UInt64($0.offset + 1)), address: $0.element) })
@@ -14,23 +13,27 @@ struct StartupChecksTests {
         configurations.enumerated().map { (LogID(term: 0, index: LogIndex(UInt64($0.offset + 1))), $0.element.encoded) }
     }
 
+    private func start(_ members: ClusterConfiguration?) -> NodeStart {
+        NodeStart(Configuration(id: 1), in: "data", .refuse, members: members, by: .server)
+    }
+
     @Test("The given list may be the first one, the newest one or missing")
     func agreeing() throws {
         let first = try members("a:1", "b:1")
         let newest = try members("a:1", "b:1", "c:1")
         for given in [first, newest, nil] {
-            let found = try StartupChecks.newAddresses(given, stored(first, members("a:1"), newest), "data")
+            let found = try start(given).newAddresses(stored(first, members("a:1"), newest))
             #expect(found.addresses.isEmpty)
         }
-        #expect(try StartupChecks.newAddresses(first, [], "data").addresses.isEmpty)
+        #expect(try start(first).newAddresses([]).addresses.isEmpty)
     }
 
     @Test("New addresses of the same members are tried; the first list's addresses are marked as old")
     func moved() throws {
         let (first, newest) = (try members("a:1", "b:1"), try members("a:2", "b:1"))
-        let found = try StartupChecks.newAddresses(members("a:3", "b:3"), stored(first, newest), "data")
+        let found = try start(members("a:3", "b:3")).newAddresses(stored(first, newest))
         #expect(found.addresses == [1: "a:3", 2: "b:3"] && !found.areOld)
-        let old = try StartupChecks.newAddresses(first, stored(first, newest), "data")
+        let old = try start(first).newAddresses(stored(first, newest))
         #expect(old.addresses == [1: "a:1"] && old.areOld)
     }
 
@@ -38,7 +41,7 @@ struct StartupChecksTests {
     func contradicting() throws {
         let first = try members("a:1", "b:1")
         for given in [try members("a:1"), try members("a:1", "b:1", "c:1")] {
-            let error = #expect(throws: RaftError.self) { try StartupChecks.newAddresses(given, stored(first), "data") }
+            let error = #expect(throws: RaftError.self) { try start(given).newAddresses(stored(first)) }
             #expect(error?.code == .invalidConfiguration)
             #expect(error?.message.contains("data holds a cluster of 1=a:1,2=b:1; leave the list out") == true)
         }
@@ -49,12 +52,11 @@ struct StartupChecksTests {
 struct PlaceChecksTests {
     private let incarnation = Incarnation(rawValue: 7)
 
-    private func configuration(zone: String? = nil, isWitness: Bool = false) -> ServerConfiguration {
-        var configuration = ServerConfiguration(
-            id: 2, cluster: "test", listen: "b:1", data: "data", certificate: "c", key: "k", ca: "ca")
+    private func start(zone: String? = nil, isWitness: Bool = false) -> NodeStart {
+        var configuration = Configuration(id: 2)
         configuration.zone = zone
         configuration.isWitness = isWitness
-        return configuration
+        return NodeStart(configuration, in: "data", .refuse, members: nil, by: .server)
     }
 
     /// The members with node 2 as `member`.
@@ -70,30 +72,30 @@ struct PlaceChecksTests {
     func voterAsWitness() throws {
         let voter = ClusterConfiguration.Member(id: 2, address: "b:1", incarnation: incarnation)
         let error = #expect(throws: RaftError.self) {
-            try StartupChecks.witness(configuration(isWitness: true), incarnation, in: members(voter))
+            try start(isWitness: true).checkWitness(incarnation, in: members(voter))
         }
         #expect(error?.message.contains("node 2 is a voter with data") == true)
         #expect(error?.message.contains("start it without --witness") == true)
-        try StartupChecks.witness(configuration(), incarnation, in: members(voter))
+        try start().checkWitness(incarnation, in: members(voter))
     }
 
     @Test("A witness starts again, also before the cluster has recorded that it is one")
     func witness() throws {
-        let witness = configuration(isWitness: true)
+        let witness = start(isWitness: true)
         var member = ClusterConfiguration.Member(id: 2, address: "b:1", incarnation: incarnation, isWitness: true)
-        try StartupChecks.witness(witness, incarnation, in: members(member))
+        try witness.checkWitness(incarnation, in: members(member))
         member.isWitness = false
-        try StartupChecks.witness(witness, incarnation, in: members(member, isVoter: false))
-        try StartupChecks.witness(witness, incarnation, in: members(member, version: .first))
-        try StartupChecks.witness(witness, incarnation, in: members(.init(id: 2, address: "b:1")))
-        try StartupChecks.witness(witness, incarnation, in: nil)
+        try witness.checkWitness(incarnation, in: members(member, isVoter: false))
+        try witness.checkWitness(incarnation, in: members(member, version: .first))
+        try witness.checkWitness(incarnation, in: members(.init(id: 2, address: "b:1")))
+        try witness.checkWitness(incarnation, in: nil)
     }
 
     @Test("A zone other than the recorded one is reported with the command that changes it")
     func zone() throws {
         let recorded = try members(.init(id: 2, address: "b:1", zone: "berlin"))
         func warnings(_ zone: String?, _ members: ClusterConfiguration?) -> [String] {
-            StartupChecks.warnings(configuration(zone: zone), incarnation, in: members)
+            start(zone: zone).warnings(incarnation, in: members)
         }
         #expect(warnings("paris", recorded).count == 1)
         #expect(warnings("paris", recorded).first?.contains("`raft member zone 2 paris`") == true)
@@ -106,8 +108,8 @@ struct PlaceChecksTests {
         let members = try ClusterConfiguration(
             voterSets: [[1]], members: [.init(id: 1, address: "a:1")],
             removed: [.init(id: 2, incarnation: incarnation)])
-        let warnings = StartupChecks.warnings(configuration(zone: "paris"), incarnation, in: members)
+        let warnings = start(zone: "paris").warnings(incarnation, in: members)
         #expect(warnings.count == 1 && warnings.first?.hasPrefix("node 2 was removed from the cluster") == true)
-        #expect(StartupChecks.warnings(configuration(), Incarnation(rawValue: 8), in: members) == [])
+        #expect(start().warnings(Incarnation(rawValue: 8), in: members) == [])
     }
 }

@@ -1,0 +1,33 @@
+internal import Raft
+
+extension LocalProperties where Machine: Codable {
+    /// Finds the properties that coding loses, by decoding the initial value twice.
+    ///
+    /// A property is put back only while the decoder gives it the same value for every state. So a cache that `init(from:)`
+    /// builds from the state is left alone.
+    init(uncodedIn initial: Machine) {
+        guard let item = try? ItemEncoder.item(of: initial, refusesNaN: false), case .map(let entries) = item,
+            let first = try? ItemDecoder.value(Machine.self, of: item),
+            let second = try? ItemDecoder.value(Machine.self, of: item)
+        else {
+            self.init()
+            return
+        }
+        var lost: [StoredProperty<Machine>] = []
+        var warnings: [String] = []
+        for property in StoredProperty<Machine>.all where !entries.contains(where: { $0.key == property.name }) {
+            if property.isStrong, property.isSame(first, second) {
+                if !property.isSame(initial, first) { lost.append(property) }
+            } else if !(property.type is any Encodable.Type) {
+                warnings.append(
+                    "\(Machine.self).\(property.name) seems not to be coded, so restoring a snapshot resets it; implement localProperties() to keep it, or to say that it need not be kept"
+                )
+            }
+        }
+        let setters = lost.map { ($0, $0.setter(toValueIn: initial)) }
+        self.init { restored in
+            for (property, set) in setters where property.isSame(restored, first) { set(&restored) }
+        }
+        self.warnings = warnings
+    }
+}

@@ -1,0 +1,212 @@
+package import Raft
+
+/// The checks before a node starts, for `raft serve` and for programs that embed one. A check that refuses changes nothing,
+/// and its error says what is wrong and what to do.
+package struct NodeStart {
+    /// What the node does if its directory is empty.
+    package enum Origin {
+        case bootstrap, join, refuse
+    }
+
+    /// Who starts the node. That decides how messages name the settings.
+    package enum Host {
+        case server, program
+    }
+
+    /// A line for the log.
+    package struct Note {
+        package let text: String
+        package let isWarning: Bool
+
+        static func notice(_ text: String) -> Note { Note(text: text, isWarning: false) }
+        static func warning(_ text: String) -> Note { Note(text: text, isWarning: true) }
+    }
+
+    private let path: String
+    private let origin: Origin
+    /// The members that the operator has given, if any.
+    private let members: ClusterConfiguration?
+    private let host: Host
+    /// The node's settings. ``check(_:_:)`` adds what the directory says.
+    package private(set) var settings: Configuration
+    /// The newest snapshot, after ``check(_:_:)``.
+    package private(set) var snapshot: SnapshotManifest?
+
+    private var id: NodeID { settings.id }
+    private var mark: StartedMark { StartedMark(beside: path, cluster: settings.cluster, node: id) }
+    private var hadData: String { "node \(id) has had data there, as \(mark.path) says" }
+    private var join: String { host == .server ? "--join" : "members: .join" }
+
+    package init(
+        _ settings: Configuration, in path: String, _ origin: Origin, members: ClusterConfiguration?, by host: Host
+    ) {
+        self.settings = settings
+        self.settings.needsPorts = true
+        self.path = path
+        self.origin = origin
+        self.members = members
+        self.host = host
+    }
+
+    // MARK: Before the directory is opened
+
+    /// Decides whether to open or create the data directory.
+    ///
+    /// - Throws: if it belongs to something else, or if it is empty and this cannot be a first start.
+    package func directoryMode() throws(RaftError) -> DataDirectory.Mode {
+        guard case .empty = try DataDirectory.contents(of: path) else { return .existing }
+        let remedy =
+            "correct \(host == .server ? "--data" : "the path") or mount its disk. If the data is lost, remove the member, and add it again with \(join)"
+        switch origin {
+        case .join: return .create
+        case .refuse:
+            throw RaftError(
+                .wrongDirectory,
+                "there is no data in \(path). If this node had data, \(remedy). \(host == .server ? "Use --bootstrap" : "Name the initial members") only for a cluster that has never run"
+            )
+        case .bootstrap:
+            try checkInitialMembers()
+            // A node that has lost its disk has also lost its vote and the entries that it acknowledged. If it starts as new
+            // under its old id, it can elect a leader without committed entries.
+            // The server only warns: an operator asks for --bootstrap, and scripts begin new clusters at the same paths.
+            guard host == .program, try mark.isThere() else { return .create }
+            throw RaftError(
+                .wrongDirectory,
+                "there is no data in \(path), but \(hadData); \(remedy). To begin a new cluster with all members empty, remove \(mark.path) on each of them first"
+            )
+        }
+    }
+
+    private func checkInitialMembers() throws(RaftError) {
+        guard let members else { return }
+        guard members.isVoter(id) else {
+            throw RaftError(
+                .invalidConfiguration,
+                "node \(id) is not among the initial voters \(members.voters); add it to the list, or start it with \(join)"
+            )
+        }
+        for member in members.members {
+            // Nobody dials a sole member, so its port may be 0.
+            let fault =
+                MemberText.fault(ofAddress: member.address, anyPort: members.members.count == 1)
+                ?? MemberText.fault(ofZone: member.zone)
+            if let fault { throw RaftError(.invalidConfiguration, "initial member \(member.id): \(fault)") }
+        }
+    }
+
+    // MARK: With the directory and its log
+
+    /// Checks the settings against the data, and completes them from it. Then leaves the mark that protects the next start.
+    package mutating func check(_ directory: DataDirectory, _ log: RecoveredLog) throws(RaftError) -> [Note] {
+        var notes = try SnapshotDirectory(directory: directory).takeBack(for: log).map { [Note.notice($0)] } ?? []
+        snapshot = try SnapshotDirectory.inspect(path, verifies: false).lazy.compactMap { try? $0.manifest.get() }.first
+        let newest = try ClusterConfiguration.newest(log.configurations, snapshot: snapshot)
+        let incarnation = directory.identity.incarnation
+        let (addresses, areOld) = try newAddresses(log.configurations, snapshot: snapshot)
+        try checkWitness(incarnation, in: newest)
+        try checkData(incarnation, in: newest, snapshot: snapshot)
+        settings.addresses.merge(addresses) { own, _ in own }
+        settings.addressesAreOld = areOld
+        settings.skippedEntries.formUnion(try directory.skippedEntries())
+        notes += begin(directory)
+        notes += warnings(incarnation, in: newest).map(Note.warning)
+        notes += settings.skippedEntries.sorted { $0.index < $1.index }.map {
+            .warning("entry \($0) is skipped, as set with `raft log skip`; every member must skip it")
+        }
+        guard !addresses.isEmpty, !areOld else { return notes }
+        let list = addresses.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }.joined(separator: ",")
+        let name = host == .server ? "--members" : "members"
+        return notes + [
+            .notice(
+                "\(name) has new addresses that differ from the log: \(list). This node also tries to reach members there. Once they answer, the leader writes the new addresses to the log, and \(name) is no longer needed"
+            )
+        ]
+    }
+
+    /// Leaves the mark, and says what a new directory means.
+    private func begin(_ directory: DataDirectory) -> [Note] {
+        var advice = ""
+        do throws(RaftError) {
+            if origin == .bootstrap, try mark.isThere() { advice = ". The directory was lost or emptied: \(hadData)" }
+            try mark.leave()
+        } catch {
+            advice =
+                ". If this directory is ever lost, that will not be noticed, because \(mark.path) could not be written: \(error)"
+        }
+        guard directory.isNew else { return [] }
+        guard origin == .join else { return [.warning(firstStartWarning + advice)] }
+        return [.notice("made a new data directory \(path); waiting to be added to the cluster\(advice)")]
+    }
+
+    private var firstStartWarning: String {
+        host == .server
+            ? "created a new data directory \(path) (first start). If node \(id) was ever part of this cluster, stop it now: a member that comes back empty must not be bootstrapped again"
+            : "made a new data directory \(path) for a new cluster. If node \(id) was ever part of this cluster, stop it now: it must be removed, and added again with \(join)"
+    }
+
+    /// Checks that a member with data is not started as a witness by mistake. The cluster would record that, and the member
+    /// would get no data from then on, not even after another start with its data.
+    ///
+    /// The cluster records the incarnation of a new member first, so a witness may start again before. Only a restored one
+    /// that is killed between the two records is refused, too, and must be added again.
+    package func checkWitness(_ incarnation: Incarnation, in newest: ClusterConfiguration?) throws(RaftError) {
+        guard settings.isWitness, let newest, newest.policy.version >= .places, newest.isVoter(id),
+            let member = newest.member(id), member.incarnation == incarnation, !member.isWitness
+        else { return }
+        throw RaftError(
+            .invalidConfiguration,
+            "node \(id) is a voter with data, and would keep none as a witness; start it \(host == .server ? "without --witness" : "with its state machine instead of WitnessMachine"). To make it a witness, remove it, and add it again with an empty data directory"
+        )
+    }
+
+    /// Checks that the directory of a witness is not started as that of a member with data.
+    ///
+    /// - Parameter snapshot: the newest one. Of the server's, only that of a witness has no bytes.
+    package func checkData(
+        _ incarnation: Incarnation, in newest: ClusterConfiguration?, snapshot: SnapshotManifest?
+    ) throws(RaftError) {
+        let isRecorded = newest?.member(id).map { $0.isWitness && $0.incarnation == incarnation } ?? false
+        guard !settings.isWitness, isRecorded || (host == .server && snapshot?.byteCount == 0) else { return }
+        throw RaftError(
+            .invalidConfiguration,
+            "node \(id) is a witness of this cluster and has no data; start it with \(host == .server ? "--witness" : "WitnessMachine"), or remove it and add it again with an empty data directory"
+        )
+    }
+
+    /// What an operator should know when a node starts with these settings on the data of this cluster.
+    package func warnings(_ incarnation: Incarnation, in newest: ClusterConfiguration?) -> [String] {
+        guard let newest else { return [] }
+        if newest.isRemoved(id, incarnation) {
+            return [
+                "node \(id) was removed from the cluster, and this is its old data; stop it, or add it again with an empty data directory"
+            ]
+        }
+        guard let wanted = settings.zone, let recorded = newest.zone(of: id), wanted != recorded else { return [] }
+        let (name, remedy) =
+            host == .server
+            ? ("--zone", "run `raft member zone \(id) \(wanted)`") : ("zone", "change it with node.membership")
+        return [
+            "\(name) \(wanted) has no effect, because the cluster has node \(id) in zone \(recorded); \(remedy), or correct \(name)"
+        ]
+    }
+
+    /// Returns the given addresses that differ from those in the log, and whether the given list is the one with which
+    /// the cluster was created. Such a list may be old, for example in a unit file.
+    ///
+    /// - Throws: if the list names neither the current members nor those with which the cluster was created.
+    package func newAddresses(
+        _ stored: [(id: LogID, payload: [UInt8])], snapshot: SnapshotManifest? = nil
+    ) throws(RaftError) -> (addresses: [NodeID: String], areOld: Bool) {
+        guard let members else { return ([:], false) }
+        switch try GivenMembers(members, stored, snapshot: snapshot) {
+        case .fits(let addresses, let areOld): return (addresses, areOld)
+        case .contradicts(let newest):
+            let fact = "says \(members.addressList), but \(path) holds a cluster of \(newest.addressList)"
+            throw RaftError(
+                .invalidConfiguration,
+                host == .server
+                    ? "--members \(fact); leave the list out: it is needed only for the first start. To change the addresses of all members, list exactly the current members"
+                    : "members \(fact). Give the first list or this one. Members come and go by node.membership")
+        }
+    }
+}
