@@ -43,7 +43,7 @@ let clientExample: [Target.Dependency] = [
 /// A program that the released version showed, unchanged. It may use deprecated names, and nothing that is `package`.
 func released(_ name: String, _ dependencies: [Target.Dependency], packageAccess: Bool = false) -> Target {
     .executableTarget(
-        name: "Released\(name)", dependencies: dependencies, path: "Tests/ReleasedPrograms/\(name)",
+        name: "Released\(name)", dependencies: dependencies, path: "Tests/Compatibility/Programs/\(name)",
         packageAccess: packageAccess, swiftSettings: language)
 }
 
@@ -225,19 +225,19 @@ let package = Package(
             swiftSettings: settings),
         // MARK: Examples
         .executableTarget(
-            name: "CounterExample", dependencies: ["Raft"], path: "Sources/Examples/Counter", swiftSettings: settings),
+            name: "CounterExample", dependencies: ["Raft"], path: "Examples/Counter", swiftSettings: settings),
         .executableTarget(
-            name: "LockExample", dependencies: ["Raft"], path: "Sources/Examples/Lock", swiftSettings: settings),
+            name: "LockExample", dependencies: ["Raft"], path: "Examples/Lock", swiftSettings: settings),
         .executableTarget(
-            name: "LedgerExample", dependencies: ["Raft", "RaftStorage"], path: "Sources/Examples/Ledger",
+            name: "LedgerExample", dependencies: ["Raft", "RaftStorage"], path: "Examples/Ledger",
             swiftSettings: settings),
         // The program of Getting started. Like a reader's package, it has the default settings.
         .executableTarget(
             name: "DurableExample",
-            dependencies: ["RaftRuntime"], path: "Sources/Examples/Durable", packageAccess: false),
+            dependencies: ["RaftRuntime"], path: "Examples/Durable", packageAccess: false),
         .systemLibrary(name: "CSQLite", pkgConfig: "sqlite3", providers: [.apt(["libsqlite3-dev"])]),
         .executableTarget(
-            name: "SQLiteExample", dependencies: ["CSQLite", "Raft", "RaftStorage"], path: "Sources/Examples/SQLite",
+            name: "SQLiteExample", dependencies: ["CSQLite", "Raft", "RaftStorage"], path: "Examples/SQLite",
             swiftSettings: settings),
         // Where the other two find a cluster.
         .target(
@@ -246,30 +246,30 @@ let package = Package(
                 "Raft", "RaftClient", "RaftServer", "RaftTransport", .product(name: "Logging", package: "swift-log"),
                 nioPosix,
             ],
-            path: "Sources/Examples/Support", swiftSettings: settings),
+            path: "Examples/Support", swiftSettings: settings),
         .executableTarget(
             name: "DiscoveryExample", dependencies: ["ExamplesSupport", "RaftClient"],
-            path: "Sources/Examples/Discovery", swiftSettings: settings),
+            path: "Examples/Discovery", swiftSettings: settings),
         .executableTarget(
             name: "ElectionExample", dependencies: ["ExamplesSupport", "RaftClient"],
-            path: "Sources/Examples/Election", swiftSettings: settings),
+            path: "Examples/Election", swiftSettings: settings),
         // MARK: Tests
         // How tests share one process and its processors.
-        .target(name: "TestTraits", dependencies: ["Raft"], path: "Tests/TestTraits", swiftSettings: settings),
-        .testTarget(name: "RaftTests", dependencies: ["CChecksum", "Raft", "TestTraits"], swiftSettings: settings),
+        .target(name: "TestSupport", dependencies: ["Raft"], path: "Tests/Support", swiftSettings: settings),
+        .testTarget(name: "RaftTests", dependencies: ["CChecksum", "Raft", "TestSupport"], swiftSettings: settings),
         .testTarget(
             name: "RaftLifecycleTests",
             dependencies: [
-                "Raft", "RaftLifecycle", "TestTraits", .product(name: "Logging", package: "swift-log"),
+                "Raft", "RaftLifecycle", "TestSupport", .product(name: "Logging", package: "swift-log"),
                 serviceLifecycle,
             ],
             swiftSettings: settings),
         .testTarget(
-            name: "RaftCodableTests", dependencies: ["Raft", "RaftCodable", "TestTraits"], swiftSettings: settings),
+            name: "RaftCodableTests", dependencies: ["Raft", "RaftCodable", "TestSupport"], swiftSettings: settings),
         .testTarget(
             name: "RaftRuntimeTests",
             dependencies: [
-                "Raft", "RaftRuntime", "RaftStorage", "RaftTransport", "TestTraits",
+                "Raft", "RaftRuntime", "RaftStorage", "RaftTransport", "TestSupport",
                 .product(name: "Logging", package: "swift-log"),
                 serviceLifecycle,
             ],
@@ -277,49 +277,49 @@ let package = Package(
         .testTarget(
             name: "RaftMetricsTests",
             dependencies: [
-                "Raft", "RaftMetrics", "TestTraits", coreMetrics,
+                "Raft", "RaftMetrics", "TestSupport", coreMetrics,
                 metricsTestKit,
             ],
             swiftSettings: settings),
         .testTarget(
-            name: "RaftTracingTests", dependencies: ["Raft", "RaftTracing", "TestTraits", inMemoryTracing, tracing],
+            name: "RaftTracingTests", dependencies: ["Raft", "RaftTracing", "TestSupport", inMemoryTracing, tracing],
             swiftSettings: settings),
         .testTarget(
             name: "ExamplesTests",
             dependencies: [
                 "CounterExample", "DurableExample", "LedgerExample", "LockExample", "Raft", "RaftSimulation",
-                "SQLiteExample", "TestTraits",
+                "SQLiteExample", "TestSupport",
             ],
             swiftSettings: settings),
         .testTarget(name: "PaperTests", dependencies: ["Raft"], swiftSettings: settings),
-        .testTarget(name: "TidyTests", dependencies: ["TestTraits"], swiftSettings: settings),
+        .testTarget(name: "TidyTests", dependencies: ["TestSupport"], swiftSettings: settings),
         .testTarget(
-            name: "RaftStorageTests", dependencies: ["Raft", "RaftSimulation", "RaftStorage", "TestTraits"],
+            name: "RaftStorageTests", dependencies: ["Raft", "RaftSimulation", "RaftStorage", "TestSupport"],
             swiftSettings: settings),
         .testTarget(
-            name: "RaftSimulationTests", dependencies: ["Raft", "RaftSimulation", "RaftStorage", "TestTraits"],
+            name: "RaftSimulationTests", dependencies: ["Raft", "RaftSimulation", "RaftStorage", "TestSupport"],
             exclude: ["mutants.txt", "seeds.txt"], swiftSettings: settings),
         .testTarget(
             name: "RaftKeyValueSimulationTests",
             dependencies: [
-                "Raft", "RaftKeyValue", "RaftKeyValueModel", "RaftKeyValueSimulation", "RaftSimulation", "TestTraits",
+                "Raft", "RaftKeyValue", "RaftKeyValueModel", "RaftKeyValueSimulation", "RaftSimulation", "TestSupport",
             ],
             swiftSettings: settings),
         .testTarget(
             name: "RaftSimulateCommandTests",
             dependencies: [
-                "RaftSimulateCommand", "RaftSimulation", "TestTraits",
+                "RaftSimulateCommand", "RaftSimulation", "TestSupport",
                 argumentParser,
             ],
             swiftSettings: settings),
         // Runs the texts of Tests/Scenarios.
         .testTarget(
-            name: "ScenarioTests", dependencies: ["RaftSimulation", "TestTraits"], exclude: ["mutants.txt"],
+            name: "ScenarioTests", dependencies: ["RaftSimulation", "TestSupport"], exclude: ["mutants.txt"],
             swiftSettings: settings),
         .testTarget(
             name: "RaftTransportTests",
             dependencies: [
-                "RaftTransport", "Raft", "COpenSSL", "TestTraits",
+                "RaftTransport", "Raft", "COpenSSL", "TestSupport",
                 coreMetrics,
                 .product(name: "Logging", package: "swift-log"),
                 metricsTestKit,
@@ -329,18 +329,18 @@ let package = Package(
             swiftSettings: settings),
         .testTarget(
             name: "RaftKeyValueTests",
-            dependencies: ["CProtobufC", "CRaftProtos", "Raft", "RaftKeyValue", "RaftSimulation", "TestTraits"],
+            dependencies: ["CProtobufC", "CRaftProtos", "Raft", "RaftKeyValue", "RaftSimulation", "TestSupport"],
             swiftSettings: settings),
         .testTarget(
             name: "RaftClientTests",
             dependencies: [
-                "CProtobufC", "CRaftProtos", "Raft", "RaftClient", "RaftKeyValueModel", "RaftTransport", "TestTraits",
+                "CProtobufC", "CRaftProtos", "Raft", "RaftClient", "RaftKeyValueModel", "RaftTransport", "TestSupport",
             ],
             swiftSettings: settings),
         .testTarget(
             name: "RaftEtcdTests",
             dependencies: [
-                "CProtobufC", "CRaftProtos", "Raft", "RaftEtcd", "RaftTransport", "TestTraits",
+                "CProtobufC", "CRaftProtos", "Raft", "RaftEtcd", "RaftTransport", "TestSupport",
                 nioCore, nioEmbedded, nioHPACK, nioHTTP2, nioPosix,
             ],
             swiftSettings: settings),
@@ -348,7 +348,7 @@ let package = Package(
             name: "RaftServerTests",
             dependencies: [
                 "Raft", "RaftClient", "RaftEtcd", "RaftKeyValue", "RaftKeyValueModel", "RaftServer", "RaftStorage",
-                "RaftTransport", "TestTraits", coreMetrics,
+                "RaftTransport", "TestSupport", coreMetrics,
                 .product(name: "Logging", package: "swift-log"),
                 nioCore, nioPosix,
             ],
@@ -357,7 +357,7 @@ let package = Package(
             name: "RaftCommandTests",
             dependencies: [
                 "Raft", "RaftClient", "RaftCommand", "RaftEtcd", "RaftKeyValue", "RaftKeyValueModel", "RaftServer",
-                "RaftTransport", "TestTraits",
+                "RaftTransport", "TestSupport",
                 argumentParser,
                 .product(name: "Logging", package: "swift-log"),
                 nioCore, nioHPACK, nioHTTP2, nioPosix,
@@ -368,7 +368,7 @@ let package = Package(
             name: "CorpusTests",
             dependencies: [
                 "Raft", "RaftClient", "RaftCommand", "RaftEtcd", "RaftKeyValue", "RaftKeyValueModel", "RaftServer",
-                "RaftSimulation", "RaftStorage", "RaftTransport", "TestTraits",
+                "RaftSimulation", "RaftStorage", "RaftTransport", "TestSupport",
                 argumentParser,
                 .product(name: "Logging", package: "swift-log"),
                 nioCore, nioEmbedded,
@@ -389,7 +389,7 @@ let package = Package(
             dependencies: [
                 "Raft", "RaftClient", "RaftKeyValue", "RaftKeyValueModel", "RaftLifecycle", "RaftMetrics", "RaftServer",
                 "RaftSimulation", "RaftStorage", "RaftTransport", "ReleasedElection", "ReleasedSQLite", "CProtobufC",
-                "TestTraits",
+                "TestSupport",
                 .product(name: "Logging", package: "swift-log"), coreMetrics, nioCore, nioPosix, serviceLifecycle,
             ],
             packageAccess: false, swiftSettings: language),
@@ -397,7 +397,7 @@ let package = Package(
         .testTarget(
             name: "IntegrationTests",
             dependencies: [
-                "Raft", "RaftClient", "RaftCommand", "RaftSimulation", "RaftTransport", "TestTraits",
+                "Raft", "RaftClient", "RaftCommand", "RaftSimulation", "RaftTransport", "TestSupport",
                 "CounterExample", "DiscoveryExample", "DurableExample", "ElectionExample", "LedgerExample",
                 "LockExample", "SQLiteExample",
                 "ReleasedCounter", "ReleasedDiscovery", "ReleasedDurable", "ReleasedElection", "ReleasedLedger",

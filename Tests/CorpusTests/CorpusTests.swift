@@ -1,5 +1,5 @@
 import Foundation
-import TestTraits
+import TestSupport
 import Testing
 
 /// Checks a requirement of a target. A violation fails the test, and the remaining inputs still run.
@@ -31,6 +31,6 @@ struct CorpusTests {
         let files = try FileManager.default.contentsOfDirectory(atPath: Self.folder.path()).filter {
             $0.hasSuffix(".txt")
         }
-        #expect(Set(files) == Set(Target.all.map { "\($0.name).txt" }), ".ci/fuzz --keep TARGET writes one")
+        #expect(Set(files) == Set(Target.all.map { "\($0.name).txt" }), ".ci/campaigns/fuzz --keep TARGET writes one")
     }
 }

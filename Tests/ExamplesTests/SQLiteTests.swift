@@ -1,7 +1,7 @@
 import Foundation
 import Raft
 import RaftSimulation
-import TestTraits
+import TestSupport
 import Testing
 
 @testable import SQLiteExample

@@ -1,7 +1,7 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-// One program with every fuzz target, run by .ci/fuzz. It is a separate package because it links with libFuzzer, which
+// One program with every fuzz target, run by .ci/campaigns/fuzz. It is a separate package because it links with libFuzzer, which
 // only that script's flags provide, so that users and tests of swift-raft do not build it.
 
 // The targets count as part of swift-raft, because they use what its modules share only with each other. The compiler knows

@@ -1,5 +1,5 @@
 import Foundation
-import TestTraits
+import TestSupport
 import Testing
 
 /// Regular backups, health checks and `raft top` on real clusters.

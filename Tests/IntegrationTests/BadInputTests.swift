@@ -1,5 +1,5 @@
 import Foundation
-import TestTraits
+import TestSupport
 import Testing
 
 /// Every mistake ends the program at once with one message that says what is wrong, with which values, and what to do.

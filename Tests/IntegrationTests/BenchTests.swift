@@ -1,6 +1,6 @@
 import Foundation
 import RaftSimulation
-import TestTraits
+import TestSupport
 import Testing
 
 @Suite("raft bench", .processes, .serialized, .timeLimit(.minutes(10)))

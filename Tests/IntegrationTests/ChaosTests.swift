@@ -1,8 +1,8 @@
 import Foundation
-import TestTraits
+import TestSupport
 import Testing
 
-/// Tests that `raft chaos` detects faulty nodes. That correct nodes pass is tested by `.ci/chaos`, which needs a
+/// Tests that `raft chaos` detects faulty nodes. That correct nodes pass is tested by `.ci/checks/chaos`, which needs a
 /// machine without other load.
 @Suite("raft chaos", .processes, .serialized, .timeLimit(.minutes(10)))
 struct ChaosTests {

@@ -3,7 +3,7 @@ import NIOPosix
 import Raft
 import RaftClient
 import RaftTransport
-import TestTraits
+import TestSupport
 import Testing
 
 /// Real processes over real mTLS, used as a person would use `raft` in a terminal.

@@ -3,7 +3,7 @@ import NIOPosix
 import Raft
 import RaftClient
 import RaftTransport
-import TestTraits
+import TestSupport
 import Testing
 
 @testable import ElectionExample

@@ -1,10 +1,10 @@
 import Foundation
-import TestTraits
+import TestSupport
 import Testing
 
 @testable import RaftCommand
 
-/// Runs the programs of Sources/Examples as a reader would.
+/// Runs the programs of Examples as a reader would.
 @Suite("The example programs", .processes, .serialized, .timeLimit(.minutes(10)))
 struct ExampleProgramsTests {
     /// Runs an example and checks the important lines of its output.

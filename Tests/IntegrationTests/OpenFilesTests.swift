@@ -1,5 +1,5 @@
 import Foundation
-import TestTraits
+import TestSupport
 import Testing
 
 @Suite("A node with a low limit on open files", .processes, .serialized, .timeLimit(.minutes(10)))

@@ -1,5 +1,5 @@
 import Foundation
-import TestTraits
+import TestSupport
 import Testing
 
 /// A real cluster loses its quorum for good and continues from one member's data.

@@ -1,5 +1,5 @@
 import Foundation
-import TestTraits
+import TestSupport
 import Testing
 
 /// Uses the program in shell scripts: with pipes, signals and arguments that are not valid text.

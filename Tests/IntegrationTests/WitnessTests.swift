@@ -1,5 +1,5 @@
 import Foundation
-import TestTraits
+import TestSupport
 import Testing
 
 @Suite("A witness among the servers", .processes, .timeLimit(.minutes(10)))

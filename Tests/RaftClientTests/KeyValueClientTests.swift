@@ -1,6 +1,6 @@
 import Raft
 import RaftTransport
-import TestTraits
+import TestSupport
 import Testing
 
 @testable import RaftClient

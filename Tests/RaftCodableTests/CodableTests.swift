@@ -1,5 +1,5 @@
 public import Raft
-import TestTraits
+import TestSupport
 import Testing
 
 @testable import RaftCodable

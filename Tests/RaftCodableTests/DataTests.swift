@@ -1,6 +1,6 @@
 import Foundation
 import RaftCodable
-import TestTraits
+import TestSupport
 import Testing
 
 @testable import Raft

@@ -1,6 +1,6 @@
 import Raft
 import RaftCodable
-import TestTraits
+import TestSupport
 import Testing
 
 /// Version 1 of ``Orders``.

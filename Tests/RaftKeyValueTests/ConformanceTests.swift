@@ -1,6 +1,6 @@
 import Raft
 import RaftSimulation
-import TestTraits
+import TestSupport
 import Testing
 
 @testable import RaftKeyValue

@@ -2,7 +2,7 @@ import Logging
 import Raft
 import RaftLifecycle
 import ServiceLifecycle
-import TestTraits
+import TestSupport
 import Testing
 
 @Suite("A node in a service group", .live, .timeLimit(.minutes(10)))

@@ -1,6 +1,6 @@
 import CoreMetrics
 import MetricsTestKit
-import TestTraits
+import TestSupport
 import Testing
 
 @testable import Raft

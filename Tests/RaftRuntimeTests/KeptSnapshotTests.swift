@@ -1,6 +1,6 @@
 import Foundation
 import RaftRuntime
-import TestTraits
+import TestSupport
 import Testing
 
 /// A later version of ``Counter``, which cannot read its snapshots.

@@ -2,7 +2,7 @@ import Foundation
 import RaftRuntime
 import RaftStorage
 import ServiceLifecycle
-import TestTraits
+import TestSupport
 import Testing
 
 @Suite("One call runs a durable node", .live, .timeLimit(.minutes(10)))

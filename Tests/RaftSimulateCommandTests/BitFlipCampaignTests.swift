@@ -1,6 +1,6 @@
 import ArgumentParser
 import RaftSimulation
-import TestTraits
+import TestSupport
 import Testing
 
 @testable import RaftSimulateCommand

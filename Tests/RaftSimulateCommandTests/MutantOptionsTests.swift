@@ -1,6 +1,6 @@
 import ArgumentParser
 import RaftSimulation
-import TestTraits
+import TestSupport
 import Testing
 
 @testable import RaftSimulateCommand
@@ -14,7 +14,7 @@ struct MutantOptionsTests {
         let error = #expect(throws: ValidationError.self) { try options("--mutants").check(areBuilt: false) }
         let text = try #require(error?.message)
         #expect(text.contains("this build has no mutants"))
-        #expect(text.contains(".ci/mutants --build"))
+        #expect(text.contains(".ci/campaigns/mutants --build"))
         #expect(throws: ValidationError.self) { try options("--mutant-child", "x").check(areBuilt: false) }
         try options("--mutants").check(areBuilt: true)
         try options().check(areBuilt: false)

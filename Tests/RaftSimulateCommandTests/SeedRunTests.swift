@@ -1,7 +1,7 @@
 import ArgumentParser
 import Foundation
 import RaftSimulation
-import TestTraits
+import TestSupport
 import Testing
 
 @testable import RaftSimulateCommand

@@ -1,6 +1,6 @@
 import Foundation
 import Raft
-import TestTraits
+import TestSupport
 import Testing
 
 @testable import RaftSimulation

@@ -1,5 +1,5 @@
 import Logging
-import TestTraits
+import TestSupport
 import Testing
 
 @testable import Raft

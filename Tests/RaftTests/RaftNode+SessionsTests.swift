@@ -1,5 +1,5 @@
 import Raft
-import TestTraits
+import TestSupport
 import Testing
 
 @Suite("Sessions of a node", .live, .timeLimit(.minutes(10)))

@@ -1,6 +1,6 @@
 import Logging
 import Raft
-import TestTraits
+import TestSupport
 import Testing
 
 /// Real nodes on real threads, connected in memory.

@@ -1,6 +1,6 @@
 import Logging
 import Raft
-import TestTraits
+import TestSupport
 import Testing
 
 /// Real nodes on real threads that build snapshots, keep no log entries before them and can be restarted.

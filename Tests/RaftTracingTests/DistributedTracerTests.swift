@@ -1,7 +1,7 @@
 import InMemoryTracing
 import Raft
 import RaftTracing
-import TestTraits
+import TestSupport
 import Testing
 import Tracing
 

@@ -1,5 +1,5 @@
 import RaftSimulation
-import TestTraits
+import TestSupport
 import Testing
 
 /// Scenarios with mistakes must fail at the right line and with the right reason.

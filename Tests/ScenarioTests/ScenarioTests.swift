@@ -1,6 +1,6 @@
 import Foundation
 import RaftSimulation
-import TestTraits
+import TestSupport
 import Testing
 
 @Suite("Scenarios as text", .heavy)
@@ -116,7 +116,8 @@ struct ScenarioTests {
         ]
     }()
 
-    @Test("Every rule that can be broken on purpose has a scenario that detects it, as `.ci/mutants` verifies")
+    @Test(
+        "Every rule that can be broken on purpose has a scenario that detects it, as `.ci/campaigns/mutants` verifies")
     func mutants() throws {
         let text = try String(
             contentsOf: ScenarioFile.tests.appending(path: "ScenarioTests/mutants.txt"), encoding: .utf8)

@@ -1,14 +1,14 @@
 import Foundation
-import TestTraits
+import TestSupport
 import Testing
 
-/// Compares the files that the article shows with files that are compiled and run. `.ci/dependency` tries its manifest.
+/// Compares the files that the article shows with files that are compiled and run. `.ci/checks/dependency` tries its manifest.
 @Suite("Getting started", .heavy)
 struct GettingStartedTests {
-    private static let path = "Sources/Raft/Raft.docc/GettingStarted.md"
+    private static let path = "docs/library/getting-started.md"
     private static let compiled = [
-        "Sources/Votes/Votes.swift": "Sources/Examples/Durable/Votes.swift",
-        "Sources/Votes/Program.swift": "Sources/Examples/Durable/Program.swift",
+        "Sources/Votes/Votes.swift": "Examples/Durable/Votes.swift",
+        "Sources/Votes/Program.swift": "Examples/Durable/Program.swift",
         "Tests/VotesTests/VotesTests.swift": "Tests/ExamplesTests/VotesTests.swift",
     ]
 
@@ -34,7 +34,7 @@ struct GettingStartedTests {
 
     @Test("The program in the article about upgrades is one that is compiled")
     func upgrades() throws {
-        let article = try Self.text("Sources/Raft/Raft.docc/Upgrades.md")
+        let article = try Self.text("docs/operations/upgrades.md")
         let source = "Tests/RaftCodableTests/Orders.swift"
         #expect(
             article.contains("`Orders.swift`:\n\n```swift\n\(try Self.text(source))```\n"),

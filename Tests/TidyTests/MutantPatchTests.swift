@@ -1,5 +1,5 @@
 import Foundation
-import TestTraits
+import TestSupport
 import Testing
 
 /// Rules broken on purpose are patches: the source itself knows nothing of them.
@@ -29,7 +29,7 @@ struct MutantPatchTests {
         try git.run()
         let errors = String(decoding: output.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
         git.waitUntilExit()
-        #expect(git.terminationStatus == 0, "\(errors)`.ci/mutants --build` says what to do")
+        #expect(git.terminationStatus == 0, "\(errors)`.ci/campaigns/mutants --build` says what to do")
     }
 
     @Test("Each mutant breaks the files that its row names, and no others")

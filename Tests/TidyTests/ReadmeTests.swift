@@ -1,5 +1,5 @@
 import Foundation
-import TestTraits
+import TestSupport
 import Testing
 
 @Suite("The README", .heavy)
@@ -14,13 +14,13 @@ struct ReadmeTests {
         let shown = readme.components(separatedBy: "<!-- counter: begin -->\n```swift\n").dropFirst().first?
             .components(separatedBy: "```\n<!-- counter: end -->").first
         #expect(
-            try shown == Self.text("Sources/Examples/Counter/Counter.swift"),
-            "copy Sources/Examples/Counter/Counter.swift between the two marks of README.md")
+            try shown == Self.text("Examples/Counter/Counter.swift"),
+            "copy Examples/Counter/Counter.swift between the two marks of README.md")
     }
 
     @Test("Every folder of Sources is listed in Architecture.md")
     func map() throws {
-        let map = try Self.text("Sources/Raft/Raft.docc/Architecture.md")
+        let map = try Self.text("docs/internals/architecture.md")
         let sources = SourceFile.root.appending(path: "Sources").path()
         for folder in try FileManager.default.contentsOfDirectory(atPath: sources) where !folder.hasPrefix(".") {
             #expect(map.contains("`\(folder)`") || map.contains("Sources/\(folder)"), "Sources/\(folder)")

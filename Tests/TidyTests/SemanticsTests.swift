@@ -51,7 +51,7 @@ struct SemanticsTests {
 
     @Test("Each row of its comparison with etcd has a test that exists")
     func rows() throws {
-        let path = "Sources/Raft/Raft.docc/KeyValueService.md"
+        let path = "docs/server/key-value.md"
         let text = try String(contentsOf: SourceFile.root.appending(path: path), encoding: .utf8)
         let comparison = text.components(separatedBy: "## Compared with etcd\n").last ?? ""
         let rows = comparison.split(separator: "\n").filter { $0.hasPrefix("| ") && !$0.hasPrefix("| operation |") }

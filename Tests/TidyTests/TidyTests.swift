@@ -1,5 +1,5 @@
 import Foundation
-import TestTraits
+import TestSupport
 import Testing
 
 @Suite("The house rules", .heavy)
@@ -81,7 +81,7 @@ struct TidyTests {
 
     @Test("Libraries do not import Foundation, but executables may")
     func noFoundation() {
-        let executables = ["Sources/RaftCommand/", "Sources/RaftSimulateCommand/", "Sources/Examples/"]
+        let executables = ["Sources/RaftCommand/", "Sources/RaftSimulateCommand/", "Examples/"]
         for file in Self.sources where !executables.contains(where: file.path.hasPrefix) {
             for (number, text) in file.code where Self.holds(text, "import") && text.contains("Foundation") {
                 breach(

@@ -1,6 +1,6 @@
 extension Actor {
     /// Checks in debug builds that the caller is on this actor's loop. Release builds do not check; see
-    /// <doc:CallsBetweenActors>.
+    /// `docs/decisions/calls-between-actors.md`.
     @inline(__always)
     nonisolated func checkOnLoop() {
         #if DEBUG
@@ -25,7 +25,7 @@ extension Actor {
     ///
     /// Debug builds check this, like `assumeIsolated` in the standard library. Release builds do not, because the check
     /// also asks the runtime for the main executor, which took a twelfth of a write's time. See
-    /// <doc:CallsBetweenActors>.
+    /// `docs/decisions/calls-between-actors.md`.
     @inline(__always)
     nonisolated func onLoop<Result: Sendable>(_ body: (isolated Self) throws -> Result) rethrows -> Result {
         #if DEBUG

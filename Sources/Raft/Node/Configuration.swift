@@ -41,7 +41,7 @@ public struct Configuration: Sendable {
     public var raisesClusterVersion = true
     /// The newest version of your commands that this program can apply. Count it up with each release that adds a command, or
     /// a field to one. Such a command says so (``ReplicatedCommand/requiredVersion``), and is refused until every member can
-    /// apply it. <doc:Upgrades> has the steps.
+    /// apply it. `docs/operations/upgrades.md` has the steps.
     public var applicationVersion: UInt32 = 0
     /// The newest cluster version that this node reads and writes. A simulation lowers it to play an older release.
     package var supportedVersion = ClusterVersion.newest

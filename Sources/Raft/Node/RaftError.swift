@@ -2,7 +2,7 @@
 ///
 /// Check ``outcome`` first: it says whether a failed command certainly had no effect or may have been applied.
 public struct RaftError: Error, Hashable, Sendable, CustomStringConvertible {
-    /// The kind of error. <doc:Errors> explains what to do about each.
+    /// The kind of error. `docs/library/errors.md` explains what to do about each.
     public struct Code: Hashable, Sendable, CustomStringConvertible {
         private let name: String
         private init(_ name: String) { self.name = name }

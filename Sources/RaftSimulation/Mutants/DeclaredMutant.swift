@@ -48,7 +48,7 @@ package struct DeclaredMutant: Sendable, Hashable {
     private static let ofRaft: [DeclaredMutant] = [
         .init(
             "1", "old-term-commit", "A leader commits an entry of an older term by counting copies",
-            from: "Raft, Figure 8; CCF", in: "Raft/Roles/Leader/Commitment"),
+            from: "Raft, Figure 8; CCF", in: "Raft/Roles/Leader/Replication/Commitment"),
         .init(
             "2.1", "vote-before-disk", "A vote is told before it is durable",
             from: "eliben/raft, missing-persist tests",
@@ -77,7 +77,7 @@ package struct DeclaredMutant: Sendable, Hashable {
             in: "Raft/Rules/Following"),
         .init(
             "5.2", "own-copy-before-disk", "A leader counts its own copy before its disk has answered",
-            from: "etcd 14370", in: "Raft/Roles/Leader/Commitment"),
+            from: "etcd 14370", in: "Raft/Roles/Leader/Replication/Commitment"),
         .init(
             "5.3", "repeat-acked-before-disk",
             "An append that comes twice is acknowledged while the first is being written",
@@ -106,19 +106,20 @@ package struct DeclaredMutant: Sendable, Hashable {
         .init(
             "11", "refusal-counts", "A refused append counts as an ack of the entry before it",
             from: "CCF, commit on NACK",
-            in: "Raft/Roles/Leader/LeaderRules+Peers"),
+            in: "Raft/Roles/Leader/Replication/LeaderRules+Peers"),
         .init(
             "12.1", "ack-of-other-term", "An ack of an earlier term and stream counts", from: "openraft cecb5de8",
-            in: "Raft/Rules/TermGate", "Raft/Roles/Leader/LeaderRules+Peers"),
+            in: "Raft/Rules/TermGate", "Raft/Roles/Leader/Replication/LeaderRules+Peers"),
         .init(
             "12.2", "round-of-other-term", "A heartbeat's answer of an earlier term and stream counts",
-            from: "openraft cecb5de8", in: "Raft/Rules/TermGate", "Raft/Roles/Leader/LeaderRules+Peers"),
+            from: "openraft cecb5de8", in: "Raft/Rules/TermGate", "Raft/Roles/Leader/Replication/LeaderRules+Peers"),
         .init(
             "12.3", "ack-of-all-sent", "An ack of one append is taken for an ack of all that are under way",
-            from: "openraft cecb5de8", in: "Raft/Roles/Leader/Progress"),
+            from: "openraft cecb5de8", in: "Raft/Roles/Leader/Replication/Progress"),
         .init(
             "12.4", "answer-to-no-question", "An answer to an append that is no longer under way is taken for one",
-            from: "etcd's progress states", in: "Raft/Roles/Leader/Progress", scenario: "R46-conflicts-and-heartbeats"),
+            from: "etcd's progress states", in: "Raft/Roles/Leader/Replication/Progress",
+            scenario: "R46-conflicts-and-heartbeats"),
         .init(
             "13", "cut-voids-no-write", "The completion of an older write at an index marks a newer one durable",
             from: "etcd, asynchronous writes", in: "Raft/Log/OutstandingWrites"),
@@ -137,20 +138,20 @@ package struct DeclaredMutant: Sendable, Hashable {
             in: "Raft/Membership/VoterQuorum", profile: .churn),
         .init(
             "17.2", "removed-leader-counts", "A leader that lost its vote counts its own copy",
-            from: "etcd, remove_leader", in: "Raft/Roles/Leader/Commitment", profile: .churn),
+            from: "etcd, remove_leader", in: "Raft/Roles/Leader/Replication/Commitment", profile: .churn),
         .init(
             "18", "configuration-at-commit",
             "A configuration takes effect when it is committed, not when it is appended",
             from: "dissertation, chapter 4", in: "Raft/Membership/MembershipHistory", profile: .churn),
         .init(
             "19.1", "two-changes", "A second change is accepted while one is not committed", from: "raft-dev, 2015",
-            in: "Raft/Roles/Leader/LeaderRules+Membership", profile: .churn),
+            in: "Raft/Roles/Leader/Membership/LeaderRules+Membership", profile: .churn),
         .init(
             "19.2", "change-before-own-commit", "A leader changes the members before it has committed in its term",
-            from: "raft-dev, 2015", in: "Raft/Roles/Leader/LeaderRules+Membership", profile: .churn),
+            from: "raft-dev, 2015", in: "Raft/Roles/Leader/Membership/LeaderRules+Membership", profile: .churn),
         .init(
             "20.1", "joint-left-early", "The joint configuration is left before it is committed", from: "Raft §6",
-            in: "Raft/Roles/Leader/LeaderRules+Membership", profile: .churn),
+            in: "Raft/Roles/Leader/Membership/LeaderRules+Membership", profile: .churn),
         .init(
             "20.2", "voters-in-one-step", "Any number of voters change in one step", from: "Raft §6, Figure 10",
             in: "Raft/Membership/MembershipChange", profile: .churn),
@@ -181,13 +182,13 @@ package struct DeclaredMutant: Sendable, Hashable {
             in: "Raft/Roles/Leader/LeaderRules"),
         .init(
             "24.1", "read-without-round", "A linearizable read asks no quorum", from: "etcd 7331; redisraft 19",
-            in: "Raft/Roles/Leader/LeaderRules+Reads"),
+            in: "Raft/Roles/Leader/Reads/LeaderRules+Reads"),
         .init(
             "24.2", "read-before-own-commit", "A leader serves reads before an entry of its term is committed",
-            from: "dissertation §6.4", in: "Raft/Roles/Leader/LeaderRules+Reads"),
+            from: "dissertation §6.4", in: "Raft/Roles/Leader/Reads/LeaderRules+Reads"),
         .init(
             "24.3", "read-on-earlier-round", "Answers to heartbeats from before the read count for it",
-            from: "etcd 7331; redisraft 19", in: "Raft/Roles/Leader/PendingReads"),
+            from: "etcd 7331; redisraft 19", in: "Raft/Roles/Leader/Reads/PendingReads"),
         .init(
             "25.1", "reads-outlive-office", "A read that waited is served after leadership was lost",
             from: "etcd 20418",
@@ -197,19 +198,19 @@ package struct DeclaredMutant: Sendable, Hashable {
             from: "etcd 20418", in: "Raft/Roles/Candidate/CandidateRules"),
         .init(
             "26.1", "lease-from-receipt", "A lease is measured from the answer, not from the question",
-            from: "CockroachDB 133764", in: "Raft/Roles/Leader/LeaderRules+Reads"),
+            from: "CockroachDB 133764", in: "Raft/Roles/Leader/Reads/LeaderRules+Reads"),
         .init(
             "26.2", "lease-without-margin", "A lease leaves no room for clocks that drift", from: "dissertation §6.4.1",
             in: "Raft/Reads/LeaderLease"),
         .init(
             "26.3", "lease-in-transfer", "A lease is kept while leadership is passed on", from: "openraft 1747",
-            in: "Raft/Roles/Leader/LeaderRules+Reads", "Raft/Reads/LeaderLease"),
+            in: "Raft/Roles/Leader/Reads/LeaderRules+Reads", "Raft/Reads/LeaderLease"),
         .init(
             "26.4", "lease-forgotten-at-start", "A voter that starts again forgets the lease that may rest on it",
             from: "dissertation §6.4.1", in: "Raft/State/NodeState"),
         .init(
             "26.5", "lease-without-entry", "A lease rests on voters that do not hold the entry which allows it",
-            from: "dissertation §6.4.1", in: "Raft/Roles/Leader/LeaderRules+Reads"),
+            from: "dissertation §6.4.1", in: "Raft/Roles/Leader/Reads/LeaderRules+Reads"),
         .init(
             "26.6", "leader-forgotten-under-lease",
             "A refused connection makes a voter forget a leader that may have a lease",
@@ -234,7 +235,7 @@ package struct DeclaredMutant: Sendable, Hashable {
             from: "Pillai and others, 2014", in: "Raft/Rules/Snapshotting"),
         .init(
             "29.2", "snapshot-name-not-synced", "A snapshot counts before its name is durable",
-            from: "Pillai and others, 2014", in: "RaftStorage/SnapshotFile"),
+            from: "Pillai and others, 2014", in: "RaftStorage/Snapshots/SnapshotFile"),
         .init(
             "30.1", "snapshot-without-configuration", "A snapshot leaves out the configuration", from: "redisraft 14",
             in: "Raft/StateMachine/Applier", profile: .churn),
@@ -268,19 +269,19 @@ package struct DeclaredMutant: Sendable, Hashable {
             in: "Raft/StateMachine/Applier"),
         .init(
             "33.1", "damage-is-the-end", "Damage in the middle of the log is taken for its end",
-            from: "Alagappan and others, 2018", in: "RaftStorage/SegmentWindow"),
+            from: "Alagappan and others, 2018", in: "RaftStorage/Log/SegmentWindow"),
         .init(
             "33.2", "suspect-end-is-torn", "A last frame that may have been acknowledged is cut as a torn one",
-            from: "Alagappan and others, 2018", in: "RaftStorage/SegmentWindow"),
+            from: "Alagappan and others, 2018", in: "RaftStorage/Log/SegmentWindow"),
         .init(
             "33.3", "sync-tried-again", "A sync that failed is tried again", from: "PostgreSQL, fsync, 2018",
-            in: "RaftStorage/LogFrameWriter"),
+            in: "RaftStorage/Log/LogFrameWriter"),
         .init(
             "33.4", "torn-end-overwritten", "New frames are written over a torn end of the log",
-            from: "Pillai and others, 2014", in: "RaftStorage/SegmentedLog"),
+            from: "Pillai and others, 2014", in: "RaftStorage/Log/SegmentedLog"),
         .init(
             "33.5", "start-syncs-no-names", "A start promises entries in files whose names may not be durable",
-            from: "Pillai and others, 2014", in: "RaftStorage/SegmentedLog", "RaftStorage/DataDirectory"),
+            from: "Pillai and others, 2014", in: "RaftStorage/Log/SegmentedLog", "RaftStorage/Directory/DataDirectory"),
         .init(
             "34.1", "lost-disk-votes", "A member that lost its disk votes again under its old id",
             from: "Vanlightly, 2023", in: "Raft/Supervisor/NodeHandle"),
@@ -293,13 +294,13 @@ package struct DeclaredMutant: Sendable, Hashable {
             in: "Raft/Roles/Leader/LeaderRules"),
         .init(
             "34.4", "peers-not-kept", "Which lives of the others a node has met is forgotten at a start",
-            from: "Vanlightly, 2023", in: "RaftStorage/PeerFile"),
+            from: "Vanlightly, 2023", in: "RaftStorage/Directory/PeerFile"),
         .init(
             "35", "probe-for-ever", "A peer that has agreed is probed for ever", from: "etcd's progress states",
-            in: "Raft/Roles/Leader/Progress"),
+            in: "Raft/Roles/Leader/Replication/Progress"),
         .init(
             "36", "next-index-underflow", "Backing up goes past the first entry", from: "hashicorp/raft, nextIndex 0",
-            in: "Raft/Roles/Leader/Progress"),
+            in: "Raft/Roles/Leader/Replication/Progress"),
         .init(
             "37.1", "writer-goes-to-sleep", "What gathered while the disk was busy is forgotten", from: "lost wake-ups",
             in: "Raft/Log/LogWriter"),
@@ -327,13 +328,14 @@ package struct DeclaredMutant: Sendable, Hashable {
             from: "even clusters, Raft §5.2", in: "Raft/Membership/VoterQuorum"),
         .init(
             "41.1", "change-told-early", "A change of members is said to be done when it is appended",
-            from: "RethinkDB 5289, reconfiguration", in: "Raft/Roles/Leader/LeaderRules+Membership", profile: .churn),
+            from: "RethinkDB 5289, reconfiguration", in: "Raft/Roles/Leader/Membership/LeaderRules+Membership",
+            profile: .churn),
         .init(
             "41.2", "guard-ignored", "A change is made to other members than those that it was asked for",
-            from: "lost updates", in: "Raft/Roles/Leader/LeaderRules+Membership", profile: .churn),
+            from: "lost updates", in: "Raft/Roles/Leader/Membership/LeaderRules+Membership", profile: .churn),
         .init(
             "41.3", "joint-of-another-kept", "A joint configuration that an earlier leader began is never left",
-            from: "Raft §6", in: "Raft/Roles/Leader/LeaderRules+Membership", profile: .churn),
+            from: "Raft §6", in: "Raft/Roles/Leader/Membership/LeaderRules+Membership", profile: .churn),
         .init(
             "41.4", "removed-stays-learner", "A voter that is removed stays as a learner",
             from: "Raft §6", in: "Raft/Membership/MembershipChange", profile: .churn),
@@ -354,7 +356,7 @@ package struct DeclaredMutant: Sendable, Hashable {
             from: "hashicorp/raft, LeaderLeaseTimeout", in: "Raft/Reads/LeaderLease"),
         .init(
             "45.1", "committed-bytes-count-on", "What is committed counts as uncommitted for ever",
-            from: "etcd, MaxUncommittedEntriesSize", in: "Raft/Roles/Leader/PendingProposals"),
+            from: "etcd, MaxUncommittedEntriesSize", in: "Raft/Roles/Leader/Replication/PendingProposals"),
         .init(
             "45.2", "room-not-told", "A leader never hears that its full disk has room again",
             from: "etcd, NOSPACE alarm", in: "Raft/Log/LogWriter"),
@@ -363,7 +365,7 @@ package struct DeclaredMutant: Sendable, Hashable {
             from: "Ganesan and others, 2017", in: "Raft/Log/LogWriter"),
         .init(
             "46.1", "log-held-for-ever", "The log is kept for a peer that has long caught up",
-            from: "CockroachDB, truncation and snapshots", in: "Raft/Roles/Leader/Progress"),
+            from: "CockroachDB, truncation and snapshots", in: "Raft/Roles/Leader/Replication/Progress"),
         .init(
             "46.2", "failed-build-is-last", "After a snapshot that could not be built no other one is",
             from: "openraft 1829", in: "Raft/Snapshots/SnapshotState"),
@@ -378,7 +380,7 @@ package struct DeclaredMutant: Sendable, Hashable {
             from: "lost wake-ups", in: "Raft/Replication/ReplicationManager"),
         .init(
             "47.2", "lost-bytes-stay-in-flight", "What was lost with a stream counts as under way for ever",
-            from: "etcd's progress states", in: "Raft/Roles/Leader/Progress"),
+            from: "etcd's progress states", in: "Raft/Roles/Leader/Replication/Progress"),
         .init(
             "48.1", "follower-reads-at-once", "A follower serves a read before it has applied what the leader named",
             from: "dissertation §6.4", in: "Raft/Reads/RemoteReads"),
@@ -388,13 +390,13 @@ package struct DeclaredMutant: Sendable, Hashable {
             from: "CockroachDB, follower reads", in: "Raft/Reads/Freshness"),
         .init(
             "49", "vote-in-one-copy", "A vote is written to one of its two copies",
-            from: "Alagappan and others, 2018", in: "RaftStorage/VoteFile", profile: .disk),
+            from: "Alagappan and others, 2018", in: "RaftStorage/Directory/VoteFile", profile: .disk),
         .init(
             "50", "recovery-of-any-member", "A cluster is recovered from a member though another one holds more",
             from: "etcd, disaster recovery", in: "Raft/Recovery/RecoveryPlan"),
         .init(
             "51", "leases-remembered",
             "Who begins to lead again lets clients' leases end when it had last known them to",
-            from: "etcd, leases begin anew with a leader", in: "RaftServer/LeaseExpirer", profile: .keyvalue),
+            from: "etcd, leases begin anew with a leader", in: "RaftServer/Leases/LeaseExpirer", profile: .keyvalue),
     ]
 }

@@ -2,7 +2,7 @@ import Foundation
 import Raft
 import RaftSimulation
 import RaftTransport
-import TestTraits
+import TestSupport
 import Testing
 
 @Suite("What the released version's articles showed still works", .live, .timeLimit(.minutes(10)))

@@ -12,7 +12,7 @@ import Testing
 
 // Every Swift fragment that the articles of the released version showed. Only the functions around the fragments and the
 // variables that they assume were added; an ellipsis became a parameter. The complete programs are in
-// Tests/ReleasedPrograms.
+// Tests/Compatibility/Programs.
 //
 // Do not adapt this code to the library: when it stops compiling, the library broke its users.
 

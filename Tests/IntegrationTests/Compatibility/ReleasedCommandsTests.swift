@@ -1,4 +1,4 @@
-import TestTraits
+import TestSupport
 import Testing
 
 /// Scripts that were written for the released version: its commands, their exit codes, and the fields of their JSON.

@@ -1,8 +1,8 @@
 import Foundation
-import TestTraits
+import TestSupport
 import Testing
 
-/// Each archive in `Tests/ReleasedData` has the data directories of a cluster `dev` of three members, and `keys.jsonl`, the
+/// Each archive in `Tests/Compatibility/Data` has the data directories of a cluster `dev` of three members, and `keys.jsonl`, the
 /// output of its `raft kv export`. The data was written by the release that introduced the cluster version in the name.
 @Suite("Data of earlier releases", .processes, .timeLimit(.minutes(10)))
 struct ReleasedDataTests {

@@ -1,8 +1,8 @@
 import Foundation
-import TestTraits
+import TestSupport
 import Testing
 
-/// The programs of Tests/ReleasedPrograms, which were written against the released version.
+/// The programs of Tests/Compatibility/Programs, which were written against the released version.
 @Suite("Programs written against the released version run", .processes, .timeLimit(.minutes(10)))
 struct ReleasedProgramsTests {
     @Test(

@@ -4,7 +4,7 @@ import RaftClient
 import RaftEtcd
 import RaftKeyValueModel
 import RaftTransport
-import TestTraits
+import TestSupport
 import Testing
 
 @testable import RaftCommand

@@ -2,7 +2,7 @@ import Foundation
 import NIOPosix
 import Raft
 import RaftTransport
-import TestTraits
+import TestSupport
 import Testing
 
 @testable import RaftEtcd

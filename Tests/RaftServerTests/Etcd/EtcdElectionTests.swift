@@ -1,7 +1,7 @@
 import Raft
 import RaftEtcd
 import RaftTransport
-import TestTraits
+import TestSupport
 import Testing
 
 @testable import RaftServer

@@ -2,7 +2,7 @@ import Raft
 import RaftClient
 import RaftEtcd
 import RaftTransport
-import TestTraits
+import TestSupport
 import Testing
 
 @testable import RaftServer

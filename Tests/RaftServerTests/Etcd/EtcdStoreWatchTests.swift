@@ -2,7 +2,7 @@ import Raft
 import RaftEtcd
 import RaftKeyValue
 import RaftKeyValueModel
-import TestTraits
+import TestSupport
 import Testing
 
 @testable import RaftServer

@@ -1,6 +1,6 @@
 import RaftEtcd
 import RaftTransport
-import TestTraits
+import TestSupport
 import Testing
 
 @testable import RaftServer

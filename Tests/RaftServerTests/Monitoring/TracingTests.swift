@@ -2,7 +2,7 @@ import Foundation
 import Raft
 import RaftClient
 import RaftTransport
-import TestTraits
+import TestSupport
 import Testing
 
 @testable import RaftServer

@@ -5,7 +5,7 @@ import Raft
 import RaftClient
 import RaftServer
 import RaftTransport
-import TestTraits
+import TestSupport
 import Testing
 
 /// Tries every method of a node with every role. The methods come from the node's own service tables, so that new ones

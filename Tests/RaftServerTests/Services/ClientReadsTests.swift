@@ -4,7 +4,7 @@ import NIOPosix
 import Raft
 import RaftEtcd
 import RaftTransport
-import TestTraits
+import TestSupport
 import Testing
 
 @testable import RaftServer

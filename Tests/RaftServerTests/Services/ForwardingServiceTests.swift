@@ -3,7 +3,7 @@ import Logging
 import NIOPosix
 import Raft
 import RaftTransport
-import TestTraits
+import TestSupport
 import Testing
 
 @testable import RaftClient

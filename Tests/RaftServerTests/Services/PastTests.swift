@@ -2,7 +2,7 @@ import Raft
 import RaftClient
 import RaftServer
 import RaftTransport
-import TestTraits
+import TestSupport
 import Testing
 
 /// Tests reads of the past, long keys and chosen leases at a sole voter in this process, over real mTLS.

@@ -2,7 +2,7 @@ import Raft
 import RaftClient
 import RaftServer
 import RaftTransport
-import TestTraits
+import TestSupport
 import Testing
 
 /// Tests transactions at a sole voter in this process, over real mTLS.

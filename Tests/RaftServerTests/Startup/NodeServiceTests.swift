@@ -5,7 +5,7 @@ import Raft
 import RaftClient
 import RaftStorage
 import RaftTransport
-import TestTraits
+import TestSupport
 import Testing
 
 @testable import RaftServer

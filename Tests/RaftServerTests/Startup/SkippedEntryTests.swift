@@ -3,7 +3,7 @@ import RaftClient
 import RaftKeyValue
 import RaftStorage
 import RaftTransport
-import TestTraits
+import TestSupport
 import Testing
 
 @testable import RaftServer

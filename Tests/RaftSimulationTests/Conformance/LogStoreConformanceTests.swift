@@ -2,7 +2,7 @@ import Glibc
 import Raft
 import RaftSimulation
 import RaftStorage
-import TestTraits
+import TestSupport
 import Testing
 
 @Suite("Conformance of log stores", .heavy)

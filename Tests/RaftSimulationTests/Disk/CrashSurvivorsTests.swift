@@ -1,5 +1,5 @@
 import RaftStorage
-import TestTraits
+import TestSupport
 import Testing
 
 @testable import RaftSimulation

@@ -1,7 +1,7 @@
 import Raft
 import RaftSimulation
 import RaftStorage
-import TestTraits
+import TestSupport
 import Testing
 
 /// A random number generator that repeats its sequence for the same seed (SplitMix64).

@@ -1,5 +1,5 @@
 import Raft
-import TestTraits
+import TestSupport
 import Testing
 
 @testable import RaftSimulation

@@ -1,7 +1,7 @@
 import Foundation
 import Raft
 import RaftSimulation
-import TestTraits
+import TestSupport
 import Testing
 
 @Suite("The history file format", .heavy)

@@ -1,6 +1,6 @@
 import Raft
 import RaftSimulation
-import TestTraits
+import TestSupport
 import Testing
 
 /// A short way to write one call on key `k`.

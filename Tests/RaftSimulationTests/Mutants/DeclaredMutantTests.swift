@@ -1,5 +1,5 @@
 import Foundation
-import TestTraits
+import TestSupport
 import Testing
 
 @testable import RaftSimulation
@@ -37,7 +37,7 @@ struct DeclaredMutantTests {
     @Test("The article Mutants shows the same rows")
     func article() throws {
         let page = try String(
-            contentsOf: Self.root.appending(path: "Sources/Raft/Raft.docc/Mutants.md"), encoding: .utf8)
+            contentsOf: Self.root.appending(path: "docs/internals/mutants.md"), encoding: .utf8)
         let shown = page.split(separator: "\n").map(String.init).filter {
             $0.hasPrefix("| ") && $0.dropFirst(2).first?.isNumber == true
         }

@@ -2,7 +2,7 @@ import Glibc
 import Raft
 import RaftSimulation
 import RaftStorage
-import TestTraits
+import TestSupport
 import Testing
 
 /// Runs `body` with a temporary directory, which is removed afterwards.

@@ -1,7 +1,7 @@
 import Dispatch
 import Raft
 import RaftSimulation
-import TestTraits
+import TestSupport
 import Testing
 
 @testable import RaftStorage

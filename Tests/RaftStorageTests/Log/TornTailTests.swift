@@ -1,7 +1,7 @@
 import Raft
 import RaftSimulation
 import RaftStorage
-import TestTraits
+import TestSupport
 import Testing
 
 @Suite("The end of the log after a crash", .heavy)

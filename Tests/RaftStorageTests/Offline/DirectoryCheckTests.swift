@@ -1,7 +1,7 @@
 import Raft
 import RaftSimulation
 import RaftStorage
-import TestTraits
+import TestSupport
 import Testing
 
 @Suite("Checking a data directory without starting the node", .heavy)

@@ -1,7 +1,7 @@
 import Raft
 import RaftSimulation
 import RaftStorage
-import TestTraits
+import TestSupport
 import Testing
 
 @Suite("The log of a node that is not running", .heavy)

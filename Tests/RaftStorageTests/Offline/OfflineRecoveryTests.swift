@@ -1,7 +1,7 @@
 import Raft
 import RaftSimulation
 import RaftStorage
-import TestTraits
+import TestSupport
 import Testing
 
 /// A state machine that keeps every byte it gets.

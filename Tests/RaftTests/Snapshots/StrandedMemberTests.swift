@@ -1,6 +1,6 @@
 import Logging
 import Raft
-import TestTraits
+import TestSupport
 import Testing
 
 /// A store whose disk can fail for good.

@@ -1,7 +1,7 @@
 import COpenSSL
 import Raft
 import RaftTransport
-import TestTraits
+import TestSupport
 import Testing
 
 /// One way to connect with a certificate that must be refused.

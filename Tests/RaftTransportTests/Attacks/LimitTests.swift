@@ -1,7 +1,7 @@
 import Glibc
 import NIOPosix
 import Raft
-import TestTraits
+import TestSupport
 import Testing
 
 @testable import RaftTransport

@@ -3,7 +3,7 @@ import Glibc
 import NIOPosix
 import Raft
 import RaftTransport
-import TestTraits
+import TestSupport
 import Testing
 
 /// Checks what a scanner for TLS servers would check, for every purpose.

@@ -2,7 +2,7 @@ import COpenSSL
 import NIOPosix
 import Raft
 import RaftTransport
-import TestTraits
+import TestSupport
 import Testing
 
 /// One way for a server to pretend to be the node that was dialled.

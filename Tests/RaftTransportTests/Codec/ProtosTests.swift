@@ -10,9 +10,9 @@ struct ProtosTests {
         // This file is four levels below the package's root.
         let root = (0..<4).reduce(URL(filePath: #filePath)) { path, _ in path.deletingLastPathComponent() }
         let check = Process()
-        check.executableURL = root.appending(path: ".ci/protos")
+        check.executableURL = root.appending(path: ".ci/checks/protos")
         try check.run()
         check.waitUntilExit()
-        #expect(check.terminationStatus == 0, "run .ci/protos --write and commit what it changes")
+        #expect(check.terminationStatus == 0, "run .ci/checks/protos --write and commit what it changes")
     }
 }

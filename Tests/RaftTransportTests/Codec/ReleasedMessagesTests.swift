@@ -4,7 +4,7 @@ import Testing
 
 @testable import RaftTransport
 
-/// `Tests/ReleasedProtos` has the schemas of the first release, and messages between members that were encoded with them.
+/// `Tests/Compatibility/Protos` has the schemas of the first release, and messages between members that were encoded with them.
 @Suite("Messages of the first release")
 struct ReleasedMessagesTests {
     // This file is four levels below the package's root.
@@ -27,14 +27,14 @@ struct ReleasedMessagesTests {
 
     @Test("Every field keeps its name, type and number", arguments: ["raft", "client", "admin", "storage"])
     func schema(name: String) throws {
-        let released = try Self.fields(of: "Tests/ReleasedProtos/\(name).proto")
+        let released = try Self.fields(of: "Tests/Compatibility/Protos/\(name).proto")
         #expect(!released.isEmpty)
         #expect(released.subtracting(try Self.fields(of: "Protos/\(name).proto")).isEmpty)
     }
 
     @Test("Messages between members are read, and written with the same bytes")
     func bytes() throws {
-        let lines = try Self.lines(of: "Tests/ReleasedProtos/messages.txt")
+        let lines = try Self.lines(of: "Tests/Compatibility/Protos/messages.txt")
         #expect(lines.count == 15)
         for line in lines {
             let words = line.split(separator: " ")

@@ -1,7 +1,7 @@
 import NIOCore
 import NIOPosix
 import Raft
-import TestTraits
+import TestSupport
 import Testing
 
 @testable import RaftTransport

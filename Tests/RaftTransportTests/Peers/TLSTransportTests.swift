@@ -2,7 +2,7 @@ import NIOCore
 import NIOPosix
 import Raft
 import RaftTransport
-import TestTraits
+import TestSupport
 import Testing
 
 /// A node as a transport sees it. It answers votes and records what it receives.

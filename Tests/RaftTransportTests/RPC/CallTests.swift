@@ -1,7 +1,7 @@
 import NIOCore
 import Raft
 import RaftTransport
-import TestTraits
+import TestSupport
 import Testing
 
 @Suite("A call over TLS", .live, .timeLimit(.minutes(10)))

@@ -3,7 +3,7 @@ import NIOCore
 import NIOPosix
 import Raft
 import RaftTransport
-import TestTraits
+import TestSupport
 import Testing
 
 @Suite("A server that does not respond", .live, .timeLimit(.minutes(10)))

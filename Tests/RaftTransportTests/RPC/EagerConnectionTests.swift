@@ -2,7 +2,7 @@ import NIOCore
 import NIOPosix
 import Raft
 import RaftTransport
-import TestTraits
+import TestSupport
 import Testing
 
 @Suite("Calls that do not wait for the server's first frame", .live, .timeLimit(.minutes(10)))

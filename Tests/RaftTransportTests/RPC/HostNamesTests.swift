@@ -2,7 +2,7 @@ import Dispatch
 import NIOCore
 import NIOPosix
 import Raft
-import TestTraits
+import TestSupport
 import Testing
 
 @testable import RaftTransport

@@ -4,7 +4,7 @@ import Logging
 import MetricsTestKit
 import NIOPosix
 import Raft
-import TestTraits
+import TestSupport
 import Testing
 
 @testable import RaftTransport

@@ -4,7 +4,7 @@ import NIOCore
 import NIOPosix
 import Raft
 import RaftTransport
-import TestTraits
+import TestSupport
 import Testing
 
 @Suite("Refused connections", .live, .timeLimit(.minutes(10)))

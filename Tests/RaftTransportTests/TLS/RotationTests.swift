@@ -2,7 +2,7 @@ import Glibc
 import Logging
 import Raft
 import RaftTransport
-import TestTraits
+import TestSupport
 import Testing
 
 /// Changes the certificate files while connections are open.

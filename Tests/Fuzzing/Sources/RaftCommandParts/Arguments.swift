@@ -1,1 +1,1 @@
-../../../../Sources/RaftCommand/Arguments.swift
+../../../../Sources/RaftCommand/Input/Arguments.swift

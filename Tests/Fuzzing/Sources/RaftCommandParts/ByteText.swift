@@ -1,1 +1,1 @@
-../../../../Sources/RaftCommand/ByteText.swift
+../../../../Sources/RaftCommand/Output/ByteText.swift

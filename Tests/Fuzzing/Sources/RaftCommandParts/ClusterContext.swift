@@ -1,1 +1,1 @@
-../../../../Sources/RaftCommand/ClusterContext.swift
+../../../../Sources/RaftCommand/Input/ClusterContext.swift

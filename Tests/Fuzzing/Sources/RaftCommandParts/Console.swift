@@ -1,1 +1,1 @@
-../../../../Sources/RaftCommand/Console.swift
+../../../../Sources/RaftCommand/Output/Console.swift

@@ -1,1 +1,1 @@
-../../../../Sources/RaftCommand/ServeOptions.swift
+../../../../Sources/RaftCommand/Serve/ServeOptions.swift

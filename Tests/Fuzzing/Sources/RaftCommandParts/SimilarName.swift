@@ -1,1 +1,1 @@
-../../../../Sources/RaftCommand/SimilarName.swift
+../../../../Sources/RaftCommand/Input/SimilarName.swift

@@ -1,1 +1,1 @@
-../../../../Sources/RaftCommand/TransactionText.swift
+../../../../Sources/RaftCommand/Keys/TransactionText.swift

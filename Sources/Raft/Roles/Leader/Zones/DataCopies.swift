@@ -7,7 +7,7 @@
 /// - An entry is committed only when it is in as many zones as the policy asks for. Only a member with data counts, and
 ///   only for the zone that the configuration records.
 ///
-/// <doc:SafetyOfAddedRules> has the argument and the model.
+/// `docs/internals/zones-and-witnesses.md` has the argument and the model.
 struct DataCopies {
     private let configuration: ClusterConfiguration
     private let progress: [Progress]
