@@ -58,8 +58,8 @@ enum Effect: Sendable {
     case append(NodeID, StreamID, OutgoingAppend)
     case heartbeat(NodeID, StreamID, HeartbeatRequest)
     case timeoutNow(NodeID, StreamID, TimeoutNowRequest)
-    /// Passes a distant leader's entries on to a neighbour.
-    indirect case passOn(AppendRequest, to: NodeID)
+    /// Passes a distant leader's entries on to a member of its zone.
+    indirect case relay(AppendRequest, to: NodeID)
     case askReadIndex(NodeID, ReadIndexRequest)
     /// Checks whether anything listens at the leader's address. Posts `.found` if nothing does.
     case checkAddress(Suspicion)
@@ -141,7 +141,7 @@ struct Effects: Sendable {
             case .serveReads(let calls, _): .fail(calls, error)
             case .forward(_, let proposal): .fail([proposal.call], error)
             case .write, .reply, .replyAfterWrites, .requestVotes, .setStreams, .append, .heartbeat, .timeoutNow,
-                .passOn, .askReadIndex, .checkAddress, .prepareConnections, .rememberJoining, .keepHistoryID,
+                .relay, .askReadIndex, .checkAddress, .prepareConnections, .rememberJoining, .keepHistoryID,
                 .buildSnapshot, .abortBuild,
                 .installSnapshot,
                 .sendSnapshot, .endSnapshot, .receiveSnapshot, .endReceipt, .discardSnapshot, .pruneSnapshots,

@@ -81,7 +81,7 @@ final class EffectExecutor: Sendable {
                 streams.onLoop((request, peer, id)) { $0.send(.heartbeat($1.0), to: $1.1, on: $1.2) }
             case .timeoutNow(let peer, let id, let request):
                 streams.onLoop { $0.send(.timeoutNow(request), to: peer, on: id) }
-            case .passOn(let request, let peer):
+            case .relay(let request, let peer):
                 relay.onLoop { $0.pass(request, to: peer) }
             case .askReadIndex(let leader, let request):
                 votes.onLoop { $0.ask(leader, .readIndex(request)) }

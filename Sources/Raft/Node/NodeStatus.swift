@@ -203,11 +203,11 @@ public struct PeerStatus: Sendable, Hashable {
         isProbing = progress.state == .probe
         isReceivingSnapshot = if case .snapshot = progress.state { true } else { false }
         isReachable = progress.stream != nil
-        lastFailure = progress.lastFailure
-        sinceHeard = now - progress.lastContact
+        lastFailure = progress.contact.lastFailure
+        sinceHeard = now - progress.contact.answeredAt
         lag = progress.lag(behind: last)
-        steadyFor = progress.steadySince.map { now - $0 }
-        roundTrip = progress.roundTrip.shortest
-        version = progress.versions?.cluster
+        steadyFor = progress.contact.steadySince.map { now - $0 }
+        roundTrip = progress.contact.roundTrip.shortest
+        version = progress.facts.versions?.cluster
     }
 }

@@ -84,6 +84,6 @@ struct SnapshotPieceResult: Sendable {
     /// The leader's stream, and the path for the reply.
     var stream: StreamID
     var path: any ReplyPath
-    /// Whether a neighbour has sent it for the leader.
-    var isCarried = false
+    /// Whether a relay has sent it for the leader.
+    var isRelayed = false
 }

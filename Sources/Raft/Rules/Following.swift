@@ -2,10 +2,10 @@
 enum Following {
     /// Records the leader of this term and the time of contact. Returns false if the term already has another leader.
     ///
-    /// - Parameter carrier: The neighbour that has passed the message on. It can do so long after the leader has died, so
+    /// - Parameter relay: The relay that has passed the message on. It can do so long after the leader has died, so
     ///   such a message is no contact with the leader.
     private static func follow(
-        _ leader: NodeID, through carrier: NodeID? = nil, _ state: inout NodeState, _ effects: inout Effects
+        _ leader: NodeID, through relay: NodeID? = nil, _ state: inout NodeState, _ effects: inout Effects
     ) -> Bool {
         if let known = state.leader, known != leader {
             effects.alarm(
@@ -15,7 +15,7 @@ enum Following {
         }
         if state.leader == nil { effects.info("term \(state.currentTerm): node \(leader) leads") }
         state.leader = leader
-        guard carrier == nil else { return true }
+        guard relay == nil else { return true }
         state.lastLeaderContact = state.now
         state.removedBy = nil
         state.standsBack = false
@@ -29,13 +29,13 @@ enum Following {
     ) -> Transition {
         guard follow(request.leader, through: request.carrier, &state, &effects) else { return .stay }
         if !request.passOn.isEmpty { state.settings.reached(.entriesPassedOn) }
-        for neighbour in request.passOn {
+        for receiver in request.passOn {
             var copy = request
-            (copy.stream, copy.sequence) = (neighbour.stream, neighbour.sequence)
+            (copy.stream, copy.sequence) = (receiver.stream, receiver.sequence)
             (copy.passOn, copy.carrier) = ([], state.me)
-            effects.add(.passOn(copy, to: neighbour.node))
+            effects.add(.relay(copy, to: receiver.node))
         }
-        // The leader does not hear what a neighbour hears.
+        // The leader does not hear what a relay hears.
         let path = request.carrier == nil ? path : state.pathToLeader(request.stream) ?? path
         func reply(_ outcome: AppendReply.Outcome, in term: Term) -> AddressedReply {
             AddressedReply(
@@ -119,7 +119,7 @@ enum Following {
                 effects.add(.endReceipt(manifest.id))
             }
             answerPosition(
-                manifest.id, request.stream, path, isCarried: request.carrier != nil, &state, &effects)
+                manifest.id, request.stream, path, isRelayed: request.carrier != nil, &state, &effects)
             return .stay
         }
         guard state.snapshots.isEnabled else {
@@ -170,7 +170,7 @@ enum Following {
         switch piece.outcome {
         case .written(let offset):
             answer(.received(through: offset), manifest.id, piece.stream, piece.path, &state, &effects)
-            if piece.isCarried, let path = state.pathToLeader(piece.stream),
+            if piece.isRelayed, let path = state.pathToLeader(piece.stream),
                 state.snapshots.receiver.isReportDue(now: state.now)
             {
                 answer(.received(through: offset), manifest.id, piece.stream, path, &state, &effects)
@@ -187,14 +187,14 @@ enum Following {
                 // The log has caught up with the snapshot meanwhile.
                 state.record(manifest)
                 answerPosition(
-                    manifest.id, piece.stream, piece.path, isCarried: piece.isCarried, &state, &effects)
+                    manifest.id, piece.stream, piece.path, isRelayed: piece.isRelayed, &state, &effects)
             } else {
                 effects.info("installing \(manifest); the log ended at \(state.log.last)")
                 let reply = SnapshotReply(
                     term: state.currentTerm, stream: piece.stream, snapshot: manifest.id,
                     outcome: .installed(through: manifest.last.index))
                 let paths =
-                    [piece.path] + (piece.isCarried ? [state.pathToLeader(piece.stream)].compactMap(\.self) : [])
+                    [piece.path] + (piece.isRelayed ? [state.pathToLeader(piece.stream)].compactMap(\.self) : [])
                 state.install(
                     manifest, &effects, replies: paths.map { AddressedReply(path: $0, reply: .snapshot(reply)) })
             }
@@ -240,13 +240,13 @@ enum Following {
 
     /// Reports the commit index once it is durable, so that the leader can continue with the log from there.
     private static func answerPosition(
-        _ id: SnapshotID, _ stream: StreamID, _ path: any ReplyPath, isCarried: Bool, _ state: inout NodeState,
+        _ id: SnapshotID, _ stream: StreamID, _ path: any ReplyPath, isRelayed: Bool, _ state: inout NodeState,
         _ effects: inout Effects
     ) {
         let index = state.commitIndex
         let reply = SnapshotReply(
             term: state.currentTerm, stream: stream, snapshot: id, outcome: .installed(through: index))
-        for path in [path, isCarried ? state.pathToLeader(stream) : nil].compactMap(\.self) {
+        for path in [path, isRelayed ? state.pathToLeader(stream) : nil].compactMap(\.self) {
             let answer = AddressedReply(path: path, reply: .snapshot(reply))
             effects.add(state.isTermDurable && index <= state.durableIndex ? .reply(answer) : .replyAfterWrites(answer))
         }
@@ -262,7 +262,7 @@ enum Following {
         state.commit(through: request.commit)
         state.orderApply(&effects)
         if path.isReusable { state.leaderPath = (request.stream, path) }
-        help(request, &state, &effects)
+        relaySnapshot(request, &state, &effects)
         state.freshness.heard(request.freshMark, index: request.freshIndex)
         state.compareState(&effects)
         var reply = HeartbeatReply(
@@ -282,10 +282,10 @@ enum Following {
         return .stay
     }
 
-    /// Sends this node's own snapshot to a neighbour that needs one, because the leader is far away from both.
-    private static func help(_ request: HeartbeatRequest, _ state: inout NodeState, _ effects: inout Effects) {
-        guard request.snapshotFor != state.helping else { return }
-        state.stopHelping(&effects)
+    /// Sends this node's own snapshot to a member of its zone that needs one, because the leader is far away from both.
+    private static func relaySnapshot(_ request: HeartbeatRequest, _ state: inout NodeState, _ effects: inout Effects) {
+        guard request.snapshotFor != state.snapshotRecipient else { return }
+        state.stopRelayingSnapshot(&effects)
         guard let recipient = request.snapshotFor, state.snapshots.isEnabled else { return }
         guard let newest = state.snapshots.newest, state.snapshots.damaged == nil,
             newest.last.index >= recipient.least
@@ -295,7 +295,7 @@ enum Following {
             }
             return
         }
-        state.helping = recipient
+        state.snapshotRecipient = recipient
         state.settings.reached(.snapshotSentForLeader)
         effects.info("node \(recipient.node) needs a snapshot: sending \(newest) for node \(request.leader)")
         effects.add(

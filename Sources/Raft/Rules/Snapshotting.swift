@@ -24,7 +24,7 @@ enum Snapshotting {
             effects.warn("snapshot \(id) could not be built: \(error.message)")
         case .snapshotUnreadable(let id, let error):
             state.snapshots.noteDamage(id)
-            state.helping = nil
+            state.snapshotRecipient = nil
             effects.alarm("snapshot \(id) cannot be read and is being replaced: \(error.message)")
         case .snapshotInstalled(let manifest):
             effects.info("the state machine continues from \(manifest)")

@@ -39,11 +39,11 @@ struct NodeState: ~Copyable, Sendable {
     /// When the leader was last heard. Set only by an append or heartbeat of the current leader. A change of term does
     /// not clear it, because a vote request with a higher term must not make a node forget that it hears a leader.
     var lastLeaderContact: Instant?
-    /// How to reach the leader that sends heartbeats on this stream. Used for replies to entries that a neighbour has
+    /// How to reach the leader that sends heartbeats on this stream. Used for replies to entries that a relay has
     /// passed on.
     var leaderPath: (stream: StreamID, path: any ReplyPath)?
-    /// The neighbour that gets a snapshot from this node, for a distant leader.
-    var helping: HeartbeatRequest.Recipient?
+    /// The member of this zone that gets a snapshot from this node, for a distant leader.
+    var snapshotRecipient: HeartbeatRequest.Recipient?
     /// Which other members this node reaches, while its leader asks for that.
     var reach = ReachProbe()
     var electionTimer = ElectionTimer()
@@ -217,15 +217,15 @@ struct NodeState: ~Copyable, Sendable {
         return lastLeaderContact + window
     }
 
-    /// How to reply to the leader itself about something that a neighbour has passed on. Nil before the first heartbeat on
+    /// How to reply to the leader itself about something that a relay has passed on. Nil before the first heartbeat on
     /// this stream.
     func pathToLeader(_ stream: StreamID) -> (any ReplyPath)? {
         leaderPath.flatMap { $0.stream == stream ? $0.path : nil }
     }
 
-    /// Stops sending this node's snapshot to a neighbour, because the leader that asked for it is gone.
-    mutating func stopHelping(_ effects: inout Effects) {
-        if let helped = helping.take() { effects.add(.endSnapshot(helped.node)) }
+    /// Stops sending this node's snapshot to a member of its zone, because the leader that asked for it is gone.
+    mutating func stopRelayingSnapshot(_ effects: inout Effects) {
+        if let helped = snapshotRecipient.take() { effects.add(.endSnapshot(helped.node)) }
     }
 
     /// The current leader and its address. Nil if the leader is no longer a member (R58).

@@ -216,7 +216,7 @@ public struct HeartbeatReply: Hashable, Sendable {
     public var digest: StateDigest?
     /// The sender's zone, as long as its configuration has none for it.
     public var zone: String?
-    /// Whether the leader's entries may come through a neighbour of the sender.
+    /// Whether the leader's entries may come through a relay in the sender's zone.
     public var takesPassedOn: Bool
     /// Whether the sender is a witness.
     public var isWitness = false

@@ -3,16 +3,16 @@ extension DeclaredMutant {
     static let ofAddedRules: [DeclaredMutant] = [
         .init(
             "52.1", "probed-is-absent", "A witness stands in for a voter that is being probed",
-            from: "an earlier release", in: "Raft/Roles/Leader/Zones/DataCopies", with: [.witness]),
+            from: "an earlier release", in: "Raft/Roles/Leader/Zones/Witness", with: [.witness]),
         .init(
             "52.2", "behind-is-absent", "A witness stands in for a voter that answers but is behind",
-            from: "an earlier release", in: "Raft/Roles/Leader/Zones/DataCopies", with: [.witness]),
+            from: "an earlier release", in: "Raft/Roles/Leader/Zones/Witness", with: [.witness]),
         .init(
             "52.3", "unheard-is-absent", "A witness stands in for a voter that has not answered a new leader yet",
-            from: "an earlier release", in: "Raft/Roles/Leader/Zones/DataCopies", with: [.witness]),
+            from: "an earlier release", in: "Raft/Roles/Leader/Zones/Witness", with: [.witness]),
         .init(
             "52.4", "nobody-is-absent", "A witness never stands in",
-            from: "the witness's purpose", in: "Raft/Roles/Leader/Zones/DataCopies", with: [.witness]),
+            from: "the witness's purpose", in: "Raft/Roles/Leader/Zones/Witness", with: [.witness]),
         .init(
             "52.5", "told-witness-counts", "A witness counts for what it was told before a voter with data returned",
             from: "the rule for witnesses", in: "Raft/Roles/Leader/Replication/Commitment", with: [.witness]),
@@ -31,7 +31,7 @@ extension DeclaredMutant {
             with: [.witness]),
         .init(
             "52.10", "stalled-is-present", "A voter that answers but stores nothing stops the writes for ever",
-            from: "the rule for witnesses", in: "Raft/Roles/Leader/Zones/DataCopies",
+            from: "the rule for witnesses", in: "Raft/Roles/Leader/Zones/Witness",
             scenario: "75-witness-and-a-hanging-disk"),
         .init(
             "52.11", "witness-refuses-snapshot", "The server's witness takes its empty snapshot for damaged",
@@ -67,7 +67,7 @@ extension DeclaredMutant {
             from: "the rule for timers", in: "Raft/Membership/ClusterTiming", with: [.slowdown, .zones]),
         .init(
             "54.4", "timers-never-derived", "The leader records no timers",
-            from: "the rule for timers", in: "Raft/Roles/Leader/Zones/LeaderRules+Places", with: [.zones]),
+            from: "the rule for timers", in: "Raft/Roles/Leader/Zones/DerivedTimers", with: [.zones]),
         .init(
             "54.5", "recorded-timers-win", "Recorded timers win over those that the operator has set",
             from: "an earlier release", in: "Raft/Membership/ClusterTiming", scenario: "77-own-timers-win"),
@@ -80,11 +80,11 @@ extension DeclaredMutant {
             from: "an earlier release", in: "Raft/Roles/Leader/LeaderRules", scenario: "78-downgrade-races-with-a-raise"
         ),
         .init(
-            "56.1", "relayed-counts-as-stored", "Entries count as stored when a neighbour is asked to pass them on",
-            from: "the rule for relays", in: "Raft/Roles/Leader/Replication/LeaderRules+Peers", with: [.zones]),
+            "56.1", "relayed-counts-as-stored", "Entries count as stored when a relay is asked to pass them on",
+            from: "the rule for relays", in: "Raft/Roles/Leader/Replication/Relay", with: [.zones]),
         .init(
-            "56.2", "lost-relay-not-repeated", "Entries that a neighbour has lost are not sent again",
-            from: "the rule for relays", in: "Raft/Roles/Leader/Replication/Progress", with: [.zones]),
+            "56.2", "lost-relay-not-repeated", "Entries that a relay has lost are not sent again",
+            from: "the rule for relays", in: "Raft/Roles/Leader/Replication/Relay", with: [.zones]),
         .init(
             "57.1", "campaign-one-change-back", "A node campaigns only if it voted before the last change of members",
             from: "an earlier release", in: "Raft/State/NodeState", scenario: "53-redirected-change-taken-back"),

@@ -64,7 +64,7 @@ struct FollowingTests {
         #expect(acts.map(\.kind) == ["pass on", "pass on", "write(append, then reply)"])
         var copy = request
         (copy.stream, copy.sequence, copy.passOn, copy.carrier) = (StreamID(13), 41, [], 1)
-        #expect(acts.first == .passOn(copy, to: 3))
+        #expect(acts.first == .relay(copy, to: 3))
         #expect(copy.previous == request.previous && PeerRequest.append(copy).sender == 1)
     }
 
@@ -224,12 +224,12 @@ struct FollowingTests {
         #expect(acts.contains("send snapshot") && !acts.contains("build snapshot"))
     }
 
-    @Test("A node that loses its leader stops helping in its name")
+    @Test("A node that loses its leader stops snapshotRecipient in its name")
     func leaderDies() {
         let candidate = Desk(CandidateRules(), term: 2, log: [1, 2])
-        candidate.state.helping = Self.recipient
+        candidate.state.snapshotRecipient = Self.recipient
         #expect(candidate.begin().acts.first == .endSnapshot(3))
-        #expect(candidate.state.helping == nil)
+        #expect(candidate.state.snapshotRecipient == nil)
     }
 
     @Test("The receiver of a neighbour's snapshot tells both, but the leader only once a second that it goes on")
@@ -239,7 +239,7 @@ struct FollowingTests {
         func stored(_ outcome: SnapshotPieceResult.Outcome) -> [ObjectIdentifier] {
             var result = SnapshotPieceResult(
                 manifest: manifest(7, 2), outcome: outcome, stream: StreamID(9), path: desk.path)
-            result.isCarried = true
+            result.isRelayed = true
             desk.step([.snapshotPiece(result)])
             return Self.paths(desk)
         }

@@ -12,7 +12,7 @@ enum Act: Equatable {
     case append(NodeID, StreamID, AppendRequest, readThrough: LogIndex? = nil)
     case heartbeat(NodeID, HeartbeatRequest)
     case timeoutNow(NodeID, TimeoutNowRequest)
-    case passOn(AppendRequest, to: NodeID)
+    case relay(AppendRequest, to: NodeID)
     case askReadIndex(NodeID, mayUseLease: Bool)
     case forward(NodeID)
     case checkAddress(Suspicion)
@@ -58,7 +58,7 @@ enum Act: Equatable {
             self = .append(peer, stream, order.request, readThrough: order.readThrough)
         case .heartbeat(let peer, _, let request): self = .heartbeat(peer, request)
         case .timeoutNow(let peer, _, let request): self = .timeoutNow(peer, request)
-        case .passOn(let request, let neighbour): self = .passOn(request, to: neighbour)
+        case .relay(let request, let neighbour): self = .relay(request, to: neighbour)
         case .askReadIndex(let leader, let request):
             self = .askReadIndex(leader, mayUseLease: request.mayUseLease)
         case .forward(let leader, _): self = .forward(leader.id)
@@ -107,7 +107,7 @@ enum Act: Equatable {
         case .append: "append"
         case .heartbeat: "heartbeat"
         case .timeoutNow: "timeout-now"
-        case .passOn: "pass on"
+        case .relay: "pass on"
         case .askReadIndex: "ask for read index"
         case .forward: "forward"
         case .prepareConnections: "prepare connections"

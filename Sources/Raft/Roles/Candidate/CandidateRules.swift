@@ -31,7 +31,7 @@ struct CandidateRules: RoleRules {
         guard !state.isStopping else { return .become(.stopped(nil)) }
         state.leader = nil
         state.standsBack = false
-        state.stopHelping(&effects)
+        state.stopRelayingSnapshot(&effects)
         state.unreachable.forget()
         if isTransfer { return startVote(&state, &effects) }
         return startPreVote(&state, &effects)

@@ -6,12 +6,12 @@ extension LeaderRules {
         for at in progress.indices {
             let peer = progress[at]
             let isSteady =
-                peer.stream != nil && state.now - peer.lastContact < state.timing.electionTimeout.lowerBound
+                peer.stream != nil && state.now - peer.contact.answeredAt < state.timing.electionTimeout.lowerBound
                 && peer.state == .replicate
                 && isNearEnd(peer, state)
-            progress[at].noteSteady(isSteady, now: state.now)
+            progress[at].contact.noteSteady(isSteady, now: state.now)
             if peer.presence.storedIndex >= state.log.last.index
-                || state.now - peer.lastContact >= state.timing.electionTimeout.lowerBound
+                || state.now - peer.contact.answeredAt >= state.timing.electionTimeout.lowerBound
             {
                 progress[at].presence.restart(now: state.now)
             }
@@ -47,7 +47,7 @@ extension LeaderRules {
             state.isConfigurationCommitted, !configuration.isJoint
         else { return }
         for learner in configuration.members where learner.isPromotedWhenReady {
-            guard let at = position(of: learner.id), let since = progress[at].steadySince,
+            guard let at = position(of: learner.id), let since = progress[at].contact.steadySince,
                 state.now - since >= state.settings.steadyInterval
             else { continue }
             let outcome = MembershipChange.outcome(
@@ -109,7 +109,7 @@ extension LeaderRules {
         }
         status.peers = progress.map { peer in
             var shown = PeerStatus(peer, last: last, now: state.now)
-            if peer.isIncompatible {
+            if peer.facts.isIncompatible {
                 shown.incompatibility = state.membership.current.flatMap { incompatibility(of: peer, $0) }
             }
             return shown
@@ -132,7 +132,7 @@ extension LeaderRules {
         if isStranded(peer, state) {
             return "needs a snapshot, and the leader cannot make one: \(state.snapshots.failures.reason)"
         }
-        guard peer.stream != nil, peer.isFull != true, !peer.isIncompatible, !peer.isWitness,
+        guard peer.stream != nil, peer.facts.isFull != true, !peer.facts.isIncompatible, !peer.isWitness,
             !copies.isSilent(peer.peer), copies.isAbsent(peer.peer)
         else { return nil }
         return "has stored nothing for \((state.now - peer.presence.advancedAt).components.seconds) s; see its log"
@@ -175,7 +175,7 @@ extension LeaderRules {
             if id == me { return hasRoom }
             return !copies.isSilent(id)
                 && progress.contains { peer in
-                    peer.peer == id && peer.stream != nil && peer.isFull != true && !peer.isIncompatible
+                    peer.peer == id && peer.stream != nil && peer.facts.isFull != true && !peer.facts.isIncompatible
                         && !stalled.contains(id)
                 }
         }

@@ -7,7 +7,7 @@ extension LeaderRules {
     func isInContact(_ id: NodeID, _ state: borrowing NodeState) -> Bool {
         guard id != state.me else { return true }
         guard let at = position(of: id) else { return false }
-        return progress[at].hasAnswered(within: state.timing.electionTimeout.lowerBound, now: state.now)
+        return progress[at].contact.hasAnswered(within: state.timing.electionTimeout.lowerBound, now: state.now)
     }
 
     /// The reason why this configuration could not commit anything: in one of its sets of voters too few members
@@ -43,9 +43,9 @@ extension LeaderRules {
     /// How long a member has been silent, and why. Completes a sentence that begins with the member.
     func silence(of id: NodeID, _ state: borrowing NodeState) -> String {
         guard let at = position(of: id) else { return "was never contacted" }
-        let time = Duration.milliseconds(Int64((state.now - progress[at].lastContact) / .milliseconds(1)))
-        let reason = progress[at].lastFailure.map { " (\($0))" } ?? ""
-        return "has not answered \(progress[at].hasAnswered ? "for \(time)" : "in this term")\(reason)"
+        let time = Duration.milliseconds(Int64((state.now - progress[at].contact.answeredAt) / .milliseconds(1)))
+        let reason = progress[at].contact.lastFailure.map { " (\($0))" } ?? ""
+        return "has not answered \(progress[at].contact.hasAnswered ? "for \(time)" : "in this term")\(reason)"
     }
 
     /// A description of every voter that has not answered lately, for the log.
@@ -98,7 +98,7 @@ extension LeaderRules {
         let (old, limit) = (joint.voterSets[0], state.timing.electionTimeout.upperBound)
         let (me, now, progress) = (state.me, state.now, progress)
         let answering = old.count { id in
-            id == me || progress.contains { $0.peer == id && now - $0.lastContact < limit }
+            id == me || progress.contains { $0.peer == id && now - $0.contact.answeredAt < limit }
         }
         guard answering >= VoterQuorum.majority(of: old.count) else { return false }
         let reason = "too few of the new voters \(joint.voterSets[1]) answer: \(silentVoters(state))"

@@ -77,7 +77,7 @@ extension LeaderRules {
             return RaftError(.mayNotLead, "node \(target) is marked never to lead; change its preference first")
         }
         guard let at = position(of: target) else { return nil }
-        if progress[at].isFull == true, state.logShortage == nil {
+        if progress[at].facts.isFull == true, state.logShortage == nil {
             return RaftError(
                 .outOfSpace,
                 "the disk of node \(target) is full, so it could not accept commands; make room there first")
@@ -92,9 +92,9 @@ extension LeaderRules {
                 "the state of node \(peer.peer) differs from that of most members; remove it, and add it again with an empty data directory"
             )
         }
-        let silence = state.now - peer.lastContact
+        let silence = state.now - peer.contact.answeredAt
         // Without a failure the stream may simply not be open yet. The transfer will find out.
-        if peer.stream == nil, let reason = peer.lastFailure {
+        if peer.stream == nil, let reason = peer.contact.lastFailure {
             return RaftError(.targetSilent, "node \(peer.peer) cannot be reached: \(reason)")
         }
         if silence >= state.timing.electionTimeout.lowerBound {
@@ -126,8 +126,8 @@ extension LeaderRules {
         _ state: borrowing NodeState, includesNever: Bool = false, where isWanted: (Progress) -> Bool = { _ in true }
     ) -> NodeID? {
         successors(state) { $0 != .never || includesNever }.filter(isWanted).max { a, b in
-            (a.isFull == true ? 0 : 1, rank(of: a.peer, state), a.matchIndex)
-                < (b.isFull == true ? 0 : 1, rank(of: b.peer, state), b.matchIndex)
+            (a.facts.isFull == true ? 0 : 1, rank(of: a.peer, state), a.matchIndex)
+                < (b.facts.isFull == true ? 0 : 1, rank(of: b.peer, state), b.matchIndex)
         }?.peer
     }
 
@@ -164,32 +164,32 @@ extension LeaderRules {
             leadership.failedAt.map { state.now - $0 < state.timing.electionTimeout.upperBound * 3 } ?? false
         if state.logShortage != nil {
             // Only to a member that has reported room: the disk of one that has not answered may be full, too.
-            if !isWaiting { passIfPossible(.isFull, includesNever: true, state, &effects) { $0.isFull == false } }
+            if !isWaiting { passIfPossible(.isFull, includesNever: true, state, &effects) { $0.facts.isFull == false } }
             return
         }
         if isOutvoted(state.me, state) {
-            if !isWaiting { passIfPossible(.differs, includesNever: true, state, &effects) { $0.isFull != true } }
+            if !isWaiting { passIfPossible(.differs, includesNever: true, state, &effects) { $0.facts.isFull != true } }
             return
         }
         // Not at once after an election: if no member can make one, leadership would never rest.
         if state.snapshots.failures.count > 1, !isWaiting, progress.contains(where: { isStranded($0, state) }),
             state.now - leadership.since >= state.timing.electionTimeout.upperBound * 5
         {
-            passIfPossible(.lacksSnapshot, includesNever: true, state, &effects) { $0.isFull != true }
+            passIfPossible(.lacksSnapshot, includesNever: true, state, &effects) { $0.facts.isFull != true }
             if transfer != nil { return }
         }
         switch state.preference {
         case .preferred: return
         case .never:
             settings.reached(.neverLeaderLed)
-            if !isWaiting { passIfPossible(.neverLeads, state, &effects) { $0.isFull != true } }
+            if !isWaiting { passIfPossible(.neverLeads, state, &effects) { $0.facts.isFull != true } }
         case .ordinary:
             guard state.now - max(leadership.failedAt ?? .zero, leadership.since) >= settings.preferenceInterval
             else { return }
             let (now, configuration) = (state.now, state.membership.current)
             passIfPossible(.isPreferred, state, &effects) { peer in
-                configuration?.preference(of: peer.peer) == .preferred && peer.isFull != true
-                    && peer.steadySince.map { now - $0 >= settings.steadyInterval } ?? false
+                configuration?.preference(of: peer.peer) == .preferred && peer.facts.isFull != true
+                    && peer.contact.steadySince.map { now - $0 >= settings.steadyInterval } ?? false
             }
         }
     }
@@ -208,7 +208,7 @@ extension LeaderRules {
         let isUrgent = cause == .isFull || cause == .differs
         let longest = state.timing.electionTimeout.lowerBound / 2
         let able = progress.filter { peer in
-            (isUrgent || peer.roundTrip.shortest ?? .zero <= longest) && wouldMeetPolicy(peer.peer, state)
+            (isUrgent || peer.contact.roundTrip.shortest ?? .zero <= longest) && wouldMeetPolicy(peer.peer, state)
         }.map(\.peer)
         let target = fittestSuccessor(state, includesNever: includesNever) { isWanted($0) && able.contains($0.peer) }
         if let target { pass(to: target, cause, nil, state, &effects) }

@@ -40,13 +40,13 @@ struct LeaderRules: RoleRules {
     mutating func begin(_ state: inout NodeState, _ effects: inout Effects) -> Transition {
         state.leader = state.me
         state.electionTimer.stop()
-        state.stopHelping(&effects)
+        state.stopRelayingSnapshot(&effects)
         let peers = state.membership.current?.members.map(\.id).filter { $0 != state.me } ?? []
         progress = peers.map { Progress(peer: $0, nextIndex: state.log.last.index.next, now: state.now) }
         if let configuration = state.membership.current { noteZones(configuration, state) }
         openingIndex = state.log.last.index.next
         leadership.since = state.now
-        leadership.timersSince = state.now
+        leadership.timers.since = state.now
         leadership.term = state.currentTerm
         for digest in state.digests.list { compare(digest, of: state.me, &effects) }
         append([.init(kind: .blank, payload: [])], &state, &effects)
@@ -319,16 +319,14 @@ struct LeaderRules: RoleRules {
         beginHeartbeatRound(state)
         for at in progress.indices {
             let peer = progress[at]
+            progress[at].checkRelayedSnapshot(timing, now: state.now)
             // The append was lost, or the peer's disk is very slow: search again for the point where the logs agree.
-            if peer.helper != nil, state.now - peer.movedAt > max(timing.electionTimeout.upperBound * 4, .seconds(10)) {
-                progress[at].lostCarrier(now: state.now)
-            }
-            let patience = max(timing.electionTimeout.lowerBound, (peer.roundTrip.shortest ?? .zero) * 2)
+            let patience = max(timing.electionTimeout.lowerBound, (peer.contact.roundTrip.shortest ?? .zero) * 2)
             let isLost = !peer.inflight.isEmpty && state.now - peer.movedAt > patience
             if isLost || settings.shouldInject(.earlyProbe) {
                 settings.reached(.probedAgain)
-                if progress[at].carrier != nil {
-                    progress[at].lostCarrier(now: state.now)
+                if progress[at].relay.entrySender != nil {
+                    progress[at].lostRelay(now: state.now)
                 } else {
                     progress[at].becomeProbe(now: state.now)
                 }
@@ -358,13 +356,13 @@ struct LeaderRules: RoleRules {
     /// count while that entry is not committed: only a leader without it can continue with them.
     private func hasQuorumContact(within limit: Duration, _ state: borrowing NodeState) -> Bool {
         let (now, isFinal) = (state.now, state.isConfigurationCommitted)
-        return isQuorum(state) { now - $0.lastContact < limit && (isFinal || !$0.isIncompatible) }
+        return isQuorum(state) { now - $0.contact.answeredAt < limit && (isFinal || !$0.facts.isIncompatible) }
     }
 
     /// Whether this leader has waited in vain for the first answers of a quorum. They may take longer than the timers allow.
     private func wasNeverAnswered(_ state: borrowing NodeState) -> Bool {
         state.now - leadership.since >= state.timing.electionTimeout.lowerBound * state.pace.factor / 2
-            && !isQuorum(state) { $0.hasAnswered }
+            && !isQuorum(state) { $0.contact.hasAnswered }
     }
 
     /// Whether this node and the peers that meet a condition are a quorum.

@@ -33,23 +33,11 @@ struct LeadershipWork: Sendable {
     /// When this leader was elected, and in which term.
     var since: Instant = .zero
     var term: Term = 0
-    /// When this leader last changed the cluster's timers, or began to lead.
-    var timersSince: Instant = .zero
-    /// How long timers stay before shorter ones replace them. Grows when these turn out to be too short.
-    var timersPause: Duration = .seconds(30)
-    var hasShortenedTimers = false
+    var timers = DerivedTimers()
     /// When the last automatic transfer failed. The next one waits for a while.
     var failedAt: Instant?
     /// Why each learner that is ready could not be promoted, so that each reason is logged once.
     var unpromoted: [(learner: NodeID, reason: String)] = []
     /// Whether the log has said that acknowledged writes are on fewer disks than usual.
     var hasFewerCopies = false
-
-    mutating func timersChanged(from old: ClusterTiming?, to new: ClusterTiming?, now: Instant) {
-        timersSince = now
-        guard let old, let new else { return }
-        let isShorter = new.electionTimeout.lowerBound < old.electionTimeout.lowerBound
-        if hasShortenedTimers, !isShorter { timersPause = min(timersPause * 2, .seconds(600)) }
-        hasShortenedTimers = isShorter
-    }
 }

@@ -8,11 +8,11 @@ struct IncomingSnapshot: Sendable {
         var term: Term
         /// The end of the last accepted piece.
         var offset: UInt64
-        /// Whether a neighbour sends it for the leader.
-        var isCarried: Bool
+        /// Whether a relay sends it for the leader.
+        var isRelayed: Bool
     }
     private var receipt: Receipt?
-    /// When the distant leader was last told that a neighbour's transfer goes on.
+    /// When the distant leader was last told that a relay's transfer goes on.
     private var reportedAt: Instant?
 
     var id: SnapshotID? { receipt?.manifest.id }
@@ -27,7 +27,7 @@ struct IncomingSnapshot: Sendable {
     }
 
     /// Decides what to do with a piece. Only the snapshot with the highest (term, index) continues (etcd #18055). But a
-    /// leader that sends a snapshot itself has given up the neighbour that was to send one, even if that one was newer.
+    /// leader that sends a snapshot itself has given up the relay that was to send one, even if that one was newer.
     mutating func take(_ request: SnapshotRequest) -> Step {
         let length = UInt64(request.bytes.count)
         if let current = receipt, current.manifest == request.manifest {
@@ -36,19 +36,19 @@ struct IncomingSnapshot: Sendable {
             receipt?.offset += length
             return .write(begins: request.offset == 0)
         }
-        let isCarried = request.carrier != nil
+        let isRelayed = request.carrier != nil
         if let current = receipt,
             (request.term, request.manifest.last.index) < (current.term, current.manifest.last.index),
-            isCarried || !current.isCarried || request.term < current.term
+            isRelayed || !current.isRelayed || request.term < current.term
         {
             return .drop
         }
         guard request.offset == 0 else { return .ask(from: 0) }
-        receipt = Receipt(manifest: request.manifest, term: request.term, offset: length, isCarried: isCarried)
+        receipt = Receipt(manifest: request.manifest, term: request.term, offset: length, isRelayed: isRelayed)
         return .write(begins: true)
     }
 
-    /// Whether to tell a distant leader now that a neighbour's transfer goes on: once a second, not for every piece.
+    /// Whether to tell a distant leader now that a relay's transfer goes on: once a second, not for every piece.
     mutating func isReportDue(now: Instant) -> Bool {
         if let reportedAt, now - reportedAt < .seconds(1) { return false }
         reportedAt = now

@@ -80,7 +80,7 @@ actor SnapshotTransfers {
                         SnapshotPieceResult(
                             manifest: request.manifest,
                             outcome: receipt.write(request, begins: piece.begins, to: store),
-                            stream: request.stream, path: piece.path, isCarried: request.carrier != nil)))
+                            stream: request.stream, path: piece.path, isRelayed: request.carrier != nil)))
             })
     }
 

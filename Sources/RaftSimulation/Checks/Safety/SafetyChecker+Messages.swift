@@ -7,7 +7,7 @@ extension SafetyChecker {
         let node = request.sender
         if case .vote(let vote) = request { elections?.asked(vote) }
         // A node may pass on what its leader says before the leader's term is on its own disk.
-        guard let mirror = mirrors[node], !request.isPassedOn else { return }
+        guard let mirror = mirrors[node], !request.isRelayed else { return }
         let durable = mirror.hardState.currentTerm
         if case .heartbeat(let heartbeat) = request { reads.sent(heartbeat, now: now()) }
         switch request {
@@ -87,7 +87,7 @@ extension SafetyChecker {
 extension PeerRequest {
     /// Whether the sender is not the leader, but a neighbour of the receiver that passes on the leader's entries or sends
     /// its own snapshot for the leader.
-    fileprivate var isPassedOn: Bool {
+    fileprivate var isRelayed: Bool {
         switch self {
         case .append(let request): request.carrier != nil
         case .snapshot(let request): request.carrier != nil

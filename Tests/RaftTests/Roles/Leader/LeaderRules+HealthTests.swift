@@ -65,7 +65,7 @@ struct LeaderRulesHealthTests {
         let behind = Self.leader(promotedWhenReady: true, configure: { $0.maximumReplicationLag = 1 })
         behind.step([.command("a"), .command("b")])
         _ = Self.pass(.ms(900), behind)
-        #expect(behind.rules.progress.first { $0.peer == 4 }?.steadySince == nil)
+        #expect(behind.rules.progress.first { $0.peer == 4 }?.contact.steadySince == nil)
         #expect(Self.configuration(behind)?.isVoter(4) == false)
     }
 

@@ -23,7 +23,7 @@ struct LeaderRulesTests {
             for peer in open { desk.step([beats(peer, round: 0)]) }
             desk.step([.applied(through: 3)])
             // A heartbeat has also told them what is committed.
-            for at in desk.rules.progress.indices { desk.rules.progress[at].told(committedThrough: 3) }
+            for at in desk.rules.progress.indices { desk.rules.progress[at].notice.told(committedThrough: 3) }
             desk.rules.nextNotice = nil
         }
         return desk
@@ -212,7 +212,7 @@ struct LeaderRulesTests {
         desk.expect(.streamEnded(2, Self.stream(2), reason: "cut"), .stay, [.note(.warning)])
         desk.expect(.streamEnded(2, StreamID(90), reason: "refused"), .stay, [.note(.warning)])
         desk.expect(.streamEnded(2, StreamID(91), reason: "refused"))
-        #expect(desk.rules.progress[0].lastFailure == "refused")
+        #expect(desk.rules.progress[0].contact.lastFailure == "refused")
         desk.expect(.streamEnded(3, StreamID(92), reason: "of an earlier stream"))
         #expect(desk.rules.progress[1].stream != nil)
     }

@@ -139,7 +139,7 @@ extension LeaderRules {
         func lags(_ reason: String) -> RaftError { RaftError(.learnerLags, "node \(learner) \(reason)") }
         guard learner != state.me else { return nil }
         guard let at = position(of: learner), progress[at].stream != nil else {
-            let reason = position(of: learner).flatMap { progress[$0].lastFailure }
+            let reason = position(of: learner).flatMap { progress[$0].contact.lastFailure }
             return lags(
                 "cannot be reached\(reason.map { ": \($0)" } ?? ""); an unreachable voter would only weaken the cluster"
             )
@@ -267,7 +267,7 @@ extension LeaderRules {
     }
 
     private func isResponsive(_ peer: Progress, _ now: Instant, _ timing: ClusterTiming) -> Bool {
-        now - peer.lastContact <= timing.heartbeatInterval * 2
+        now - peer.contact.answeredAt <= timing.heartbeatInterval * 2
     }
 
     /// Tells removed members that their removal is final, and then ends their streams. If that is impossible, the
@@ -302,7 +302,7 @@ extension LeaderRules {
                 || unfitness(of: catchUp.learner, state) == nil
             {
                 effects.add(.succeed(catchUp.waiting.call))
-            } else if let at = position(of: catchUp.learner), progress[at].isIncompatible,
+            } else if let at = position(of: catchUp.learner), progress[at].facts.isIncompatible,
                 let reason = unfitness(of: catchUp.learner, state)
             {
                 // It will not catch up before somebody updates it.
@@ -419,7 +419,7 @@ extension LeaderRules {
         progress.sort { $0.peer < $1.peer }
         noteZones(configuration, state)
         // The version may rise as soon as the last member of an older release is removed, while its stream is still open.
-        for at in progress.indices where !peers.contains(progress[at].peer) && !progress[at].isIncompatible {
+        for at in progress.indices where !peers.contains(progress[at].peer) && !progress[at].facts.isIncompatible {
             checkVersions(at, state, &effects)
         }
         effects.add(.setStreams(to: progress.map(\.peer)))
@@ -439,7 +439,7 @@ extension LeaderRules {
         }
         return configuration.members.contains { member in
             member.incarnation == nil && member.id != state.me
-                && position(of: member.id).map { progress[$0].incarnation != nil } == true
+                && position(of: member.id).map { progress[$0].facts.incarnation != nil } == true
         }
     }
 
@@ -449,7 +449,7 @@ extension LeaderRules {
         guard configuration.members.contains(where: { $0.incarnation == nil }) else { return configuration }
         let (me, own) = (state.me, state.incarnation)
         return configuration.binding { id in
-            id == me ? own : position(of: id).flatMap { progress[$0].incarnation }
+            id == me ? own : position(of: id).flatMap { progress[$0].facts.incarnation }
         }
     }
 }

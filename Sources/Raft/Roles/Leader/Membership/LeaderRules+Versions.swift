@@ -7,7 +7,8 @@ extension LeaderRules {
     ) -> SupportedVersions? {
         var common = state.settings.versions
         for member in configuration.members where member.id != state.me {
-            guard let at = position(of: member.id), let known = progress[at].versions, isInContact(member.id, state)
+            guard let at = position(of: member.id), let known = progress[at].facts.versions,
+                isInContact(member.id, state)
             else { return nil }
             common.cluster = min(common.cluster, known.cluster)
             if !progress[at].isWitness { common.application = min(common.application, known.application) }
@@ -57,7 +58,7 @@ extension LeaderRules {
         let reasons = configuration.members.compactMap { member -> String? in
             guard member.id != state.me else { return nil }
             guard isInContact(member.id, state) else { return "node \(member.id) \(silence(of: member.id, state))" }
-            let known = position(of: member.id).flatMap { progress[$0].versions?.cluster } ?? .first
+            let known = position(of: member.id).flatMap { progress[$0].facts.versions?.cluster } ?? .first
             return known < version ? "node \(member.id) can read version \(known)" : nil
         }
         return RaftError(
@@ -70,7 +71,7 @@ extension LeaderRules {
 
     /// The reason why a peer gets no entries although it can be reached; nil if it gets them.
     func incompatibility(of peer: Progress, _ configuration: ClusterConfiguration) -> String? {
-        peer.versions.flatMap { configuration.incompatibility(with: $0, isWitness: peer.isWitness) }
+        peer.facts.versions.flatMap { configuration.incompatibility(with: $0, isWitness: peer.isWitness) }
     }
 
     /// Notes whether a peer that has just been reached can read this cluster's entries. If it cannot, its snapshot transfer
@@ -79,10 +80,10 @@ extension LeaderRules {
         guard let configuration = state.membership.current,
             let reason = incompatibility(of: progress[at], configuration)
         else {
-            progress[at].isIncompatible = false
+            progress[at].facts.isIncompatible = false
             return
         }
-        progress[at].isIncompatible = true
+        progress[at].facts.isIncompatible = true
         let peer = progress[at].peer
         effects.warn("term \(state.currentTerm): node \(peer) gets no entries: it \(reason)")
         if progress[at].abandonSnapshot() { effects.add(.endSnapshot(peer)) }

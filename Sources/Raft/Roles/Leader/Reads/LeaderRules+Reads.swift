@@ -58,7 +58,7 @@ extension LeaderRules {
         noteRound(state)
         if evidence == nil, state.commitIndex >= openingIndex {
             evidence = Evidence(round: reads.round, commitIndex: state.commitIndex)
-            for at in progress.indices { progress[at].beginEvidence() }
+            for at in progress.indices { progress[at].marks.beginEvidence() }
         }
         hasNewRound = true
     }
@@ -80,7 +80,7 @@ extension LeaderRules {
         return VoterQuorum(configuration).agreed { id -> UInt64 in
             if id == me { return newest }
             guard let at = progress.firstIndex(where: { $0.peer == id }), counts(progress[at]) else { return 0 }
-            return progress[at].confirmedRound
+            return progress[at].marks.confirmedRound
         }
     }
 
@@ -92,7 +92,7 @@ extension LeaderRules {
             state.freshness.note(at: beginning.at, index: index)
         }
         if let shown = evidence, shown.round <= confirmed {
-            for at in progress.indices { progress[at].showEvidence(shown.commitIndex) }
+            for at in progress.indices { progress[at].marks.showEvidence(shown.commitIndex) }
             evidence = nil
         }
         guard configuration.leaseWindow != nil else { return }
@@ -175,7 +175,7 @@ extension LeaderRules {
         let negated = VoterQuorum(configuration).agreed { id -> Duration in
             if id == state.me { return .zero }
             guard isInContact(id, state), let at = position(of: id) else { return .zero - longest }
-            return .zero - (progress[at].roundTrip.shortest ?? longest)
+            return .zero - (progress[at].contact.roundTrip.shortest ?? longest)
         }
         let roundTrip = .zero - negated
         return roundTrip < RoundTrip.farAway ? nil : max(roundTrip / 32, .microseconds(500))

@@ -34,7 +34,7 @@ extension LeaderRules {
             }
             let isAwaited = progress[at].isAwaited(reply.sequence)
             if !isAwaited { state.settings.reached(.replyNotAnswer) }
-            progress[at].recordContact(now: state.now)
+            progress[at].contact.answered(now: state.now)
             switch reply.outcome {
             case .accepted(let through):
                 guard through <= state.log.last.index else {
@@ -53,22 +53,22 @@ extension LeaderRules {
             }
         case .heartbeat(let reply):
             guard reply.stream == progress[at].stream, reply.round <= reads.round else { return }
-            progress[at].recordContact(now: state.now)
-            progress[at].confirm(round: reply.round)
-            let hasMoved = progress[at].zone != reply.zone
+            progress[at].contact.answered(now: state.now)
+            progress[at].marks.confirm(round: reply.round)
+            let hasMoved = progress[at].facts.zone != reply.zone
             let wasWitness = progress[at].isWitness
             progress[at].heartbeatAnswered(reply, now: state.now)
             // A witness applies no commands, so their version does not matter to it.
             if progress[at].isWitness != wasWitness { checkVersions(at, state, &effects) }
             if !reply.reached.isEmpty { survey.note(reply.reached, by: from) }
             if hasMoved, let configuration = state.membership.current { noteZones(configuration, state) }
-            progress[at].note(mark: reply.mark)
-            progress[at].note(isFull: reply.isFull)
+            progress[at].marks.note(mark: reply.mark)
+            progress[at].facts.isFull = reply.isFull
             hasNewRound = true
             if let digest = reply.digest { compare(digest, of: from, &effects) }
         case .snapshot(let reply):
             guard reply.stream == progress[at].stream else { return }
-            progress[at].recordContact(now: state.now)
+            progress[at].contact.answered(now: state.now)
             noteSnapshot(reply, at, state, &effects)
         case .readIndex, .forward:
             break  // A late answer from when this node was a follower.
@@ -84,24 +84,21 @@ extension LeaderRules {
     ) {
         if progress[at].stream == id {
             effects.warn("lost the connection to node \(progress[at].peer): \(reason)")
-        } else if progress[at].stream == nil, progress[at].lastFailure != reason {
+        } else if progress[at].stream == nil, progress[at].contact.lastFailure != reason {
             effects.warn("node \(progress[at].peer) cannot be reached: \(reason)")
         } else {
             return
         }
         progress[at].streamEnded(reason)
-        let carrier = progress[at].peer
-        for other in progress.indices where progress[other].carrier == carrier && !progress[other].inflight.isEmpty {
-            progress[other].lostCarrier(now: now)
-        }
+        relayWasLost(progress[at].peer, now: now)
     }
 
     mutating func replicate(_ at: Int, _ state: borrowing NodeState, _ effects: inout Effects) {
-        guard let stream = progress[at].stream, !progress[at].isIncompatible else { return }
+        guard let stream = progress[at].stream, !progress[at].facts.isIncompatible else { return }
         let last = progress[at].isWitness ? lastForWitness(state) : state.log.last.index
-        let leavesOutCommands = progress[at].isRecordedWitness
+        let leavesOutCommands = progress[at].witness.isRecorded
         updateSnapshotTransfer(at, state, &effects)
-        if progress[at].awaitsCarrier { return }
+        if progress[at].awaitsRelay { return }
         while true {
             // Read single fields, because copying the whole struct (about thirty words) is slow.
             let (phase, nextIndex) = (progress[at].state, progress[at].nextIndex)
@@ -117,7 +114,7 @@ extension LeaderRules {
             var request = AppendRequest(
                 term: state.currentTerm, leader: state.me, stream: stream, sequence: progress[at].nextSequence,
                 previous: LogID(term: previousTerm, index: previousIndex), leaderCommit: state.commitIndex, entries: [])
-            request.isLongWay = state.settings.compressesForDistantMembers && progress[at].isFarAway
+            request.isLongWay = state.settings.compressesForDistantMembers && progress[at].contact.isFarAway
             if var entries = state.log.entries(from: nextIndex, through: last, maximumBytes: window) {
                 if leavesOutCommands { entries = entries.map(\.withoutCommands) }
                 if phase == .replicate || !state.settings.shouldInject(.emptyProbe) { request.entries = entries }
@@ -134,9 +131,9 @@ extension LeaderRules {
                     return
                 }
                 progress[at].sent(last: request.last.index, bytes: bytes, now: state.now)
-                progress[at].told(committedThrough: min(state.commitIndex, request.last.index))
-                if phase == .replicate, progress[at].distantZone != 0 {
-                    request.passOn = neighbours(of: at, get: request, bytes: bytes, state)
+                progress[at].notice.told(committedThrough: min(state.commitIndex, request.last.index))
+                if phase == .replicate, progress[at].relay.distantZone != 0 {
+                    request.passOn = relay(request, through: at, bytes: bytes, state)
                 }
                 effects.add(.append(progress[at].peer, stream, OutgoingAppend(request: request)))
             } else {
@@ -154,40 +151,18 @@ extension LeaderRules {
         }
     }
 
-    private func lastForWitness(_ state: borrowing NodeState) -> LogIndex {
-        state.membership.current.map { DataCopies($0, progress, state).limit } ?? 0
-    }
-
-    /// Chooses the peers in the same distant zone that need the same entries, and counts those as sent.
-    private mutating func neighbours(
-        of carrier: Int, get request: AppendRequest, bytes: Int, _ state: borrowing NodeState
-    ) -> [AppendRequest.Neighbour] {
-        var neighbours: [AppendRequest.Neighbour] = []
-        for at in progress.indices where at != carrier {
-            guard
-                progress[at].canGet(
-                    request.previous.index.next, bytes: bytes, throughNeighbourOf: progress[carrier], state.settings,
-                    now: state.now), let stream = progress[at].stream
-            else { continue }
-            neighbours.append(
-                .init(node: progress[at].peer, stream: stream, sequence: progress[at].nextSequence))
-            progress[at].sent(last: request.last.index, bytes: bytes, by: progress[carrier].peer, now: state.now)
-        }
-        return neighbours
-    }
-
     /// Numbers the zones that are not this leader's own. A zone that a member has named counts before it is recorded, so
-    /// that a new member in a distant zone can get its first snapshot from a neighbour.
+    /// that a new member in a distant zone can get its first snapshot from a relay.
     mutating func noteZones(_ configuration: ClusterConfiguration, _ state: borrowing NodeState) {
         let own = configuration.zone(of: state.me) ?? state.settings.zone
-        let zones = progress.map { configuration.zone(of: $0.peer) ?? $0.zone }
+        let zones = progress.map { configuration.zone(of: $0.peer) ?? $0.facts.zone }
         let distant = own == nil ? [] : Set(zones.compactMap(\.self)).subtracting([own ?? ""]).sorted()
         for at in progress.indices {
             // A witness that was removed still gets the entries up to its removal.
             if configuration.contains(progress[at].peer) {
-                progress[at].isRecordedWitness = configuration.isWitness(progress[at].peer)
+                progress[at].witness.isRecorded = configuration.isWitness(progress[at].peer)
             }
-            progress[at].distantZone = (distant.firstIndex { $0 == zones[at] } ?? -1) + 1
+            progress[at].relay.distantZone = (distant.firstIndex { $0 == zones[at] } ?? -1) + 1
         }
     }
 
@@ -197,39 +172,15 @@ extension LeaderRules {
 
     mutating func sendHeartbeat(_ at: Int, _ state: borrowing NodeState, _ effects: inout Effects) {
         guard let stream = progress[at].stream else { return }
-        progress[at].heartbeatSent(round: reads.round, now: state.now)
+        progress[at].contact.roundTrip.sent(round: reads.round, now: state.now)
         var heartbeat = HeartbeatRequest(
             term: state.currentTerm, leader: state.me, stream: stream, round: reads.round,
             commit: min(progress[at].matchIndex, state.commitIndex), leaderCommit: state.commitIndex,
-            freshMark: progress[at].fresh.mark, freshIndex: progress[at].fresh.index)
+            freshMark: progress[at].marks.fresh.mark, freshIndex: progress[at].marks.fresh.index)
         heartbeat.asksWhoIsReached = survey.isOpen
-        let helper = progress[at].peer
-        if let helped = progress.first(where: { $0.helper == helper }), let stream = helped.stream,
-            let least = helped.heldIndex
-        {
-            heartbeat.snapshotFor = .init(node: helped.peer, stream: stream, least: least)
-        }
-        progress[at].told(committedThrough: heartbeat.commit)
+        heartbeat.snapshotFor = snapshotRecipient(of: progress[at].peer)
+        progress[at].notice.told(committedThrough: heartbeat.commit)
         effects.add(.heartbeat(progress[at].peer, stream, heartbeat))
     }
 
-    /// Tells peers soon what is committed, if no append does so before. Their watches and their readers wait for that.
-    mutating func tellCommitted(_ state: borrowing NodeState, _ effects: inout Effects) {
-        nextNotice = nil
-        for at in progress.indices {
-            guard min(progress[at].matchIndex, state.commitIndex) > progress[at].toldIndex, !progress[at].isWitness
-            else {
-                progress[at].tellAt = nil
-                continue
-            }
-            let due = progress[at].tellAt ?? state.now + Self.noticeDelay
-            if due <= state.now {
-                progress[at].tellAt = nil
-                sendHeartbeat(at, state, &effects)
-            } else {
-                progress[at].tellAt = due
-                nextNotice = earliest(nextNotice, due)
-            }
-        }
-    }
 }

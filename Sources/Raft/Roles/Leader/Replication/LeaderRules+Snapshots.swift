@@ -26,8 +26,8 @@ extension LeaderRules {
         // A peer that has not moved since the last snapshot is not waited for again: old snapshots go only with a purge.
         let least = state.snapshots.isPurgedInPart ? purged : purged.next
         var slowest: LogIndex?
-        for peer in progress where peer.matchIndex >= least && peer.isFull != true {
-            guard peer.hasAnswered(within: state.timing.electionTimeout.upperBound, now: state.now),
+        for peer in progress where peer.matchIndex >= least && peer.facts.isFull != true {
+            guard peer.contact.hasAnswered(within: state.timing.electionTimeout.upperBound, now: state.now),
                 state.log.bytes(after: peer.matchIndex, through: state.log.last.index)
                     <= state.settings.maximumHeldBytes
             else { continue }
@@ -52,16 +52,7 @@ extension LeaderRules {
     ) {
         let snapshots = state.snapshots
         guard let manifest = snapshots.newest, snapshots.damaged == nil, snapshots.building == nil else { return }
-        let helper = progress.first { other in
-            progress[at].canBeHelped(by: other, now: state.now) && !progress.contains { $0.helper == other.peer }
-                && !isOutvoted(other.peer, state)
-        }?.peer
-        if let helper {
-            effects.info(
-                "node \(progress[at].peer) needs a snapshot: asking node \(helper), its neighbour, to send one")
-            return progress[at].becomeHelped(
-                by: helper, manifest, least: state.log.purged.index, now: state.now)
-        }
+        guard !relaySnapshot(manifest, to: at, state, &effects) else { return }
         order(manifest, at, stream, state, &effects)
     }
 
@@ -70,13 +61,13 @@ extension LeaderRules {
         _ effects: inout Effects
     ) {
         // The peer waits for the next leader; see `transferToPreferred`.
-        guard progress[at].isRecordedWitness || !isOutvoted(state.me, state) else { return }
+        guard progress[at].witness.isRecorded || !isOutvoted(state.me, state) else { return }
         effects.info("node \(progress[at].peer) needs a snapshot: sending \(manifest)")
         progress[at].becomeSnapshot(manifest, now: state.now)
         let order = OutgoingSnapshot(
             term: state.currentTerm, leader: state.me, stream: stream,
-            manifest: progress[at].isRecordedWitness ? manifest.withoutState : manifest,
-            isLongWay: state.settings.compressesForDistantMembers && progress[at].isFarAway)
+            manifest: progress[at].witness.isRecorded ? manifest.withoutState : manifest,
+            isLongWay: state.settings.compressesForDistantMembers && progress[at].contact.isFarAway)
         effects.add(.sendSnapshot(progress[at].peer, order))
     }
 
@@ -161,7 +152,7 @@ extension LeaderRules {
         guard let newest = state.snapshots.newest, state.snapshots.damaged == nil else { return }
         for push in pushes.indices where newest.last.index >= pushes[push].index {
             for peer in pushes[push].peers {
-                guard let at = position(of: peer), let stream = progress[at].stream, !progress[at].isIncompatible,
+                guard let at = position(of: peer), let stream = progress[at].stream, !progress[at].facts.isIncompatible,
                     !pushes[push].sent.contains(where: { $0 == (peer, stream) })
                 else { continue }
                 pushes[push].sent.removeAll { $0.peer == peer }

@@ -1,7 +1,7 @@
 internal import DequeModule
 
 /// The leader's view of one peer's log, and the append messages in flight to it. Contains `nextIndex` and `matchIndex`
-/// of Raft, Figure 2.
+/// of Raft, Figure 2. Each feature beyond that has a part of its own, with its rules in the file of that part.
 struct Progress: Sendable {
     enum State: Sendable, Equatable {
         /// The point where the logs agree is unknown. Appends go one at a time until one is accepted.
@@ -23,81 +23,41 @@ struct Progress: Sendable {
     let peer: NodeID
     /// The open replication stream; nil while the peer cannot be reached.
     private(set) var stream: StreamID?
-    /// The incarnation of the peer that the latest stream connected to; nil if unknown.
-    private(set) var incarnation: Incarnation?
-    /// Why the latest stream ended or could not be opened; nil while one is open.
-    private(set) var lastFailure: String?
     private(set) var state = State.probe
     private(set) var nextIndex: LogIndex
     /// The last entry that is known to be on the peer's disk. Unknown again for each new stream, because an
     /// acknowledgement may be about an earlier one (D10).
     private(set) var matchIndex: LogIndex = 0
-    /// Through which entry this leader has told the peer that all is committed.
-    private(set) var toldIndex: LogIndex = 0
-    /// When to tell it more in a heartbeat, if no append does so before; nil if there is nothing to tell.
-    var tellAt: Instant?
     private(set) var inflight: Deque<Inflight> = []
     private(set) var inflightBytes = 0
-    private(set) var roundTrip = RoundTrip()
     private var sendWindow = SendWindow()
     /// Whether entries were held back because the window was full.
     private var wasFull = false
     /// When the latest append was sent.
     private var sentAt: Instant = .zero
-    /// The zone that the peer says it is in; nil if it says none, or if the configuration has one.
-    private(set) var zone: String?
-    /// What the peer can read and apply; nil while it cannot be reached, or if its transport does not report that.
-    private(set) var versions: SupportedVersions?
-    /// Whether the peer cannot read this cluster's entries, so that it gets none.
-    var isIncompatible = false
-    /// Which distant zone the peer is in, as a number above 0; 0 if it is near, or if zones are not known.
-    var distantZone = 0
-    private var takesPassedOn = false
-    /// Whether the configuration calls the peer a witness. Only then commands are left out of what it gets: without that
-    /// record, it could be started again as a member with data that lacks them.
-    var isRecordedWitness = false
-    private var saysWitness = false
-    /// Whether the peer keeps no data, according to the configuration or to itself.
-    var isWitness: Bool { isRecordedWitness || saysWitness }
-    /// The neighbour that passes entries on to the peer, while some of them are unanswered.
-    private(set) var carrier: NodeID?
-    /// After a neighbour has lost entries, this leader sends them itself until this moment.
-    private var sendsDirectlyUntil: Instant = .zero
-    /// The neighbour that sends its snapshot to the peer.
-    private(set) var helper: NodeID?
     /// The number of the next append message. It never decreases, even when a new stream begins.
     private(set) var nextSequence: UInt64 = 1
     /// When the first unanswered message was sent, or an answer last brought progress.
     private(set) var movedAt: Instant
-    /// When the peer last answered in this term. Until its first answer, when this leader first contacted it.
-    private(set) var lastContact: Instant
-    private(set) var hasAnswered = false
-    var presence: Presence
     /// The log after this entry is kept for the peer. It is the last entry of the snapshot that was sent. Nil once the
     /// peer can continue from the end of the newest snapshot, so that no purge can affect it.
     private(set) var heldIndex: LogIndex?
     /// Whether a snapshot transfer to the peer was started and not ended yet.
     private(set) var hasSnapshotStream = false
-    /// Since when the peer has been steady at every check; nil if it was not at the last one. See
-    /// ``Configuration/steadyInterval``.
-    private(set) var steadySince: Instant?
-    /// Whether the peer's log has no room for more entries; nil until it has reported that in this term.
-    private(set) var isFull: Bool?
-    /// The latest read round that the peer has confirmed.
-    private(set) var confirmedRound: UInt64 = 0
-    /// The peer's latest mark, and the one that was the latest when the current evidence round began. A mark is an
-    /// opaque token for a moment on the peer's clock; see ``Freshness``.
-    private var mark: UInt64 = 0
-    private var evidenceMark: UInt64 = 0
-    /// The mark and the commit index from the beginning of the last evidence round that a quorum has confirmed; see
-    /// ``HeartbeatRequest/freshMark``.
-    private(set) var fresh: (mark: UInt64, index: LogIndex) = (0, 0)
+
+    var contact: PeerContact
+    var facts = PeerFacts()
+    var marks = ReadMarks()
+    var notice = CommitNotice()
+    var relay = Relay()
+    var witness = WitnessStatus()
+    var presence: Presence
 
     init(peer: NodeID, nextIndex: LogIndex, now: Instant) {
         self.peer = peer
         self.nextIndex = nextIndex
         movedAt = now
-        lastContact = now
+        contact = PeerContact(now: now)
         presence = Presence(now: now)
     }
 
@@ -106,12 +66,13 @@ struct Progress: Sendable {
         versions: SupportedVersions? = nil, isWitness: Bool = false
     ) {
         stream = id
-        if incarnation.rawValue != 0 { self.incarnation = incarnation }
-        lastFailure = nil
         matchIndex = 0
-        toldIndex = 0
+        contact.streamStarted()
+        facts.streamStarted(incarnation, versions)
+        notice.toldIndex = 0
         // The peer may run another release now.
-        (self.versions, takesPassedOn, saysWitness) = (versions, false, isWitness)
+        relay.isAble = false
+        witness.isClaimed = isWitness
         self.nextIndex = nextIndex
         state = .probe
         clearInflight()
@@ -120,29 +81,20 @@ struct Progress: Sendable {
 
     mutating func streamEnded(_ reason: String) {
         stream = nil
-        lastFailure = reason
-        versions = nil
+        contact.streamEnded(reason)
+        facts.versions = nil
         matchIndex = 0
-        helper = nil
-        roundTrip.streamEnded()
+        relay.snapshotSender = nil
         sendWindow.restart()
         state = .probe
-        steadySince = nil
         clearInflight()
     }
-
-    mutating func noteSteady(_ isSteady: Bool, now: Instant) {
-        steadySince = isSteady ? steadySince ?? now : nil
-    }
-
-    /// Whether the way to the peer is long enough for compression to save time.
-    var isFarAway: Bool { roundTrip.shortest.map { $0 >= RoundTrip.farAway } ?? false }
 
     /// Whether the peer has everything through `last`, the end of the log, or will have it before any later message of
     /// this leader.
     func hasBeenSent(through last: LogIndex) -> Bool {
         matchIndex == last
-            || (state == .replicate && nextIndex == last.next && inflight.last?.last != nil && !awaitsCarrier)
+            || (state == .replicate && nextIndex == last.next && inflight.last?.last != nil && !awaitsRelay)
     }
 
     /// The number of entries, in a log that ends with `last`, that the peer is not known to hold.
@@ -152,22 +104,15 @@ struct Progress: Sendable {
         state = .snapshot(manifest.id)
         heldIndex = manifest.last.index
         hasSnapshotStream = true
-        helper = nil
+        relay.snapshotSender = nil
         clearInflight()
         movedAt = now
     }
 
-    /// The peer gets a snapshot from a neighbour. The log after `least` is kept until it has it.
-    mutating func becomeHelped(by helper: NodeID, _ manifest: SnapshotManifest, least: LogIndex, now: Instant) {
+    /// The peer gets a snapshot from a relay. The log after `least` is kept until it has it.
+    mutating func becomeSnapshot(_ manifest: SnapshotManifest, from sender: NodeID, least: LogIndex, now: Instant) {
         becomeSnapshot(manifest, now: now)
-        (heldIndex, hasSnapshotStream, self.helper) = (least, false, helper)
-    }
-
-    /// Whether a neighbour may help the peer to a snapshot. Not if this leader has begun to send one itself.
-    func canBeHelped(by other: Progress, now: Instant) -> Bool {
-        peer != other.peer && distantZone != 0 && distantZone == other.distantZone && takesPassedOn && !isWitness
-            && now >= sendsDirectlyUntil && !hasSnapshotStream
-            && other.takesPassedOn && !other.isWitness && other.stream != nil && other.steadySince != nil
+        (heldIndex, hasSnapshotStream, relay.snapshotSender) = (least, false, sender)
     }
 
     /// The peer has received more of a snapshot.
@@ -184,7 +129,7 @@ struct Progress: Sendable {
         // A late answer may be about an earlier snapshot.
         if case .snapshot = state, matchIndex >= heldIndex ?? 0 {
             state = .probe
-            helper = nil
+            relay.snapshotSender = nil
         }
         if state == .probe, inflight.isEmpty { nextIndex = matchIndex.next }
         nextIndex = max(nextIndex, matchIndex.next)
@@ -195,7 +140,7 @@ struct Progress: Sendable {
     /// Gives up sending a snapshot. Returns whether one was being sent.
     mutating func abandonSnapshot() -> Bool {
         heldIndex = nil
-        helper = nil
+        relay.snapshotSender = nil
         defer { hasSnapshotStream = false }
         return hasSnapshotStream
     }
@@ -205,57 +150,16 @@ struct Progress: Sendable {
         if matchIndex >= index { heldIndex = nil }
     }
 
-    mutating func recordContact(now: Instant) {
-        lastContact = now
-        hasAnswered = true
-    }
-
-    /// Whether the peer has answered in this term and within `limit`. An open stream alone proves nothing: it can
-    /// outlive the peer for a long time.
-    func hasAnswered(within limit: Duration, now: Instant) -> Bool { hasAnswered && now - lastContact < limit }
-
-    mutating func confirm(round: UInt64) { confirmedRound = max(confirmedRound, round) }
-
-    mutating func heartbeatSent(round: UInt64, now: Instant) { roundTrip.sent(round: round, now: now) }
     mutating func heartbeatAnswered(_ reply: HeartbeatReply, now: Instant) {
-        roundTrip.answered(round: reply.round, now: now)
-        if zone != reply.zone { zone = reply.zone }
-        takesPassedOn = reply.takesPassedOn
-        saysWitness = reply.isWitness
+        contact.roundTrip.answered(round: reply.round, now: now)
+        if facts.zone != reply.zone { facts.zone = reply.zone }
+        relay.isAble = reply.takesPassedOn
+        witness.isClaimed = reply.isWitness
     }
 
-    mutating func told(committedThrough index: LogIndex) { toldIndex = max(toldIndex, index) }
-
-    mutating func note(mark: UInt64) { self.mark = mark }
-    mutating func note(isFull: Bool) { self.isFull = isFull }
-    mutating func beginEvidence() { evidenceMark = mark }
-    mutating func showEvidence(_ index: LogIndex) { if evidenceMark != 0 { fresh = (evidenceMark, index) } }
-
-    /// Whether entries are under way to the peer through a neighbour. Nothing may be sent past them: an append that arrives
-    /// before them would be refused.
-    var awaitsCarrier: Bool { carrier != nil && !inflight.isEmpty }
-
-    /// Whether a neighbour of the peer may pass on this append, which begins with `next`.
-    mutating func canGet(
-        _ next: LogIndex, bytes: Int, throughNeighbourOf other: Progress, _ settings: borrowing Configuration,
-        now: Instant
-    ) -> Bool {
-        guard !isWitness, !other.isWitness, distantZone != 0, distantZone == other.distantZone, takesPassedOn,
-            other.takesPassedOn, stream != nil, state == .replicate, nextIndex == next, now >= sendsDirectlyUntil,
-            awaitsCarrier ? carrier == other.peer : bytes >= Self.worthPassingOn
-        else { return false }
-        return window(settings).map { $0 >= bytes } ?? false
-    }
-
-    /// Entries that a neighbour was to pass on were lost. Sends them again, and others directly for a while.
-    mutating func lostCarrier(now: Instant) {
-        sendsDirectlyUntil = now + .seconds(10)
-        helper = nil
-        becomeProbe(now: now)
-    }
-
-    mutating func sent(last: LogIndex?, bytes: Int, by carrier: NodeID? = nil, now: Instant) {
-        if let carrier { self.carrier = carrier } else if inflight.isEmpty { self.carrier = nil }
+    /// - Parameter sender: The relay that passes the entries on; nil if they are sent directly.
+    mutating func sent(last: LogIndex?, bytes: Int, by sender: NodeID? = nil, now: Instant) {
+        if sender != nil || inflight.isEmpty { relay.entrySender = sender }
         if inflight.isEmpty {
             movedAt = now
             sendWindow.restart()
@@ -284,7 +188,7 @@ struct Progress: Sendable {
         let isAnswer = take(through: sequence)
         if isAnswer, state == .replicate {
             sendWindow.acknowledged(
-                bytes - inflightBytes, roundTrip: roundTrip.shortest, wasFull: wasFull, now: now)
+                bytes - inflightBytes, roundTrip: contact.roundTrip.shortest, wasFull: wasFull, now: now)
             wasFull = false
         }
         if isAnswer, state == .probe {
@@ -367,7 +271,7 @@ struct Progress: Sendable {
     /// distant peer a small append follows after a sixteenth of the round trip.
     func pause(beforeSending bytes: Int, now: Instant) -> Pause? {
         if inflight.count < 2 || bytes >= Self.worthwhileBytes { return nil }
-        guard isFarAway, let roundTrip = roundTrip.shortest else { return .untilAnswered }
+        guard contact.isFarAway, let roundTrip = contact.roundTrip.shortest else { return .untilAnswered }
         let moment = sentAt + roundTrip / 16
         return moment <= now ? nil : .until(moment)
     }
@@ -378,7 +282,5 @@ struct Progress: Sendable {
     }
 
     private static let probeBytes = 16 << 10
-    /// Below this, what a neighbour saves is less than what it costs.
-    private static let worthPassingOn = 1 << 10
     private static let worthwhileBytes = 64 << 10
 }

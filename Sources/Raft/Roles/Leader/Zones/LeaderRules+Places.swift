@@ -19,7 +19,8 @@ extension LeaderRules {
             }
             if member.zone == nil {
                 member.zone =
-                    member.id == state.me ? state.settings.zone : position(of: member.id).flatMap { progress[$0].zone }
+                    member.id == state.me
+                    ? state.settings.zone : position(of: member.id).flatMap { progress[$0].facts.zone }
             }
             return member
         }
@@ -35,7 +36,7 @@ extension LeaderRules {
         guard let next = placing(members) ?? placing(configuration.members) else { return }
         if policy.timing != configuration.policy.timing {
             state.settings.reached(.timersAdapted)
-            leadership.timersChanged(from: configuration.policy.timing, to: policy.timing, now: state.now)
+            leadership.timers.changed(from: configuration.policy.timing, to: policy.timing, now: state.now)
         }
         enter(next, &state, &effects)
     }
@@ -64,23 +65,4 @@ extension LeaderRules {
         }
     }
 
-    /// The timers for the cluster. The old ones stay until others are much better, or until enough is measured.
-    private func neededTiming(_ configuration: ClusterConfiguration, _ state: borrowing NodeState) -> ClusterTiming? {
-        guard let bounds = state.settings.timingBounds, state.settings.derivesTiming else { return nil }
-        let old = configuration.policy.timing
-        var measured: [Duration] = []
-        for voter in configuration.voters where voter != state.me {
-            // A voter that is down has no part in this: its last answers may have been slow for the same reason.
-            guard let at = position(of: voter), isInContact(voter, state) else { continue }
-            // One that has just come may be far away.
-            guard let longest = progress[at].roundTrip.longest else { return old }
-            measured.append(longest)
-        }
-        guard !measured.isEmpty else { return old }
-        let needed = ClusterTiming.needed(for: measured, leaseWindow: configuration.leaseWindow, within: bounds)
-        guard let old else { return needed }
-        // Load makes round trips longer for a while. Shorter timers wait until that is over.
-        let mayShorten = state.now - leadership.timersSince >= leadership.timersPause
-        return needed.isWorthReplacing(old, mayShorten: mayShorten) ? needed : old
-    }
 }

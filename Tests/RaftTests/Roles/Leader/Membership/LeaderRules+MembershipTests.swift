@@ -468,7 +468,7 @@ struct LeaderRulesMembershipTests {
         #expect(acts.filter { $0.kind == "set streams" } == [.setStreams(to: [2, 3]), .setStreams(to: [2, 3, 4])])
         Self.settle(desk, 2)
         desk.step([Leaders.accepted(4, desk.state.log.last.index, stream: Leaders.stream(4))])
-        #expect(desk.rules.progress[2].matchIndex == 0 && desk.rules.progress[2].incarnation == nil)
+        #expect(desk.rules.progress[2].matchIndex == 0 && desk.rules.progress[2].facts.incarnation == nil)
         Self.meet(4, desk, lifetime: Incarnation(rawValue: 999), stream: StreamID(99))
         #expect(Self.configurations(desk)?.member(4)?.incarnation == Incarnation(rawValue: 999))
     }

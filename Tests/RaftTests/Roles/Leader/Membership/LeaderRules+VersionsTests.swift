@@ -143,9 +143,9 @@ struct LeaderRulesVersionsTests {
             let desk = leader([2: Self.new, 3: Self.new])
             desk.step([.streamEnded(3, StreamID(23), reason: "it restarts")])
             desk.step([.streamStarted(3, StreamID(99), versions: versions, isWitness: isInHello)])
-            #expect(Places.progress(3, desk).isIncompatible == !isInHello)
+            #expect(Places.progress(3, desk).facts.isIncompatible == !isInHello)
             desk.step([Places.beats(3, desk, isWitness: true)])
-            #expect(!Places.progress(3, desk).isIncompatible)
+            #expect(!Places.progress(3, desk).facts.isIncompatible)
         }
     }
 

@@ -100,7 +100,7 @@ struct LeaderRulesPeersTests {
         let expected = AppendRequest.Neighbour(node: 3, stream: LeaderRulesTests.stream(3), sequence: 2)
         #expect(request.passOn == [expected] && Self.appends(3, acts).isEmpty)
         #expect(Self.appends(4, acts).first?.passOn == [])
-        #expect(Places.progress(3, desk).carrier == 2 && Places.progress(3, desk).nextIndex == 5)
+        #expect(Places.progress(3, desk).relay.entrySender == 2 && Places.progress(3, desk).nextIndex == 5)
         desk.step([.durable(desk.lastWrite!), Places.acknowledges(3, desk), Places.acknowledges(4, desk)])
         #expect(desk.commitIndex == 4 && Places.progress(3, desk).matchIndex == 4, "each answers for itself")
     }
@@ -134,7 +134,7 @@ struct LeaderRulesPeersTests {
         desk.step([Self.large])
         desk.step([.durable(desk.lastWrite!), Places.acknowledges(2, desk), Places.acknowledges(4, desk)])
         Places.pass(.ms(900), desk, answering: [2: .ms(1), 4: .ms(1)])
-        #expect(Places.progress(3, desk).awaitsCarrier)
+        #expect(Places.progress(3, desk).awaitsRelay)
         var acts: [Act] = []
         for _ in 0..<3 {
             desk.now += .ms(100)
@@ -150,12 +150,12 @@ struct LeaderRulesPeersTests {
     }
 
     @Test("When a neighbour that passes entries on is lost, the others get theirs at once")
-    func carrierDies() throws {
+    func relayDies() throws {
         let desk = try Self.zones()
         desk.step([Self.large])
         let acts = desk.step([.streamEnded(2, LeaderRulesTests.stream(2), reason: "it died")]).acts
         #expect(Self.appends(3, acts).map(\.previous.index) == [3])
-        #expect(Places.progress(3, desk).carrier == nil)
+        #expect(Places.progress(3, desk).relay.entrySender == nil)
     }
 
     @Test(

@@ -173,7 +173,7 @@ struct ProgressTests {
     @Test("With two appends in flight to a near peer, a third waits for an answer until it is large enough")
     func nearPeer() {
         var progress = away(.microseconds(300))
-        #expect(!progress.isFarAway)
+        #expect(!progress.contact.isFarAway)
         #expect(progress.pause(beforeSending: 1, now: .ms(1)) == nil)
         progress.sent(last: 5, bytes: 10, now: .ms(1))
         #expect(progress.pause(beforeSending: 1, now: .ms(1)) == nil)
@@ -188,7 +188,7 @@ struct ProgressTests {
     @Test("To a distant peer a small append follows a sixteenth of the round trip after the one before it")
     func distantPeer() {
         var progress = away(.ms(80))
-        #expect(progress.isFarAway)
+        #expect(progress.contact.isFarAway)
         progress.sent(last: 5, bytes: 10, now: .ms(100))
         progress.sent(last: 6, bytes: 10, now: .ms(101))
         #expect(progress.pause(beforeSending: 1, now: .ms(101)) == .until(.ms(106)))
@@ -220,10 +220,10 @@ struct ProgressTests {
         reply.isWitness = true
         progress.heartbeatAnswered(reply, now: .zero)
         progress.streamStarted(StreamID(2), nextIndex: 5, now: .zero, versions: .init(cluster: .places))
-        #expect(progress.versions?.cluster == .places && !progress.isWitness)
+        #expect(progress.facts.versions?.cluster == .places && !progress.isWitness)
         progress.streamEnded("it restarts")
-        #expect(progress.versions == nil)
-        progress.isRecordedWitness = true
+        #expect(progress.facts.versions == nil)
+        progress.witness.isRecorded = true
         progress.streamStarted(StreamID(3), nextIndex: 5, now: .zero)
         #expect(progress.isWitness, "so says the configuration")
     }
@@ -231,8 +231,8 @@ struct ProgressTests {
     @Test("A confirmed read round stays confirmed")
     func rounds() {
         var progress = replicating(match: 4, next: 5)
-        progress.confirm(round: 5)
-        progress.confirm(round: 3)
-        #expect(progress.confirmedRound == 5)
+        progress.marks.confirm(round: 5)
+        progress.marks.confirm(round: 3)
+        #expect(progress.marks.confirmedRound == 5)
     }
 }

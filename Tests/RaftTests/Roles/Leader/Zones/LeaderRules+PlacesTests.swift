@@ -143,7 +143,7 @@ struct LeaderRulesPlacesTests {
             $0.timingBounds = nil
         }
         desk.step([Places.beats(2, desk, zone: "b"), Places.beats(3, desk, zone: "c")])
-        #expect(Places.progress(2, desk).distantZone == 1 && Places.progress(3, desk).distantZone == 2)
+        #expect(Places.progress(2, desk).relay.distantZone == 1 && Places.progress(3, desk).relay.distantZone == 2)
         Places.pass(.ms(100), desk, answering: [2: .ms(1), 3: .ms(1)])
         #expect(desk.state.membership.current?.members.map(\.zone) == ["a", "b", "c"])
         desk.step([Places.beats(2, desk, zone: "z")])

@@ -3,7 +3,7 @@ import Testing
 @testable import Raft
 
 @Suite("A neighbour sends its snapshot for a distant leader")
-struct SnapshotHelperTests {
+struct SnapshotRelayTests {
     typealias LeaderDesk = Desk<LeaderRules>
 
     /// Nodes 2, 3 and 4 are in a distant zone. Entries 1 to 4 were purged.
@@ -52,7 +52,7 @@ struct SnapshotHelperTests {
     func helped() throws {
         let desk = try leader()
         #expect(!comesBackEmpty(4, desk).contains { $0.kind == "send snapshot" })
-        #expect(Places.progress(4, desk).helper == 2 && desk.rules.heldIndex == 4)
+        #expect(Places.progress(4, desk).relay.snapshotSender == 2 && desk.rules.heldIndex == 4)
         desk.now += .ms(100)
         let acts = desk.step([.tick]).acts
         #expect(
@@ -62,7 +62,7 @@ struct SnapshotHelperTests {
         // The neighbour's snapshot is another one than the leader's.
         let next = desk.step([installed(5, 4, desk)]).acts
         let append = next.compactMap { if case .append(4, _, let request, _) = $0 { request.previous } else { nil } }
-        #expect(append == [LogID(5, 2)] && Places.progress(4, desk).helper == nil)
+        #expect(append == [LogID(5, 2)] && Places.progress(4, desk).relay.snapshotSender == nil)
         desk.now += .ms(100)
         #expect(heartbeats(2, desk.step([.tick]).acts).map(\.snapshotFor) == [nil])
     }
@@ -87,7 +87,7 @@ struct SnapshotHelperTests {
         #expect(!pass(.seconds(30), isProgressing: true).contains { $0.kind == "send snapshot" })
         #expect(!pass(.seconds(9), isProgressing: false).contains { $0.kind == "send snapshot" })
         #expect(pass(.seconds(2), isProgressing: false).contains(.sendSnapshot(4, LogID(4, 2), on: StreamID(99))))
-        #expect(Places.progress(4, desk).helper == nil)
+        #expect(Places.progress(4, desk).relay.snapshotSender == nil)
     }
 
     @Test("A snapshot that the leader has begun to send itself goes on, also after a new connection")
@@ -96,7 +96,7 @@ struct SnapshotHelperTests {
         #expect(comesBackEmpty(4, desk).contains(.sendSnapshot(4, LogID(4, 2), on: StreamID(99))))
         Places.pass(.ms(200), desk, answering: [2: .ms(1), 3: .ms(1)])
         #expect(comesBackEmpty(4, desk, stream: 98).contains(.sendSnapshot(4, LogID(4, 2), on: StreamID(98))))
-        #expect(Places.progress(4, desk).helper == nil)
+        #expect(Places.progress(4, desk).relay.snapshotSender == nil)
     }
 
     @Test("A member whose state differs sends no snapshot, neither as a neighbour nor as the leader")
@@ -104,7 +104,7 @@ struct SnapshotHelperTests {
         let desk = try leader()
         DifferingStateTests.compare([1: 7, 2: 9, 3: 7], desk)
         _ = comesBackEmpty(4, desk)
-        #expect(Places.progress(4, desk).helper == 3)
+        #expect(Places.progress(4, desk).relay.snapshotSender == 3)
 
         let outvoted = try leader(isSteady: false)
         DifferingStateTests.compare([1: 9, 2: 7, 3: 7], outvoted)
@@ -122,7 +122,7 @@ struct SnapshotHelperTests {
     func whoHelps() throws {
         let old = try leader(takesPassedOn: false)
         _ = comesBackEmpty(4, old)
-        #expect(Places.progress(4, old).helper == 3)
+        #expect(Places.progress(4, old).relay.snapshotSender == 3)
         #expect(
             comesBackEmpty(2, old, stream: 98).contains { $0.kind == "send snapshot" },
             "node 3 is busy, and node 4 has nothing")

@@ -1,0 +1,36 @@
+/// When and how quickly a peer answers its leader.
+struct PeerContact: Sendable {
+    /// Why the latest stream ended or could not be opened; nil while one is open.
+    private(set) var lastFailure: String?
+    /// When the peer last answered in this term. Until its first answer, when this leader first contacted it.
+    private(set) var answeredAt: Instant
+    private(set) var hasAnswered = false
+    /// Since when the peer has been steady at every check; nil if it was not at the last one. See
+    /// ``Configuration/steadyInterval``.
+    private(set) var steadySince: Instant?
+    var roundTrip = RoundTrip()
+
+    init(now: Instant) { answeredAt = now }
+
+    mutating func streamStarted() { lastFailure = nil }
+
+    mutating func streamEnded(_ reason: String) {
+        lastFailure = reason
+        steadySince = nil
+        roundTrip.streamEnded()
+    }
+
+    mutating func answered(now: Instant) {
+        answeredAt = now
+        hasAnswered = true
+    }
+
+    mutating func noteSteady(_ isSteady: Bool, now: Instant) { steadySince = isSteady ? steadySince ?? now : nil }
+
+    /// Whether the peer has answered in this term and within `limit`. An open stream alone proves nothing: it can
+    /// outlive the peer for a long time.
+    func hasAnswered(within limit: Duration, now: Instant) -> Bool { hasAnswered && now - answeredAt < limit }
+
+    /// Whether the way to the peer is long enough for compression to save time.
+    var isFarAway: Bool { roundTrip.shortest.map { $0 >= RoundTrip.farAway } ?? false }
+}

@@ -1,0 +1,18 @@
+/// What a peer has told its leader about itself.
+struct PeerFacts: Sendable {
+    /// The incarnation of the peer that the latest stream connected to; nil if unknown.
+    private(set) var incarnation: Incarnation?
+    /// The zone that the peer says it is in; nil if it says none, or if the configuration has one.
+    var zone: String?
+    /// What the peer can read and apply; nil while it cannot be reached, or if its transport does not report that.
+    var versions: SupportedVersions?
+    /// Whether the peer cannot read this cluster's entries, so that it gets none.
+    var isIncompatible = false
+    /// Whether the peer's log has no room for more entries; nil until it has reported that in this term.
+    var isFull: Bool?
+
+    mutating func streamStarted(_ incarnation: Incarnation, _ versions: SupportedVersions?) {
+        if incarnation.rawValue != 0 { self.incarnation = incarnation }
+        self.versions = versions
+    }
+}

@@ -1,0 +1,88 @@
+// Witnesses: voters that keep the ids of entries but no commands, and never lead.
+//
+// Why it is safe: a witness votes and acknowledges like any voter, so Raft's majorities still intersect, and nobody who
+// lacks a committed entry is elected. The rule here only holds back commits that Raft would allow: a witness stands in only
+// for voters with data that are absent. One that is being probed or is behind is not absent, so commits wait until it has
+// caught up. So an acknowledged write is on as many disks as without a witness, unless the status says otherwise.
+//
+// `docs/internals/zones-and-witnesses.md` has the whole argument and the model.
+
+/// Whether a peer is a witness.
+struct WitnessStatus: Sendable {
+    /// Whether the configuration says so. Only then commands are left out of what it gets: without that record, it could be
+    /// started again as a member with data that lacks them.
+    var isRecorded = false
+    /// Whether the peer says so itself.
+    var isClaimed = false
+}
+
+extension Progress {
+    /// Whether the peer keeps no data, according to the configuration or to itself.
+    var isWitness: Bool { witness.isRecorded || witness.isClaimed }
+}
+
+extension LeaderRules {
+    /// The last entry that a witness may get; see ``DataCopies/limit``.
+    func lastForWitness(_ state: borrowing NodeState) -> LogIndex {
+        state.membership.current.map { DataCopies($0, progress, state).limit } ?? 0
+    }
+}
+
+extension DataCopies {
+    /// The last entry that enough voters with data hold, in each set of voters: as many as make a majority of the set, or
+    /// all that are not absent if those are fewer.
+    ///
+    /// New voters may turn out to be witnesses only. They are left out, because the leader takes that change back only
+    /// after a commit.
+    var onVoters: LogIndex {
+        configuration.voterSets.compactMap { set -> LogIndex? in
+            let data = set.filter(keepsData)
+            guard !data.isEmpty else { return nil }
+            let needed = max(1, min(VoterQuorum.majority(of: set.count), data.count { !isAbsent($0) }))
+            return Self.highest(data.map(held), reachedBy: needed)
+        }.min() ?? 0
+    }
+
+    /// False for a witness, also before the configuration says that it is one.
+    func keepsData(_ id: NodeID) -> Bool {
+        !configuration.isWitness(id) && position(of: id).map { progress[$0].isWitness } != true
+    }
+
+    /// Whether a member has not answered for an election timeout. The time counts from the start of the term at the
+    /// earliest: a new leader has had no answer from anybody.
+    func isSilent(_ id: NodeID) -> Bool {
+        position(of: id).map { now - progress[$0].contact.answeredAt >= timeout.lowerBound } ?? (id != me)
+    }
+
+    /// Whether a member is silent, or answers but stores nothing. Its disk may hang, or it may be unable to take a snapshot.
+    func isAbsent(_ id: NodeID) -> Bool {
+        guard !isSilent(id) else { return true }
+        guard let at = position(of: id) else { return false }
+        let isUnable = progress[at].facts.isFull == true || progress[at].facts.isIncompatible
+        let patience = isUnable ? timeout.lowerBound : max(timeout.upperBound * 4, Self.shortestStall)
+        return now - progress[at].presence.advancedAt >= patience
+    }
+
+    /// Loading a snapshot shows no progress for a while.
+    private static let shortestStall = Duration.seconds(10)
+
+    /// Which voters with data hold everything through an entry. Nil if no witness votes. While the voters change, it is
+    /// about the set with fewer copies.
+    ///
+    /// A witness may know of later entries, from before a voter returned. It votes for nobody who lacks those.
+    func status(through acknowledged: LogIndex) -> CopyStatus? {
+        let index = progress.indices.reduce(acknowledged) { index, at in
+            progress[at].isWitness ? max(index, progress[at].presence.storedIndex) : index
+        }
+        return configuration.voterSets.filter { !$0.allSatisfy(keepsData) }.map { set in
+            let data = set.filter(keepsData)
+            let holders = data.filter { id in
+                position(of: id).map { progress[$0].presence.storedIndex >= index } ?? (held(by: id) >= index)
+            }
+            let others = data.filter { !holders.contains($0) }
+            return CopyStatus(
+                holders: holders, usualCount: min(VoterQuorum.majority(of: set.count), data.count),
+                absent: data.filter(isAbsent), catchingUp: others.filter { !isAbsent($0) })
+        }.min { $0.holders.count < $1.holders.count }
+    }
+}
