@@ -59,45 +59,12 @@ final class ForwardCall: Sendable {
     }
 }
 
-extension RaftNode where Machine.Output: ReplicatedOutput {
-    /// Like ``propose(_:onlyInTerm:within:)``, but works on any member: if `forwarding` allows it, a node that does not
-    /// lead forwards the command.
-    ///
-    /// - Parameter timeout: How long the caller waits. The remaining time is sent to the leader. Without a timeout, a
-    ///   forwarded command waits as long as the link to the leader is open.
-    /// - Throws: The errors of ``propose(_:onlyInTerm:within:)``. Also ``RaftError/Code/overloaded`` if
-    ///   ``Configuration/maximumForwardedCalls`` or ``Configuration/maximumForwardedBytes`` is reached by writes that
-    ///   wait for the leader's reply, and ``RaftError/Code/notAuthorized`` if the leader accepts no writes from this
-    ///   caller.
-    public func propose(
-        _ command: Machine.Command, onlyInTerm term: Term? = nil, forwarding: Forwarding,
-        within timeout: Duration? = nil
-    ) async throws(RaftError) -> Machine.Output {
-        try await output(
-            of: command, WriteOptions(term: term, timeout: timeout, forward: forwarding.forward(Machine.Output.self)))
-    }
-
-    /// Like ``propose(_:onlyInTerm:forwarding:within:)``, without a task. `completion` is called once, on any thread.
-    public func propose(
-        _ command: Machine.Command, onlyInTerm term: Term? = nil, forwarding: Forwarding,
-        within timeout: Duration? = nil,
-        completion: @escaping @Sendable (Result<Machine.Output, RaftError>) -> Void
-    ) {
-        let options = WriteOptions(term: term, timeout: timeout, forward: forwarding.forward(Machine.Output.self))
-        post(command, options, completion)
-    }
-}
-
 extension Forwarding {
-    /// Returns a function that forwards pending calls with this type of output.
-    func forward<Output: ReplicatedOutput>(
-        _ output: Output.Type
-    ) -> (@Sendable (PendingCall, Instant?) -> ForwardCall)? {
+    /// What is needed to forward a pending call with this type of output; nil if it must not be forwarded.
+    func forward<Output: ReplicatedOutput>(_ call: PendingCall, of _: Output.Type, deadline: Instant?) -> ForwardCall? {
         guard case .toLeader(let caller) = self else { return nil }
-        return { call, deadline in
-            let call = unsafeDowncast(call, to: PendingOutput<Output>.self)
-            return ForwardCall(caller, deadline: deadline) { call.succeed(try Output(decoding: $0[...])) }
-        }
+        let call = unsafeDowncast(call, to: PendingOutput<Output>.self)
+        return ForwardCall(caller, deadline: deadline) { call.succeed(try Output(decoding: $0[...])) }
     }
 
     func forward(_ call: PendingSessionCall, deadline: Instant?) -> ForwardCall? {

@@ -1,8 +1,70 @@
 // The way of every command from its caller to the node's mailbox.
 
 extension RaftNode {
+    /// Replicates a command. Returns its output once the command is committed and applied.
+    ///
+    /// - Throws:
+    ///   - ``RaftError/Code/notLeader``, ``RaftError/Code/overloaded``, ``RaftError/Code/tooLarge``,
+    ///     ``RaftError/Code/stopped``: the command had no effect.
+    ///   - ``RaftError/Code/corrupt``: the command cannot be decoded from its own encoding. It had no effect.
+    ///   - ``RaftError/Code/unsupportedByMembers``: some member may be unable to apply it. It had no effect.
+    ///   - ``RaftError/Code/outcomeUnknown``, ``RaftError/Code/cancelled``: the command may have been applied; see
+    ///     ``RaftError/outcome``. On the fast path, a task that is cancelled while it waits may take 20 ms to notice.
+    ///   - For a timeout, ``RaftError/Code/deadlineExceeded``. For a term, ``RaftError/Code/leaderChanged``. For forwarding,
+    ///     ``RaftError/Code/notAuthorized``. For a session, ``RaftError/Code/sessionExpired`` and
+    ///     ``RaftError/Code/replyDropped``: this attempt was not applied, but an earlier one may have been.
+    ///   - ``RaftError/Code/invalidConfiguration`` for a session or forwarding without a ``ReplicatedOutput``.
+    public func propose(
+        _ command: Machine.Command, options: ProposalOptions
+    ) async throws(RaftError) -> Machine.Output {
+        try await output(of: command, options)
+    }
+
+    /// ``propose(_:options:)`` without options.
+    public func propose(_ command: Machine.Command) async throws(RaftError) -> Machine.Output {
+        try await output(of: command, ProposalOptions())
+    }
+
+    /// Like ``propose(_:options:)``, without a task. `completion` is called once: with an output of this leader on the state
+    /// machine's loop, otherwise on any thread.
+    public func propose(
+        _ command: Machine.Command, options: ProposalOptions,
+        completion: @escaping @Sendable (Result<Machine.Output, RaftError>) -> Void
+    ) {
+        post(command, options, completion)
+    }
+
+    /// ``propose(_:options:completion:)`` without options.
+    public func propose(
+        _ command: Machine.Command, completion: @escaping @Sendable (Result<Machine.Output, RaftError>) -> Void
+    ) {
+        post(command, ProposalOptions(), completion)
+    }
+
+    /// Proposes several commands in this order, and returns their results in the same order.
+    ///
+    /// The commands are independent: other callers' commands may come between them, and a later one may succeed after
+    /// an earlier one was refused.
+    ///
+    /// - Parameter options: The timeout is for all commands together. If a leader refuses one command because of the term, it
+    ///   also refuses all that follow. With a session or forwarding, all fail with ``RaftError/Code/invalidConfiguration``.
+    @inlinable
+    public func propose(
+        all commands: [Machine.Command], options: ProposalOptions
+    ) async -> [Result<Machine.Output, RaftError>] {
+        // Inlinable, because here each use of the type of the results would look it up at run time.
+        var results: [Result<Machine.Output, RaftError>] = []
+        results.reserveCapacity(commands.count)
+        await propose(commands, options) {
+            results.append(.success($0))
+        } failure: {
+            results.append(.failure($0))
+        }
+        return results
+    }
+
     /// Like ``propose(_:)``, for a command that cannot be part of a group. Its pending call resumes the task directly.
-    func ownOutput(of command: Machine.Command, _ options: WriteOptions) async throws(RaftError) -> Machine.Output {
+    func ownOutput(of command: Machine.Command, _ options: ProposalOptions) async throws(RaftError) -> Machine.Output {
         let call = pendingCallType.init()
         do {
             return try await withTaskCancellationHandler {
@@ -20,35 +82,50 @@ extension RaftNode {
     }
 
     func post(
-        _ command: Machine.Command, _ options: WriteOptions,
+        _ command: Machine.Command, _ options: ProposalOptions,
         _ completion: @escaping @Sendable (Result<Machine.Output, RaftError>) -> Void
     ) {
         post(command, options, pendingCallType.init(completion))
     }
 
-    private func post(_ command: Machine.Command, _ options: WriteOptions, _ call: PendingCall) {
+    private func post(_ command: Machine.Command, _ options: ProposalOptions, _ call: PendingCall) {
         let payload: [UInt8]
         do { payload = try encode(command, options) } catch { return call.fail(error) }
         call.trace = trace(options)
         let proposal = Proposal(
-            kind: options.request == nil ? .command : .sessionCommand, payload: payload, term: options.term, call: call,
-            forward: options.forward?(call, options.timeout.map { loop.now + $0 }))
+            kind: options.session == nil ? .command : .sessionCommand, payload: payload, term: options.term, call: call,
+            forward: options.isForwarded ? forward(call, options) : nil)
         offer(.propose(proposal), call)
         if options.timeout != nil { setDeadline(call, options) }
     }
 
-    func setDeadline(_ call: PendingCall, _ options: WriteOptions) {
+    @inline(never)
+    private func forward(_ call: PendingCall, _ options: ProposalOptions) -> ForwardCall? {
+        guard let replicatedOutputType else { return nil }
+        return options.forwarding.forward(
+            call, of: replicatedOutputType, deadline: options.timeout.map { loop.now + $0 })
+    }
+
+    @inline(never)
+    private static var needsReplicatedOutput: RaftError {
+        RaftError(
+            .invalidConfiguration,
+            "sessions and forwarding send outputs between nodes; make \(Machine.Output.self) a ReplicatedOutput")
+    }
+
+    func setDeadline(_ call: PendingCall, _ options: ProposalOptions) {
         deadlines.add(call, within: options.timeout, "there was no result", outcome: .unknown)
     }
 
     /// Checks and encodes a command. Every command takes this path.
-    func encode(_ command: Machine.Command, _ options: WriteOptions) throws(RaftError) -> [UInt8] {
+    func encode(_ command: Machine.Command, _ options: ProposalOptions) throws(RaftError) -> [UInt8] {
         if let timeout = options.timeout, timeout <= .zero {
             throw RaftError(.deadlineExceeded, "the deadline passed before the command was proposed")
         }
+        if !options.fitsGroup, replicatedOutputType == nil { throw Self.needsReplicatedOutput }
         if command.requiredVersion > 0, let refusal = refusal(ofVersion: command.requiredVersion) { throw refusal }
         var payload: [UInt8] = []
-        options.request?.encode(into: &payload)
+        options.session?.encode(into: &payload)
         if let form = settings.dataForm {
             encode(command, in: form, into: &payload)
         } else {
@@ -62,7 +139,7 @@ extension RaftNode {
         }
         guard !command.isCertainlyDecodable else { return payload }
         do {
-            let front = options.request == nil ? 0 : SessionRequest.headerSize
+            let front = options.session == nil ? 0 : SessionRequest.headerSize
             _ = try Machine.Command(decoding: payload[front...])
         } catch {
             throw Self.undecodable(error, byteCount: payload.count)
@@ -98,10 +175,10 @@ extension RaftNode {
 
     /// The trace that a command belongs to, if it is sampled.
     @inline(__always)
-    func trace(_ options: WriteOptions) -> TracedCall? { hasTracer ? sampledTrace(options) : nil }
+    func trace(_ options: ProposalOptions) -> TracedCall? { hasTracer ? sampledTrace(options) : nil }
 
     @inline(never)
-    private func sampledTrace(_ options: WriteOptions) -> TracedCall? {
+    private func sampledTrace(_ options: ProposalOptions) -> TracedCall? {
         guard let span = options.trace ?? settings.tracer?.currentSpan, span.isSampled else { return nil }
         return TracedCall(span, since: loop.now)
     }

@@ -1,38 +1,4 @@
 extension RaftNode where Machine.Output: ReplicatedOutput {
-    /// Proposes a command of a client session. The cluster applies it at most once, however often it is proposed and on
-    /// whichever node (dissertation §6.3).
-    ///
-    /// If the outcome is unknown, propose the same command with the same request again, here or on the next leader.
-    /// Every attempt returns the output of the one that was applied. ``SessionNumbers`` creates the requests.
-    ///
-    /// - Parameters:
-    ///   - forwarding: Whether a node that does not lead forwards the command to the leader.
-    ///   - timeout: How long to wait for the output; nil waits without limit.
-    /// - Throws: The same errors as ``propose(_:onlyInTerm:forwarding:within:)``. Also
-    ///   ``RaftError/Code/sessionExpired`` and ``RaftError/Code/replyDropped``: this attempt was not applied, but an
-    ///   earlier one may have been. ``RaftError/Code/overloaded`` also if more than
-    ///   ``Configuration/maximumSessionReplies`` commands of the session are unacknowledged.
-    public func propose(
-        _ command: Machine.Command, in request: SessionRequest, forwarding: Forwarding = .never,
-        within timeout: Duration? = nil
-    ) async throws(RaftError) -> Machine.Output {
-        try await output(
-            of: command,
-            WriteOptions(request: request, timeout: timeout, forward: forwarding.forward(Machine.Output.self)))
-    }
-
-    /// Like ``propose(_:in:forwarding:within:)``, with a completion handler.
-    public func propose(
-        _ command: Machine.Command, in request: SessionRequest, forwarding: Forwarding = .never,
-        within timeout: Duration? = nil,
-        completion: @escaping @Sendable (Result<Machine.Output, RaftError>) -> Void
-    ) {
-        post(
-            command,
-            WriteOptions(request: request, timeout: timeout, forward: forwarding.forward(Machine.Output.self)),
-            completion)
-    }
-
     /// The client sessions of the cluster.
     public var sessions: Sessions { Sessions(node: self) }
 
@@ -46,7 +12,7 @@ extension RaftNode where Machine.Output: ReplicatedOutput {
         /// - Parameters:
         ///   - forwarding: Whether a node that does not lead forwards the registration to the leader.
         ///   - timeout: How long to wait for the session; nil waits without limit.
-        /// - Throws: The same errors as ``RaftNode/propose(_:onlyInTerm:forwarding:within:)``.
+        /// - Throws: The same errors as ``RaftNode/propose(_:options:)``.
         public func register(
             forwarding: Forwarding = .never, within timeout: Duration? = nil
         ) async throws(RaftError) -> SessionID {

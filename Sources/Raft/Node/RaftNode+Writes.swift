@@ -1,54 +1,4 @@
 extension RaftNode {
-    // MARK: Writes with conditions
-
-    /// Like ``propose(_:)``, with a required term and a timeout.
-    ///
-    /// - Parameters:
-    ///   - term: Propose the command only if this node leads in this term. Pass the ``NodeStatus/currentTerm`` that you
-    ///     read earlier: no other leader can have committed anything since then.
-    ///   - timeout: How long to wait for the output; nil waits without limit.
-    /// - Throws: The same errors as ``propose(_:)``. Also ``RaftError/Code/leaderChanged``: the command had no effect.
-    ///   And ``RaftError/Code/deadlineExceeded``: the command may have been applied, unless `timeout` was zero or
-    ///   negative.
-    public func propose(
-        _ command: Machine.Command, onlyInTerm term: Term? = nil, within timeout: Duration?
-    ) async throws(RaftError) -> Machine.Output {
-        try await output(of: command, WriteOptions(term: term, timeout: timeout))
-    }
-
-    /// Like ``propose(_:onlyInTerm:within:)``, with a completion handler. `completion` is called once, on the same
-    /// threads as that of ``propose(_:completion:)``.
-    public func propose(
-        _ command: Machine.Command, onlyInTerm term: Term? = nil, within timeout: Duration?,
-        completion: @escaping @Sendable (Result<Machine.Output, RaftError>) -> Void
-    ) {
-        post(command, WriteOptions(term: term, timeout: timeout), completion)
-    }
-
-    /// Proposes several commands in this order, and returns their results in the same order.
-    ///
-    /// The commands are independent: other callers' commands may come between them, and a later one may succeed after
-    /// an earlier one was refused.
-    ///
-    /// - Parameters:
-    ///   - term: See ``propose(_:onlyInTerm:within:)``. If a leader refuses one command because of its term, it also
-    ///     refuses all that follow.
-    ///   - timeout: The time for all commands together.
-    @inlinable
-    public func propose(
-        all commands: [Machine.Command], onlyInTerm term: Term? = nil, within timeout: Duration? = nil
-    ) async -> [Result<Machine.Output, RaftError>] {
-        // Inlinable, because here each use of the type of the results would look it up at run time.
-        var results: [Result<Machine.Output, RaftError>] = []
-        results.reserveCapacity(commands.count)
-        await propose(commands, term, timeout) {
-            results.append(.success($0))
-        } failure: {
-            results.append(.failure($0))
-        }
-        return results
-    }
-
     /// Proposes a command without waiting for its result. Nothing reports whether the command is applied.
     ///
     /// - Throws: Errors that are known immediately: ``RaftError/Code/overloaded``, ``RaftError/Code/tooLarge``,
@@ -56,7 +6,7 @@ extension RaftNode {
     ///   had no effect. If this node turns out not to be the leader, the command may be dropped without an error.
     public func submit(_ command: Machine.Command) throws(RaftError) {
         let refusal = Locked<RaftError?>(nil)
-        post(command, WriteOptions()) { result in
+        post(command, ProposalOptions()) { result in
             if case .failure(let error) = result { refusal.withLock { $0 = error } }
         }
         if let error = refusal.withLock({ $0 }) { throw error }
@@ -69,7 +19,7 @@ extension RaftNode {
     ///
     /// - Returns: The index of the entry. To wait for the same state on another node, read there with
     ///   ``ReadConsistency/atLeast(_:)``.
-    /// - Throws: The same errors as ``propose(_:onlyInTerm:within:)``. A barrier changes no state, so it is always safe
+    /// - Throws: The same errors as ``propose(_:options:)``. A barrier changes no state, so it is always safe
     ///   to repeat.
     @discardableResult
     public func barrier(within timeout: Duration? = nil) async throws(RaftError) -> LogIndex {
@@ -141,21 +91,4 @@ extension RaftNode {
             )
         }
     }
-}
-
-/// The conditions under which a command is proposed.
-///
-/// Not generic, because each write would then look up its type.
-struct WriteOptions: Sendable {
-    /// The command's place in a client session; nil without a session.
-    var request: SessionRequest?
-    /// Propose the command only in this term; nil accepts any.
-    var term: Term?
-    /// How long the caller waits; nil for no limit.
-    var timeout: Duration?
-    /// Creates what is needed to forward the command to the leader, from its pending call and its deadline. Nil if it
-    /// must not be forwarded.
-    var forward: (@Sendable (PendingCall, Instant?) -> ForwardCall)?
-    /// The span that proposes the command; nil for that of the calling task.
-    var trace: TraceContext?
 }

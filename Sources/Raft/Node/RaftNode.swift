@@ -21,7 +21,9 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
     let groupType = TypedGroup<Machine.Output>.self
     let groupCallType = TypedGroup<Machine.Output>.Call.self
     let groupLimits: CommandGroup.Limits
+    let replicatedOutputType = Machine.Output.self as? any ReplicatedOutput.Type
     let hasTracer: Bool
+    let usesFastPath: Bool
 
     /// Creates a node. It does nothing until ``start()`` is called.
     ///
@@ -61,6 +63,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
         settings = configuration
         groupLimits = CommandGroup.Limits(configuration)
         hasTracer = configuration.tracer != nil
+        usesFastPath = configuration.usesFastPath
         loop = loops.loop
         deadlines = Deadlines(loop: loops.loop)
         self.bootstrap = bootstrap
@@ -96,27 +99,6 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
     /// Like ``start()``, with a completion handler. `completion` is called once, on one of the node's loops.
     public func start(completion: @escaping @Sendable (Result<Void, RaftError>) -> Void) {
         supervisor.start(initialConfiguration: bootstrap, completion)
-    }
-
-    /// Replicates a command. Returns its output once the command is committed and this node has applied it.
-    ///
-    /// - Throws:
-    ///   - ``RaftError/Code/notLeader``, ``RaftError/Code/overloaded``, ``RaftError/Code/tooLarge``,
-    ///     ``RaftError/Code/stopped``: the command had no effect.
-    ///   - ``RaftError/Code/corrupt``: the command cannot be decoded from its own encoding. It had no effect.
-    ///   - ``RaftError/Code/unsupportedByMembers``: some member may be unable to apply it. It had no effect.
-    ///   - ``RaftError/Code/outcomeUnknown``, ``RaftError/Code/cancelled``: the command may have been applied; see
-    ///     ``RaftError/outcome``. A task that is cancelled while it waits may take 20 ms to notice.
-    public func propose(_ command: Machine.Command) async throws(RaftError) -> Machine.Output {
-        try await output(of: command, WriteOptions())
-    }
-
-    /// Like ``propose(_:)``, with a completion handler. `completion` is called once: with an output on the state
-    /// machine's loop, with an error on any thread.
-    public func propose(
-        _ command: Machine.Command, completion: @escaping @Sendable (Result<Machine.Output, RaftError>) -> Void
-    ) {
-        post(command, WriteOptions(), completion)
     }
 
     func offer(_ message: consuming Message, _ call: PendingCall) {

@@ -21,9 +21,9 @@ private struct BatchCalls: RandomAccessCollection {
 extension RaftNode {
     /// Like ``propose(_:)``. Inlined, because each asynchronous call allocates a frame.
     @inline(__always)
-    func output(of command: Machine.Command, _ options: WriteOptions) async throws(RaftError) -> Machine.Output {
+    func output(of command: Machine.Command, _ options: ProposalOptions) async throws(RaftError) -> Machine.Output {
         try checkCancellation()
-        guard options.request == nil, options.forward == nil else { return try await ownOutput(of: command, options) }
+        guard usesFastPath, options.fitsGroup else { return try await ownOutput(of: command, options) }
         let call = GroupedCall(count: 1, queue: AnsweredTasks.ofCurrentTask)
         offer(try encode(command, options), splits: Splits(start: nil, count: 0), call, options, trace: trace(options))
         if options.timeout != nil { setDeadline(call.makeDeadline(), options) }
@@ -35,14 +35,21 @@ extension RaftNode {
     /// Proposes commands in this order, and reports their results in the same order.
     @usableFromInline
     func propose(
-        _ commands: [Machine.Command], _ term: Term?, _ timeout: Duration?, success: (Machine.Output) -> Void,
+        _ commands: [Machine.Command], _ options: ProposalOptions, success: (Machine.Output) -> Void,
         failure: (RaftError) -> Void
     ) async {
-        do { try checkCancellation() } catch {
+        do throws(RaftError) {
+            try checkCancellation()
+            guard options.fitsGroup else {
+                throw RaftError(
+                    .invalidConfiguration,
+                    "a batch has no session and is not forwarded; propose its commands one by one")
+            }
+        } catch {
             for _ in commands { failure(error) }
             return
         }
-        for call in offer(commands, WriteOptions(term: term, timeout: timeout)) {
+        for call in offer(commands, options) {
             await call.untilEnded()
             var answered = 0
             if let group = call.group {
@@ -56,8 +63,8 @@ extension RaftNode {
 
     /// Offers the commands in parts that fit into a group, so that the node works on the first while the others are
     /// encoded. Returns a call for each part, and for each command that cannot be proposed.
-    private func offer(_ commands: [Machine.Command], _ options: WriteOptions) -> BatchCalls {
-        let queue = AnsweredTasks.ofCurrentTask
+    private func offer(_ commands: [Machine.Command], _ options: ProposalOptions) -> BatchCalls {
+        let queue = usesFastPath ? AnsweredTasks.ofCurrentTask : nil
         let trace = trace(options)
         var calls = BatchCalls()
         withUnsafeTemporaryAllocation(of: Int.self, capacity: min(commands.count, groupLimits.count)) { ends in
@@ -96,7 +103,7 @@ extension RaftNode {
     /// Adds the commands of one call to the group at the end of the mailbox, or else to a new group. A traced command
     /// gets a group of its own.
     private func offer(
-        _ payloads: [UInt8], splits: Splits, _ call: GroupedCall, _ options: WriteOptions, trace: TracedCall?
+        _ payloads: [UInt8], splits: Splits, _ call: GroupedCall, _ options: ProposalOptions, trace: TracedCall?
     ) {
         let (offer, isNew) = mailbox.offer(count: call.count) { group in
             guard trace == nil, group.term == options.term, group.queue?.toOpaque() == call.queue?.toOpaque(),

@@ -1,0 +1,21 @@
+import Testing
+
+/// Runs each test twice: with the fast path for tasks, and with the ordinary one.
+struct BothPaths: SuiteTrait, TestTrait, TestScoping {
+    /// What the nodes of the current test use.
+    @TaskLocal static var usesFastPath = true
+
+    var isRecursive: Bool { true }
+
+    func provideScope(
+        for test: Test, testCase: Test.Case?, performing function: @concurrent @Sendable () async throws -> Void
+    ) async throws {
+        for usesFastPath in [true, false] {
+            try await Self.$usesFastPath.withValue(usesFastPath) { try await function() }
+        }
+    }
+}
+
+extension Trait where Self == BothPaths {
+    static var onBothPaths: Self { BothPaths() }
+}
