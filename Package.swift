@@ -128,6 +128,7 @@ let package = Package(
                 .product(name: "DequeModule", package: "swift-collections"),
                 .product(name: "Logging", package: "swift-log"),
                 nioCore,
+                nioHTTP1,
                 nioPosix,
             ],
             swiftSettings: settings),
@@ -198,7 +199,7 @@ let package = Package(
         .target(name: "CDropUnsynced"),
         // MARK: Simulation
         // What clients saw, and whether it is linearizable: small, since `raft bench` and `raft chaos` link it.
-        .target(name: "RaftHistory", swiftSettings: settings),
+        .target(name: "RaftHistory", dependencies: ["Raft"], swiftSettings: settings),
         .target(
             name: "RaftSimulation",
             dependencies: [

@@ -1,3 +1,5 @@
+internal import Raft
+
 /// The file format of a history: one JSON object per line, as described at ``HistoryOperation``.
 ///
 /// It is implemented by hand, because this library does not use Foundation. It is strict, because a checker that
@@ -7,10 +9,10 @@ public enum HistoryFormat {
     public static func line(_ operation: HistoryOperation) -> String {
         let (name, given) =
             switch operation.kind {
-            case .put(let value): ("put", quoted(value))
+            case .put(let value): ("put", JSONText.quoted(value))
             case .get: ("get", "null")
-            case .compareAndSwap(let expected, let new): ("cas", "[\(quotedOrNull(expected)),\(quoted(new))]")
-            case .append(let text): ("append", quoted(text))
+            case .compareAndSwap(let expected, let new): ("cas", "[\(quotedOrNull(expected)),\(JSONText.quoted(new))]")
+            case .append(let text): ("append", JSONText.quoted(text))
             }
         let told =
             switch operation.result {
@@ -20,7 +22,8 @@ public enum HistoryFormat {
             case .swapped(let isSwapped): isSwapped ? "true" : "false"
             }
         let end = operation.returnNanoseconds.map { "\($0)" } ?? "null"
-        return "{\"client\":\(operation.client),\"key\":\(quoted(operation.key)),\"op\":\"\(name)\",\"in\":\(given),"
+        return
+            "{\"client\":\(operation.client),\"key\":\(JSONText.quoted(operation.key)),\"op\":\"\(name)\",\"in\":\(given),"
             + "\"out\":\(told),\"call_ns\":\(operation.callNanoseconds),\"return_ns\":\(end)}"
     }
 
@@ -120,32 +123,5 @@ public enum HistoryFormat {
         return nanoseconds
     }
 
-    private static func quotedOrNull(_ text: String?) -> String { text.map(quoted) ?? "null" }
-
-    /// Returns a JSON string on one line, without characters that move a terminal's cursor.
-    static func quoted(_ text: String) -> String {
-        var result: [UInt8] = [0x22]
-        for byte in text.utf8 {
-            switch byte {
-            case 0x22: result += [0x5C, 0x22]
-            case 0x5C: result += [0x5C, 0x5C]
-            case 0x0A: result += [0x5C, 0x6E]
-            case 0..<0x20, 0x7F:
-                let hex = String(byte, radix: 16)
-                result += Array("\\u00\(hex.count == 1 ? "0" : "")\(hex)".utf8)
-            default: result.append(byte)
-            }
-        }
-        result.append(0x22)
-        return String(decoding: result, as: UTF8.self)
-    }
-}
-
-/// The error for a line that is not a valid operation.
-public struct HistoryFormatError: Error, Hashable, Sendable, CustomStringConvertible {
-    /// The number of the line, starting at 1.
-    public let line: Int
-    /// What is wrong with the line, and what is expected instead.
-    public let message: String
-    public var description: String { "line \(line): \(message)" }
+    private static func quotedOrNull(_ text: String?) -> String { text.map(JSONText.quoted) ?? "null" }
 }

@@ -1,3 +1,5 @@
+internal import Raft
+
 /// A value in a line of a history.
 enum HistoryValue: Hashable {
     case null
@@ -12,7 +14,7 @@ enum HistoryValue: Hashable {
         case .null: "null"
         case .bool(let value): value ? "true" : "false"
         case .number(let value): "\(value)"
-        case .text(let value): HistoryFormat.quoted(value)
+        case .text(let value): JSONText.quoted(value)
         case .list(let values): "[\(values.map(\.shown).joined(separator: ", "))]"
         }
     }
@@ -53,7 +55,7 @@ struct HistoryLineParser {
                 let name = try text()
                 guard let place = names.firstIndex(of: name) else {
                     throw HistoryLineProblem(
-                        "column \(column): there is no field \(HistoryFormat.quoted(name)); the fields are "
+                        "column \(column): there is no field \(JSONText.quoted(name)); the fields are "
                             + names.joined(separator: ", "))
                 }
                 guard values[place] == nil else {

@@ -1,3 +1,5 @@
+internal import Raft
+
 /// One call of one client on one key, as observed by the client. A history consists of such calls.
 ///
 /// A history contains every read, and every call that had or may have had an effect. It omits calls that certainly had
@@ -104,7 +106,7 @@ extension HistoryOperation: CustomStringConvertible {
     }
 
     var call: String {
-        func shown(_ text: String?) -> String { text.map(HistoryFormat.quoted) ?? "absent" }
+        func shown(_ text: String?) -> String { text.map(JSONText.quoted) ?? "absent" }
         return switch kind {
         case .put(let value): "put \(shown(value))"
         case .get: "get"
@@ -117,7 +119,7 @@ extension HistoryOperation: CustomStringConvertible {
         switch result {
         case nil: "unknown"
         case .done: "ok"
-        case .value(let value): value.map(HistoryFormat.quoted) ?? "absent"
+        case .value(let value): value.map(JSONText.quoted) ?? "absent"
         case .swapped(let isSwapped): isSwapped ? "swapped" : "not swapped"
         }
     }

@@ -5,29 +5,22 @@
 // The reader accepts only the exact encoding of protobuf-c: fields in the order of their numbers, without default
 // values. The caller passes everything else, including damaged messages, to protobuf-c.
 
+internal import Raft
+
 extension [UInt8] {
     /// Appends a number as `field`, 1 to 15, unless it is 0.
     package mutating func put(plain field: UInt8, _ number: UInt64) {
         guard number != 0 else { return }
         append(field << 3)
-        put(varint: number)
+        Varint.write(number, to: &self)
     }
 
     /// Appends bytes as `field`, 1 to 15, unless they are empty.
     package mutating func put(plain field: UInt8, _ bytes: [UInt8]) {
         guard !bytes.isEmpty else { return }
         append(field << 3 | 2)
-        put(varint: UInt64(bytes.count))
+        Varint.write(UInt64(bytes.count), to: &self)
         append(contentsOf: bytes)
-    }
-
-    private mutating func put(varint number: UInt64) {
-        var rest = number
-        while rest >= 0x80 {
-            append(UInt8(truncatingIfNeeded: rest) | 0x80)
-            rest >>= 7
-        }
-        append(UInt8(rest))
     }
 }
 
@@ -69,14 +62,7 @@ package struct PlainReader {
     }
 
     private mutating func varint() -> UInt64 {
-        var value: UInt64 = 0
-        for shift in stride(from: UInt64(0), to: 63, by: 7) {
-            guard position < bytes.count else { break }
-            let byte = bytes[position]
-            position += 1
-            value |= UInt64(byte & 0x7F) << shift
-            if byte < 0x80 { return value }
-        }
+        if let value = Varint.read(bytes, at: &position) { return value }
         isPlain = false
         return 0
     }

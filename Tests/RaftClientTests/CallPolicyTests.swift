@@ -53,15 +53,15 @@ struct CallPolicyTests {
 
     @Test("The message for an unknown outcome says once that the write may be applied")
     func outcomeText() {
-        func message(_ text: String) -> String? {
-            let decision = judge(RPCStatus(RaftError(.stopped, text, outcome: .unknown)))
+        func message(_ text: String, _ code: RaftError.Code = .stopped) -> String? {
+            let decision = judge(RPCStatus(RaftError(code, text, outcome: .unknown)))
             return if case .give(up: let error) = decision { error.message } else { nil }
         }
         #expect(
             message("the link closed")
                 == "a: the link closed; the write may have been applied, or may still be: check before repeating it")
         #expect(
-            message("it may be applied later, or never")
+            message("it may be applied later, or never", .outcomeUnknown)
                 == "a: it may be applied later, or never; check before repeating it")
     }
 

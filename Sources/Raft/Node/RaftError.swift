@@ -6,6 +6,8 @@ public struct RaftError: Error, Hashable, Sendable, CustomStringConvertible {
     public struct Code: Hashable, Sendable, CustomStringConvertible {
         private let name: String
         private init(_ name: String) { self.name = name }
+        /// The code with a name from the network. It may be one that this release does not know.
+        package init(named name: String) { self.name = name }
         public var description: String { name }
 
         /// The errors that a leader can return for a write, and therefore for a forwarded write.

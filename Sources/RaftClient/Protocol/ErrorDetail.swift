@@ -13,6 +13,8 @@ package struct ErrorDetail: Hashable, Sendable {
     /// ``RaftTransport/RPCStatus/init(future:_:)``. 0 for other errors.
     package var revision: UInt64
 
+    package var kind: RaftError.Code { RaftError.Code(named: code) }
+
     package init(code: String, outcome: RaftError.Outcome, leader: LeaderHint?, revision: UInt64 = 0) {
         self.code = code
         self.outcome = outcome
@@ -92,7 +94,8 @@ extension RPCStatus {
     ///
     /// - Parameter revision: the last revision that is deleted.
     package init(compacted revision: UInt64, _ reason: String) {
-        let detail = ErrorDetail(code: "compacted", outcome: .nothingHappened, leader: nil, revision: revision)
+        let detail = ErrorDetail(
+            code: "\(RaftError.Code.compacted)", outcome: .nothingHappened, leader: nil, revision: revision)
         self.init(.outOfRange, reason, details: detail.encoded())
     }
 
@@ -106,4 +109,9 @@ extension RPCStatus {
 
     /// The details that the node sent; nil if there are none or they cannot be decoded.
     package var detail: ErrorDetail? { details.isEmpty ? nil : try? ErrorDetail(decoding: details) }
+}
+
+extension RaftError.Code {
+    /// A revision is no longer kept.
+    package static let compacted = Self(named: "compacted")
 }

@@ -1,3 +1,4 @@
+internal import Raft
 internal import RaftTransport
 
 /// The errors that a call has met, and the one among them that explains best why it was not served. Pure.
@@ -22,7 +23,7 @@ struct CallErrors {
                 }
                 return
             }
-            self = detail.code != "notLeader" ? .answer : detail.leader == nil ? .leaderless : .hint
+            self = detail.kind != .notLeader ? .answer : detail.leader == nil ? .leaderless : .hint
         }
 
         static func < (a: Self, b: Self) -> Bool { a.rawValue < b.rawValue }

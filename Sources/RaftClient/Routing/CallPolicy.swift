@@ -35,24 +35,24 @@ enum CallPolicy {
         default: break
         }
         if mayHaveHappened {
-            // Some nodes' messages already say that the outcome is unknown.
+            // With this code, the node's message says it already.
             let outcome =
-                text.contains("may be applied") ? "" : "the write may have been applied, or may still be: "
+                detail?.kind == .outcomeUnknown ? "" : "the write may have been applied, or may still be: "
             return .give(up: RaftClientError(.outcomeUnknown, "\(text); \(outcome)check before repeating it"))
         }
-        switch detail?.code {
-        case "notLeader", "tooStale":
+        switch detail?.kind {
+        case .notLeader?, .tooStale?:
             if let address = detail?.leader?.address, address != endpoint { return .follow(address) }
             return .elsewhere
-        case "compacted": return .give(up: RaftClientError(.compacted, text))
-        case "sessionExpired": return .give(up: RaftClientError(.sessionExpired, text))
-        case "replyDropped": return .give(up: RaftClientError(.outcomeUnknown, text))
-        case "overloaded", "outOfSpace", "changeInProgress", "notCommittedInTerm", "transferInProgress": return .later
+        case .compacted?: return .give(up: RaftClientError(.compacted, text))
+        case .sessionExpired?: return .give(up: RaftClientError(.sessionExpired, text))
+        case .replyDropped?: return .give(up: RaftClientError(.outcomeUnknown, text))
+        case .overloaded?, .outOfSpace?, .changeInProgress?, .notCommittedInTerm?, .transferInProgress?: return .later
         // These answers of the leader are final: another node cannot change members, transfer leadership or send
         // snapshots.
-        case "notInProgress", "membershipChanged", "notALearner", "notAVoter", "emptyMembership", "learnerLags",
-            "snapshotFailed", "alreadyLeader", "mayNotLead", "targetLags", "targetSilent", "noSuccessor",
-            "transferTimedOut", "transferFailed", "quorumAtRisk":
+        case .notInProgress?, .membershipChanged?, .notALearner?, .notAVoter?, .emptyMembership?, .learnerLags?,
+            .snapshotFailed?, .alreadyLeader?, .mayNotLead?, .targetLags?, .targetSilent?, .noSuccessor?,
+            .transferTimedOut?, .transferFailed?, .quorumAtRisk?:
             return .give(up: RaftClientError(.refused, text))
         default: break
         }
@@ -66,7 +66,7 @@ enum CallPolicy {
 
     /// Whether this attempt of a write may have had an effect, or may still have one.
     static func mayHaveHappened(_ status: RPCStatus) -> Bool {
-        status.wasSent && status.detail?.code != "sessionExpired" && !isCertainlyNotApplied(status, status.detail)
+        status.wasSent && status.detail?.kind != .sessionExpired && !isCertainlyNotApplied(status, status.detail)
     }
 
     /// Whether the server's answer proves that the call had no effect and never will.

@@ -102,7 +102,7 @@ extension KeyValueClient {
                     }
                 }
                 if isExactlyOnce, CallPolicy.mayHaveHappened(status) { mayHaveHappened = true }
-                if let session, status.detail?.code == "sessionExpired" { sessions?.forget(session.session) }
+                if let session, status.detail?.kind == .sessionExpired { sessions?.forget(session.session) }
                 try await finder.failed(status, at: endpoint, isRead: isRead, isExactlyOnce: isExactlyOnce)
             }
         } catch {

@@ -120,7 +120,7 @@ final class NodeFinder {
         errors.note(status, at: endpoint)
         client.note(status, from: endpoint, purpose)
         // Members that have data never refuse such a read for this reason. It is a witness.
-        if route.servers == .anyNode, status.detail?.code == "notLeader" {
+        if route.servers == .anyNode, status.detail?.kind == .notLeader {
             client.directory.withLock { $0.hasNoData(endpoint) }
         }
         switch CallPolicy.judge(status, isRead: isRead, isExactlyOnce: isExactlyOnce, endpoint: endpoint) {

@@ -116,17 +116,13 @@ final class DevSupervisor {
             children[id] = nil
             if !isReady {
                 let reason = lastLine(layout.log(id))
-                // If the node itself reported the reason, a restart does not help.
-                if case .exit(let code) = ending, let code = Failure.Code(rawValue: code), !Self.isTransient(reason) {
-                    throw Failure(
-                        code, "node \(id) does not start (\(ending)): \(reason); see \(layout.log(id))")
-                }
+                let reported =
+                    if case .exit(let code) = ending { Failure.Code(rawValue: code) } else { nil as Failure.Code? }
                 earlyEndings[id, default: 0] += 1
-                // Try again a few times: a node of an earlier run may still be shutting down.
-                guard earlyEndings[id, default: 0] < 5 else {
+                // Try again a few times, unless the settings are wrong: a node of an earlier run may still be shutting down.
+                guard reported != .usage, earlyEndings[id, default: 0] < 5 else {
                     throw Failure(
-                        .refused,
-                        "node \(id) does not start (\(ending)): \(reason); see \(layout.log(id))")
+                        reported ?? .refused, "node \(id) does not start (\(ending)): \(reason); see \(layout.log(id))")
                 }
             }
             var what = "node \(id) (process \(child.pid)) ended: \(ending)"
@@ -203,10 +199,6 @@ final class DevSupervisor {
             try await Task.sleep(for: .milliseconds(50))
         }
     }
-
-    /// Whether the reason may be a node of an earlier run that is still shutting down, and so still uses its port and
-    /// directory.
-    static func isTransient(_ reason: String) -> Bool { reason.contains("in use") }
 
     private func lastLine(_ path: String) -> String {
         let bytes = FileManager.default.contents(atPath: path) ?? Data()

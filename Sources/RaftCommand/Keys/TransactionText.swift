@@ -28,7 +28,7 @@ enum TransactionText {
             }
         }
         // The plain form works with members of all versions.
-        return transaction.plain ?? KeyValueTransaction(transaction)
+        return transaction.inOldestForm
     }
 
     /// The clauses of a text, one per line. Empty lines and lines that begin with # are skipped.
@@ -107,7 +107,7 @@ enum TransactionText {
 
     /// The clauses that parse to this transaction. Inner transactions are in braces, which cannot be parsed.
     static func shown(_ transaction: KeyValueTransaction) -> [String] {
-        shown(transaction.nested ?? NestedTransaction(transaction))
+        shown(transaction.asNested)
     }
 
     private static func shown(_ transaction: NestedTransaction) -> [String] {

@@ -1,3 +1,5 @@
+internal import Raft
+
 /// Prints protobuf messages as JSON, by the rules of protobuf: 64-bit numbers are strings, bytes are Base64, and fields
 /// with their default value are missing.
 struct JSONPrinter {
@@ -63,17 +65,7 @@ struct JSONPrinter {
         }
     }
 
-    mutating func put(string text: some Sequence<UInt8>) {
-        put("\"")
-        for byte in text {
-            switch byte {
-            case UInt8(ascii: "\""), UInt8(ascii: "\\"): bytes += [UInt8(ascii: "\\"), byte]
-            case ..<0x20:
-                let digits = Array("0123456789abcdef".utf8)
-                bytes += Array("\\u00".utf8) + [digits[Int(byte >> 4)], digits[Int(byte & 15)]]
-            default: bytes.append(byte)
-            }
-        }
-        put("\"")
+    mutating func put(string text: some Collection<UInt8>) {
+        bytes += JSONText.quoted(String(decoding: text, as: UTF8.self)).utf8
     }
 }

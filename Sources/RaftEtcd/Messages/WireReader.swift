@@ -1,3 +1,5 @@
+internal import Raft
+
 /// Reads the fields of a protobuf message, without knowing what they mean.
 struct WireReader {
     struct Field {
@@ -46,12 +48,8 @@ struct WireReader {
     }
 
     private mutating func varint() -> UInt64? {
-        var value: UInt64 = 0
-        for shift in stride(from: UInt64(0), to: 70, by: 7) {
-            guard let byte = rest.popFirst() else { return nil }
-            value |= UInt64(byte & 0x7F) << shift
-            if byte < 0x80 { return value }
-        }
-        return nil
+        var position = rest.startIndex
+        defer { rest = rest[position...] }
+        return Varint.read(rest, at: &position)
     }
 }

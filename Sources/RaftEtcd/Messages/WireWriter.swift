@@ -1,3 +1,5 @@
+internal import Raft
+
 /// Writes a protobuf message. Fields with their default value are left out, as proto3 asks for.
 ///
 /// Responses are written by hand, since a range can have thousands of keys: protobuf-c would copy each of them twice.
@@ -54,12 +56,5 @@ struct WireWriter {
         bytes.insert(contentsOf: rest + [UInt8(length)], at: place + 1)
     }
 
-    mutating func put(varint number: UInt64) {
-        var rest = number
-        while rest >= 0x80 {
-            bytes.append(UInt8(truncatingIfNeeded: rest) | 0x80)
-            rest >>= 7
-        }
-        bytes.append(UInt8(rest))
-    }
+    mutating func put(varint number: UInt64) { Varint.write(number, to: &bytes) }
 }

@@ -46,7 +46,7 @@ extension CommandRun {
             switch step.kind {
             case .put(let put):
                 if put.value == nil || put.lease == .current, try writer.reader.get(put.key, { _ in true }) == nil {
-                    reason = "\(RefusalReason.keyAbsent.text); set it with a value and without keeping its lease"
+                    reason = RefusalReason.keyAbsent.encoded
                 }
                 if case .id(let lease) = put.lease, lease != 0, !granted.contains(lease),
                     try writer.leaseTime(lease) == nil
@@ -55,7 +55,7 @@ extension CommandRun {
                 }
             case .grant(let lease, _):
                 if try !granted.insert(lease).inserted || writer.leaseTime(lease) != nil {
-                    reason = "\(RefusalReason.leaseExists.text)\(lease); choose another id"
+                    reason = RefusalReason.leaseExists(lease).encoded
                 }
             case .delete, .read, .transaction: break
             }

@@ -9,7 +9,7 @@ extension KeyValueLimits {
         }
         if let reason = refusal(partsOf: transaction, isReadOnly: transaction.isReadOnly) { return reason }
         for list in [transaction.then, transaction.otherwise] where StepChanges(of: list) == nil {
-            return "two changes \(RefusalReason.duplicateKey.text); leave one of them out"
+            return RefusalReason.duplicateKey(.changes).encoded
         }
         return nil
     }

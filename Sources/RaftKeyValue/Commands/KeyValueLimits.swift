@@ -70,7 +70,7 @@ public enum KeyValueLimits {
     }
 
     package static func refusal(lease: UInt64) -> String {
-        "\(RefusalReason.noLease.text)\(lease): it has ended, or never was; grant another one, and put the key with that"
+        RefusalReason.noLease(lease).encoded
     }
 
     static func refusal(_ command: KeyValueCommand) -> String? {
@@ -92,7 +92,7 @@ public enum KeyValueLimits {
         guard !keys.isEmpty else { return nil }
         keys.sort { $0.lexicographicallyPrecedes($1) }
         for (key, next) in zip(keys, keys.dropFirst()) where key == next {
-            return "two puts \(RefusalReason.duplicateKey.text); leave one of them out"
+            return RefusalReason.duplicateKey(.puts).encoded
         }
         for case .delete(let range, _) in operations {
             // Binary search for the first key that is not before the range.
@@ -102,7 +102,7 @@ public enum KeyValueLimits {
                 if keys[middle].lexicographicallyPrecedes(range.from) { low = middle + 1 } else { high = middle }
             }
             if low < keys.count, range.contains(keys[low]) {
-                return "a put and a delete \(RefusalReason.duplicateKey.text); leave one of them out"
+                return RefusalReason.duplicateKey(.putAndDelete).encoded
             }
         }
         return nil

@@ -1,30 +1,47 @@
 /// A reason to refuse a command that callers distinguish from others.
 ///
-/// Commands are refused with a text only, which members store with the replies of sessions. So a reason is recognized by
-/// a part of its text, and that part must never change.
-package enum RefusalReason: String, CaseIterable, Sendable {
-    /// A lease does not exist.
-    case noLease
+/// ``KeyValueOutput/refused(_:)`` holds a text, which members store with the replies of sessions and pass on to each other.
+/// So ``encoded`` is a released format, and must never change.
+package enum RefusalReason: Hashable, Sendable {
+    case noLease(UInt64)
     /// A lease with the chosen id exists already.
-    case leaseExists
+    case leaseExists(UInt64)
     /// The value or the lease of a key is to be kept, but the key does not exist.
     case keyAbsent
     /// A transaction changes a key twice.
-    case duplicateKey
+    case duplicateKey(Duplicate)
 
-    /// What only refusals with this reason contain.
-    package var text: String {
+    package enum Duplicate: String, CaseIterable, Sendable {
+        case puts = "two puts"
+        case putAndDelete = "a put and a delete"
+        case changes = "two changes"
+    }
+
+    /// The code of the error that clients get.
+    package var code: String {
         switch self {
-        case .noLease: "there is no lease "
-        case .leaseExists: "there already is a lease "
-        case .keyAbsent: "a key to update does not exist"
-        case .duplicateKey: "of one key in one list of a transaction"
+        case .noLease: "noLease"
+        case .leaseExists: "leaseExists"
+        case .keyAbsent: "keyAbsent"
+        case .duplicateKey: "duplicateKey"
         }
     }
 
-    /// Returns the reason of a refusal; nil if it has none of these.
-    package init?(of refusal: String) {
-        guard let reason = Self.allCases.first(where: { refusal.contains($0.text) }) else { return nil }
+    package var encoded: String {
+        switch self {
+        case .noLease(let id):
+            "there is no lease \(id): it has ended, or never was; grant another one, and put the key with that"
+        case .leaseExists(let id): "there already is a lease \(id); choose another id"
+        case .keyAbsent: "a key to update does not exist; set it with a value and without keeping its lease"
+        case .duplicateKey(let kind): "\(kind.rawValue) of one key in one list of a transaction; leave one of them out"
+        }
+    }
+
+    /// Nil unless the text is exactly what a reason is encoded to.
+    package init?(decoding text: String) {
+        let id = UInt64(text.drop { !$0.isNumber }.prefix(while: \.isNumber)) ?? 0
+        let all = [.noLease(id), .leaseExists(id), .keyAbsent] + Duplicate.allCases.map(Self.duplicateKey)
+        guard let reason = all.first(where: { $0.encoded == text }) else { return nil }
         self = reason
     }
 }

@@ -37,7 +37,7 @@ extension RPCStatus {
     /// The error for a request that the state has refused, with this reason.
     init(etcdRefusal reason: String) {
         self =
-            switch RefusalReason(of: reason) {
+            switch RefusalReason(decoding: reason) {
             case .noLease: EtcdError.leaseNotFound
             case .leaseExists: EtcdError.leaseExists
             case .keyAbsent: EtcdError.keyNotFound

@@ -67,7 +67,7 @@ extension EtcdStore {
             method, request, timeout: wait?.rest(of: timeout) ?? timeout
         ) { [self] result in
             do throws(RPCStatus) { answer(.success(try decode(try result.get()))) } catch {
-                let isLeaderless = error.detail?.code == "\(RaftError.Code.notLeader)"
+                let isLeaderless = error.detail?.kind == .notLeader
                 fail(RPCStatus(etcd: error), isLeaderless: isLeaderless, after: wait, caller, answer) { [self] wait in
                     askLeader(method, request, caller, after: wait, answer, decode)
                 }

@@ -284,7 +284,7 @@ extension KeyValueCommand {
     fileprivate var valueBytes: Int {
         switch self {
         case .put(_, let value), .compareAndSwap(_, _, let value): value.count
-        case .transaction(let transaction): (transaction.nested ?? NestedTransaction(transaction)).valueBytes
+        case .transaction(let transaction): transaction.asNested.valueBytes
         default: 0
         }
     }

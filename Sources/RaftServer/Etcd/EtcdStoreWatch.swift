@@ -141,7 +141,7 @@ final class EtcdStoreWatch: EtcdWatch {
         }
         if continues { store.eventLoop.execute { [self] in open() } }
         guard isOver else { return }
-        if let detail = status?.detail, detail.code == "compacted" {
+        if let detail = status?.detail, detail.kind == .compacted {
             return observer.watchEnded(.compacted(first: Int64(clamping: detail.revision) + 1))
         }
         // A node without a leader ends its watches.

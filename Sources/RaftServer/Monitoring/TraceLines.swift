@@ -52,21 +52,5 @@ struct TraceLines: Sendable {
         #"{\#(field("key", key)),"value":{\#(field(type, value))}}"#
     }
 
-    private static func field(_ name: String, _ value: String) -> String { "\"\(name)\":\"\(escaped(value))\"" }
-
-    private static func escaped(_ text: String) -> String {
-        guard !text.utf8.allSatisfy({ $0 >= 32 && $0 != UInt8(ascii: "\"") && $0 != UInt8(ascii: "\\") }) else {
-            return text
-        }
-        var result = ""
-        for scalar in text.unicodeScalars {
-            switch scalar {
-            case "\"": result += "\\\""
-            case "\\": result += "\\\\"
-            case _ where scalar.value < 32: result += " "
-            default: result.unicodeScalars.append(scalar)
-            }
-        }
-        return result
-    }
+    private static func field(_ name: String, _ value: String) -> String { "\"\(name)\":\(JSONText.quoted(value))" }
 }

@@ -51,7 +51,7 @@ extension ClientService {
     }
 
     private func check(_ transaction: KeyValueTransaction) throws(RPCStatus) {
-        let nested = transaction.nested ?? NestedTransaction(transaction)
+        let nested = transaction.asNested
         try check(nested, maximumCount: maximumTransactionCount)
         let executed = transaction.hasLongKeys ? KeyValueTransaction(nested) : transaction
         if let reason = KeyValueLimits.refusal(executed) { throw Self.refusal(reason) }

@@ -260,7 +260,7 @@ struct ClientService: Sendable {
 
     /// The status for a request that the state machine refuses, or would refuse.
     static func refusal(_ reason: String) -> RPCStatus {
-        RPCStatus(refusing: reason, code: RefusalReason(of: reason)?.rawValue ?? "refused")
+        RPCStatus(refusing: reason, code: RefusalReason(decoding: reason)?.code ?? "refused")
     }
 
     /// Runs `body`, and answers the call with the error if it throws one.

@@ -179,12 +179,12 @@ enum PeerCodec {
     static func beginEntries(_ count: Int, in bytes: inout [UInt8]) {
         guard count > 0 else { return }
         bytes.append(entriesTag)
-        appendVarint(UInt64(count), to: &bytes)
+        Varint.write(UInt64(count), to: &bytes)
     }
 
     private static func appendCompressed(_ compressed: [UInt8], of count: Int, to bytes: inout [UInt8]) {
         bytes.append(expandedBytesTag)
-        appendVarint(UInt64(count), to: &bytes)
+        Varint.write(UInt64(count), to: &bytes)
         beginEntries(compressed.count, in: &bytes)
         bytes.append(contentsOf: compressed)
     }
@@ -347,24 +347,8 @@ enum PeerCodec {
     }
 
     private static func varint(_ bytes: [UInt8], _ position: inout Int) throws(RPCStatus) -> UInt64 {
-        var value: UInt64 = 0
-        for shift in stride(from: UInt64(0), to: 70, by: 7) {
-            guard position < bytes.count else { throw refuse("an incomplete number") }
-            let byte = bytes[position]
-            position += 1
-            value |= UInt64(byte & 0x7f) << shift
-            if byte & 0x80 == 0 { return value }
-        }
-        throw refuse("a number of more than ten bytes")
-    }
-
-    private static func appendVarint(_ value: UInt64, to bytes: inout [UInt8]) {
-        var left = value
-        while left >= 0x80 {
-            bytes.append(UInt8(truncatingIfNeeded: left) | 0x80)
-            left >>= 7
-        }
-        bytes.append(UInt8(left))
+        guard let value = Varint.read(bytes, at: &position) else { throw refuse("an incomplete or overlong number") }
+        return value
     }
 
     // MARK: Helpers

@@ -251,7 +251,7 @@ final class Connection: ChannelInboundHandler, @unchecked Sendable {
         }
         isBroken = failure.isCutOff
         // Only an alert is a refusal. A record that cannot be decrypted is not: calls may have reached the server.
-        isRefused = settings == nil && failure.reason.contains(" alert ")
+        isRefused = settings == nil && failure.isAlert
         isUnread = isRefused
         fail(failure.reason)
     }

@@ -13,6 +13,8 @@ struct TLSFailure: Error, CustomStringConvertible {
     var rule = RefusalRule.tls
     /// Whether the connection was cut off, and neither side refused the other.
     var isCutOff = false
+    /// Whether the other side has sent an alert.
+    var isAlert = false
     var description: String { reason }
 }
 
@@ -116,7 +118,8 @@ final class TLSHandler: ChannelDuplexHandler {
             timer?.cancel()
             phase = .open
             announce(context)
-        case .failed(let refusal): fail(context, TLSFailure(reason: refusal.reason, rule: refusal.rule))
+        case .failed(let refusal):
+            fail(context, TLSFailure(reason: refusal.reason, rule: refusal.rule, isAlert: refusal.isAlert))
         }
     }
 
@@ -170,7 +173,8 @@ final class TLSHandler: ChannelDuplexHandler {
                 flushOutput(context)
                 context.fireUserInboundEventTriggered(ChannelEvent.inputClosed)
                 return context.close(promise: nil)
-            case .failed(let reason): return fail(context, TLSFailure(reason: reason))
+            case .failed(let refusal):
+                return fail(context, TLSFailure(reason: refusal.reason, isAlert: refusal.isAlert))
             }
         }
     }

@@ -20,7 +20,7 @@ final class TLSSession: @unchecked Sendable {
         case needsInput
         /// The other side has signalled that it sends nothing more.
         case closeNotify
-        case failed(String)
+        case failed(TLSRefusal)
     }
 
     private let ssl: OpaquePointer
@@ -136,7 +136,7 @@ final class TLSSession: @unchecked Sendable {
             case SSL_ERROR_WANT_READ, SSL_ERROR_WANT_WRITE: return result
             // Return the bytes before the close notification first; the next read reports it again.
             case SSL_ERROR_ZERO_RETURN: return isFirst ? .closeNotify : result
-            default: return .failed(explain().reason)
+            default: return .failed(explain())
             }
         }
         return result
@@ -239,10 +239,12 @@ final class TLSSession: @unchecked Sendable {
     }
 
     private func explain() -> TLSRefusal {
-        let reason = OpenSSLErrors.take()
+        let (reason, codes) = OpenSSLErrors.takeWithCodes()
         // OpenSSL reports a missing certificate without calling the verification callback.
-        let isMissing = reason.contains("did not return a certificate")
-        return refusal ?? TLSRefusal(isMissing ? .certificate : .tls, reason)
+        let isMissing = codes.contains(SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE)
+        var found = TLSRefusal(isMissing ? .certificate : .tls, reason)
+        found.isAlert = codes.contains { $0 >= SSL_AD_REASON_OFFSET && $0 < SSL_AD_REASON_OFFSET + 256 }
+        return refusal ?? found
     }
 
     private var selected: ApplicationProtocol? {

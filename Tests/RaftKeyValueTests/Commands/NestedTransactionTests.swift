@@ -23,9 +23,9 @@ struct NestedTransactionTests {
         return nested
     }
 
-    private func reason(_ transaction: NestedTransaction, at revision: UInt64) throws -> RefusalReason? {
+    private func reason(_ transaction: NestedTransaction, at revision: UInt64) throws -> String? {
         guard case .refused(let text) = try run(transaction, at: revision) else { return nil }
-        return RefusalReason(of: text)
+        return RefusalReason(decoding: text)?.code
     }
 
     @Test("Conditions of inner transactions look at the state before the whole transaction")
@@ -76,7 +76,7 @@ struct NestedTransactionTests {
             #expect(
                 try reason(
                     NestedTransaction(then: [.put([3], [1]), step]), at: machine.lastApplied!.index.rawValue + 1)
-                    == .keyAbsent)
+                    == "keyAbsent")
         }
         #expect(try machine.dump().count == 1)
     }
@@ -85,8 +85,8 @@ struct NestedTransactionTests {
     func leases() throws {
         let grant = NestedTransaction(then: [.grant(lease: 5, milliseconds: 5000)])
         _ = try result(grant, at: 1)
-        #expect(try reason(grant, at: 2) == .leaseExists)
-        #expect(try reason(NestedTransaction(then: [.put([1], [1], lease: 6)]), at: 3) == .noLease)
+        #expect(try reason(grant, at: 2) == "leaseExists")
+        #expect(try reason(NestedTransaction(then: [.put([1], [1], lease: 6)]), at: 3) == "noLease")
         try machine.run(from: 4, [.put("a", "1")])
         guard case .granted(let other) = try machine.run(from: 5, [.grant(milliseconds: 6000)])[0] else { return }
         #expect(other != 5 && other > 0)

@@ -58,7 +58,7 @@ final class AcceptHandler: ChannelInboundHandler, RemovableChannelHandler {
 
     private func serve(_ page: RPCServer.Page, _ established: TLSEstablished, _ context: ChannelHandlerContext) {
         guard hasRoom(established, context, .atOnce) else { return }
-        try? context.pipeline.syncOperations.addHandler(PageHandler(page, place), position: .after(self))
+        try? context.pipeline.syncOperations.addHandlers(PageHandler(page, place).pipeline, position: .after(self))
     }
 
     private func serve(

@@ -32,6 +32,8 @@ public enum RefusalRule: String, Hashable, Sendable, CaseIterable {
 struct TLSRefusal {
     let rule: RefusalRule
     let reason: String
+    /// Whether the other side has sent an alert.
+    var isAlert = false
 
     init(_ rule: RefusalRule, _ reason: String) {
         self.rule = rule

@@ -1,5 +1,31 @@
-// Every command is written in the oldest form that can express it. Members with a version that does not know a form stop
-// at the first command that has it.
+// Every conversion between the two forms of a transaction.
+//
+// `KeyValueTransaction` is the plain form, which every release can apply. `NestedTransaction` can express more, such as long
+// keys and inner transactions, and travels inside an otherwise empty `KeyValueTransaction`. Each form has an interpreter of its
+// own, because old logs must keep their effect. A member stops at a command whose form it does not know, so every command is
+// written in the oldest form that can express it.
+
+/// The form in which a transaction is executed.
+package struct TransactionForm {
+    package var command: KeyValueTransaction
+    /// Converts the result to the form of the request.
+    package let answer: @Sendable (TransactionResult) -> TransactionResult
+
+    /// - Parameter revision: a revision that the state had reached before the request.
+    package init(_ request: KeyValueTransaction, after revision: UInt64) {
+        if !request.isReadOnly, let nested = request.nested, let plain = nested.plain {
+            command = plain
+            answer = { TransactionResult(NestedTransactionResult($0, of: nested, after: revision)) }
+        } else if request.hasLongKeys {
+            let nested = NestedTransaction(request)
+            command = KeyValueTransaction(nested)
+            answer = { result in result.nested.map { TransactionResult($0, of: nested) } ?? result }
+        } else {
+            command = request
+            answer = { $0 }
+        }
+    }
+}
 
 extension NestedTransaction {
     /// The same transaction in the form that all versions know; nil if that form cannot express it.
@@ -20,6 +46,9 @@ extension NestedTransaction {
         return plain
     }
 
+    /// The same transaction in the oldest form that can express it.
+    package var inOldestForm: KeyValueTransaction { plain ?? KeyValueTransaction(self) }
+
     /// The same as a plain transaction. Nested ones can have long keys.
     package init(_ plain: KeyValueTransaction) {
         self.init(
@@ -31,6 +60,9 @@ extension NestedTransaction {
 extension KeyValueTransaction {
     /// The maximum size of a key in all commands but nested transactions, in bytes.
     package static let maximumKeyBytes = 511
+
+    /// The same transaction in the nested form, whichever form it has.
+    package var asNested: NestedTransaction { nested ?? NestedTransaction(self) }
 
     /// Whether a plain transaction compares or sets longer keys, which only nested ones can do.
     package var hasLongKeys: Bool {
