@@ -33,7 +33,8 @@ struct Program {
     static func vote(for name: String, at node: RaftNode<Votes>) async throws -> Int {
         while true {
             do {
-                return try await node.propose(.init(name: name), forwarding: .toLeader(), within: .seconds(5))
+                return try await node.propose(
+                    .init(name: name), options: .init(timeout: .seconds(5), forwarding: .toLeader()))
             } catch {
                 guard error.code == .notLeader else { throw error }
             }
