@@ -1,4 +1,4 @@
-# A cluster of three members in the namespace "raft". The article Kubernetes describes the steps.
+# A cluster of three members in the namespace "raft". docs/operations/kubernetes.md has the steps.
 apiVersion: v1
 kind: Service
 metadata:

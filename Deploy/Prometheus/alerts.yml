@@ -1,5 +1,5 @@
 # Alerts for clusters of `raft serve --metrics`. They expect one scrape job for each cluster, with a name that begins
-# with "raft". The articles Operations and Security describe the remedies in detail.
+# with "raft". repair.md, members.md and security.md in docs/operations describe the remedies in detail.
 groups:
   - name: raft
     rules:
@@ -97,7 +97,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.job }} fails to serve {{ $value | humanizePercentage }} of its clients' calls"
-          description: "`raft top` shows which node it is, and how busy it is. resourceExhausted means that a limit is reached: see the limits in Server reference."
+          description: "`raft top` shows which node it is, and how busy it is. resourceExhausted means that a limit is reached: see docs/reference/limits.md."
 
       - alert: RaftConnectionsRefused
         expr: increase(raft_refused_connections_total{rule="places"}[10m]) > 0
@@ -111,7 +111,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The {{ $labels.kind }} certificate or list of {{ $labels.instance }} expires in {{ $value }} days"
-          description: "Then no other member or client accepts the node. Renew it as described in Security; the node reads the new files without a restart."
+          description: "Then no other member or client accepts the node. Renew it as described in docs/operations/security.md; the node reads the new files without a restart."
 
       - alert: RaftCertificateReloadFails
         expr: increase(raft_certificate_reload_failures[1h]) > 0
