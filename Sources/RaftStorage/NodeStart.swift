@@ -150,8 +150,10 @@ package struct NodeStart {
     /// The cluster records the incarnation of a new member first, so a witness may start again before. Only a restored one
     /// that is killed between the two records is refused, too, and must be added again.
     package func checkWitness(_ incarnation: Incarnation, in newest: ClusterConfiguration?) throws(RaftError) {
-        guard settings.isWitness, let newest, newest.policy.version >= .places, newest.isVoter(id),
-            let member = newest.member(id), member.incarnation == incarnation, !member.isWitness
+        guard settings.isWitness, let newest, newest.isVoter(id), let member = newest.member(id), !member.isWitness
+        else { return }
+        // The incarnation of a sole member is not recorded.
+        guard newest.members.count == 1 || (newest.policy.version >= .places && member.incarnation == incarnation)
         else { return }
         throw RaftError(
             .invalidConfiguration,

@@ -203,7 +203,7 @@ struct ClusterStatusTests {
         #expect(
             view.json.text
                 == #"{"version":2,"commandVersion":3,"members":"#
-                + #"[{"id":1,"version":2},{"id":2,"version":null},{"id":3,"version":1}]}"#)
+                + #"[{"id":1,"version":2},{"id":2,"version":null},{"id":3,"version":1}],"heldBy":[]}"#)
     }
 
     @Test("Members that were not asked are found through the answers, once each")

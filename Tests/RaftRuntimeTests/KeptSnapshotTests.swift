@@ -66,6 +66,9 @@ struct KeptSnapshotTests {
         try await lab.run(with: machine) { node in
             let output = try await RuntimeLab.propose(.init(amount: amount), node)
             guard purges else { return output }
+            // Only whole segments of the log are removed.
+            let padded = Counter.Add(amount: 0, padding: Array(repeating: 1, count: 1 << 20))
+            for _ in 0..<3 { try await RuntimeLab.propose(padded, node) }
             let last = try await node.triggerSnapshot(timeout: .seconds(60)).last.index
             while node.status.purged < last { try await Task.sleep(for: .milliseconds(2)) }
             return output

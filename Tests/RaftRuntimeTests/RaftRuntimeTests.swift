@@ -164,13 +164,7 @@ struct RaftRuntimeTests {
     @Test("A voter with data does not start as a witness")
     func voterAsWitness() async throws {
         let lab = try RuntimeLab()
-        try await withRaftNode(
-            id: 1, directory: lab.data(1), machine: Counter(), listen: "127.0.0.1:0", tls: lab.files(1),
-            members: [1: "127.0.0.1:9"], configure: { $0.zone = "berlin" }, logger: lab.logger
-        ) { node in
-            while node.status.configuration?.zone(of: 1) == nil { try await Task.sleep(for: .milliseconds(5)) }
-            _ = try await RuntimeLab.add(1, node)
-        }
+        _ = try await lab.run { try await RuntimeLab.add(1, $0) }
         let error = await #expect(throws: RaftError.self) { try await lab.run(with: WitnessMachine()) { _ in } }
         #expect(error?.message.contains("node 1 is a voter with data") == true)
     }

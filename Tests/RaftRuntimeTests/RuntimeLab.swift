@@ -3,7 +3,10 @@ import RaftRuntime
 
 /// Two lines that a program has anyway: a state machine whose commands and state are Codable.
 struct Counter: StateMachine, Codable {
-    struct Add: ReplicatedCommand, Codable { var amount: Int }
+    struct Add: ReplicatedCommand, Codable {
+        var amount: Int
+        var padding: [UInt8]?
+    }
     private(set) var total = 0
     mutating func apply(_ command: Add, at id: LogID) -> Int {
         total += command.amount

@@ -7,7 +7,7 @@ struct SnapshotRecovery: Sendable {
     private(set) var snapshots: [SnapshotManifest]
     /// The operations that complete a snapshot install which was interrupted by a crash.
     private(set) var operations: [LogOperation] = []
-    /// The snapshots that the state machine could not restore.
+    /// The snapshots that the state machine could not restore. The log behind them stays until there is another one.
     var unusable: [SnapshotID] = []
     private(set) var membership = MembershipHistory()
     /// The configurations of the snapshots and of the log, in order of index.

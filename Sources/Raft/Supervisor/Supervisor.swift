@@ -207,7 +207,6 @@ actor Supervisor: Activated {
             snapshots: SnapshotState(
                 builder: recovered.incarnation, isEnabled: snapshotStore != nil && applier.makesSnapshots,
                 newest: recovery.snapshots.first, now: loops.loop.now))
-        // The log behind these must stay until there is another one.
         for id in recovery.unusable { state.snapshots.noteDamage(id) }
         var status = NodeStatus(
             state, role: .learner, cluster: settings.cluster, incarnation: recovered.incarnation)

@@ -39,7 +39,7 @@ struct LeaderRulesVersionsTests {
     @Test("The versions rise to what every member supports, once, and only if something needs them")
     func raise() {
         let desk = leader([2: Self.new, 3: .init(cluster: .newest, application: 1)])
-        #expect(policy(desk) == .init(version: .newest, applicationVersion: 1) && desk.isConfigurationCommitted)
+        #expect(policy(desk) == .init(version: .places, applicationVersion: 1) && desk.isConfigurationCommitted)
         let last = desk.state.log.last
         Places.pass(.seconds(2), desk, answering: [2: .ms(1), 3: .ms(1)])
         #expect(desk.state.log.last == last)
@@ -72,7 +72,7 @@ struct LeaderRulesVersionsTests {
         _ = ask(.membership(.remove(3)), desk)
         // Node 3 does not answer, so its stream stays open for an election timeout.
         let acts = Places.pass(.ms(600), desk, answering: [2: .ms(1)])
-        #expect(policy(desk)?.version == .newest && desk.rules.progress.map(\.peer) == [2, 3])
+        #expect(policy(desk)?.version == .places && desk.rules.progress.map(\.peer) == [2, 3])
         let later = acts + desk.step([Places.acknowledges(3, desk)]).acts
         let sent = LeaderRulesPeersTests.appends(3, later).map(\.last.index)
         #expect(!sent.isEmpty && sent.allSatisfy { $0 < desk.state.membership.currentID.index })
