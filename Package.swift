@@ -163,7 +163,7 @@ let package = Package(
                 nioPosix,
             ],
             swiftSettings: settings),
-        // etcd's client interface, for any store.
+        // etcd's client interface. It has no public declarations: only the server and the fuzz targets use it.
         .target(
             name: "RaftEtcd",
             dependencies: [
@@ -226,7 +226,9 @@ let package = Package(
             swiftSettings: settings),
         // MARK: Examples
         .executableTarget(
-            name: "CounterExample", dependencies: ["Raft"], path: "Examples/Counter", swiftSettings: settings),
+            name: "CounterExample", dependencies: ["RaftRuntime"], path: "Examples/Counter", packageAccess: false),
+        .executableTarget(
+            name: "InMemoryExample", dependencies: ["Raft"], path: "Examples/InMemory", swiftSettings: settings),
         .executableTarget(
             name: "LockExample", dependencies: ["Raft"], path: "Examples/Lock", swiftSettings: settings),
         .executableTarget(
@@ -255,8 +257,10 @@ let package = Package(
             name: "ElectionExample", dependencies: ["ExamplesSupport", "RaftClient"],
             path: "Examples/Election", swiftSettings: settings),
         // MARK: Tests
-        // How tests share one process and its processors.
-        .target(name: "TestSupport", dependencies: ["Raft"], path: "Tests/Support", swiftSettings: settings),
+        // What several test targets need, and how tests share one process and its processors.
+        .target(
+            name: "TestSupport", dependencies: ["Raft", .product(name: "Logging", package: "swift-log")],
+            path: "Tests/Support", swiftSettings: settings),
         .testTarget(name: "RaftTests", dependencies: ["CChecksum", "Raft", "TestSupport"], swiftSettings: settings),
         .testTarget(
             name: "RaftLifecycleTests",
@@ -288,7 +292,7 @@ let package = Package(
         .testTarget(
             name: "ExamplesTests",
             dependencies: [
-                "CounterExample", "DurableExample", "LedgerExample", "LockExample", "Raft", "RaftSimulation",
+                "DurableExample", "InMemoryExample", "LedgerExample", "LockExample", "Raft", "RaftSimulation",
                 "SQLiteExample", "TestSupport",
             ],
             swiftSettings: settings),
@@ -393,13 +397,14 @@ let package = Package(
                 "TestSupport",
                 .product(name: "Logging", package: "swift-log"), coreMetrics, nioCore, nioPosix, serviceLifecycle,
             ],
-            packageAccess: false, swiftSettings: language),
+            path: "Tests/Compatibility/Interface", packageAccess: false, swiftSettings: language),
         // Needs the program itself, which it starts: real processes over real mTLS.
         .testTarget(
             name: "IntegrationTests",
             dependencies: [
                 "Raft", "RaftClient", "RaftCommand", "RaftSimulation", "RaftTransport", "TestSupport",
-                "CounterExample", "DiscoveryExample", "DurableExample", "ElectionExample", "LedgerExample",
+                "CounterExample", "DiscoveryExample", "DurableExample", "ElectionExample", "InMemoryExample",
+                "LedgerExample",
                 "LockExample", "SQLiteExample",
                 "ReleasedCounter", "ReleasedDiscovery", "ReleasedDurable", "ReleasedElection", "ReleasedLedger",
                 "ReleasedLock", "ReleasedSQLite",

@@ -4,7 +4,7 @@ public import RaftSimulation
 ///
 /// They use the production state machine on LMDB, the production service above it, and production clients, on the
 /// simulated network, disks and clocks. In addition to the invariants of every cluster, I26 to I30, L11 and L12 of the
-/// article Invariants are checked.
+/// docs/internals/invariants.md are checked.
 public enum KeyValueSimulation {
     /// Creates a run from its seed.
     ///

@@ -4,15 +4,15 @@ import RaftSimulation
 import TestSupport
 import Testing
 
-@testable import CounterExample
+@testable import InMemoryExample
 @testable import LedgerExample
 @testable import LockExample
 @testable import SQLiteExample
 
 @Suite("Conformance of the example state machines", .heavy)
 struct ExamplesTests {
-    static let counter = StateMachineConformance<CounterExample.Counter>(
-        command: { .init(UInt8($0.next() % 200)) }, state: { $0.total }, machine: { CounterExample.Counter() })
+    static let counter = StateMachineConformance<InMemoryExample.Counter>(
+        command: { .init(UInt8($0.next() % 200)) }, state: { $0.total }, machine: { InMemoryExample.Counter() })
 
     static let locks = StateMachineConformance<Locks>(
         command: { random in
@@ -39,7 +39,7 @@ struct ExamplesTests {
                 }, open: { Ledger(path: path) })
         })
 
-    @Test("The counter passes every check", arguments: StateMachineConformance<CounterExample.Counter>.checks)
+    @Test("The counter passes every check", arguments: StateMachineConformance<InMemoryExample.Counter>.checks)
     func counter(check: StateMachineCheck) { #expect(Self.counter.violation(of: check) == nil) }
 
     @Test("The lock service passes every check", arguments: StateMachineConformance<Locks>.checks)

@@ -92,7 +92,7 @@ struct DocumentedCommandTests {
     private static let programs = ["raft", "raft-simulate"]
 
     static func documents() throws -> [(path: String, text: String)] {
-        let folder = "Sources/Raft/Raft.docc"
+        let folder = "docs"
         let names = FileManager.default.enumerator(atPath: root.appending(path: folder).path())?.allObjects ?? []
         let articles = names.compactMap { $0 as? String }.filter { $0.hasSuffix(".md") }.sorted()
         return try (["README.md"] + articles.map { "\(folder)/\($0)" }).map { path in

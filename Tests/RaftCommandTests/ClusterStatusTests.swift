@@ -1,6 +1,7 @@
 import Foundation
 import Raft
 import RaftClient
+import TestSupport
 import Testing
 
 @testable import RaftCommand

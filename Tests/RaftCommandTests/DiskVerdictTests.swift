@@ -1,6 +1,7 @@
 import ArgumentParser
 import Raft
 import RaftStorage
+import TestSupport
 import Testing
 
 @testable import RaftCommand

@@ -1,6 +1,7 @@
 import Foundation
 import Raft
 import RaftKeyValue
+import TestSupport
 import Testing
 
 @testable import RaftKeyValue

@@ -1,5 +1,6 @@
 import Foundation
 import RaftRuntime
+import TestSupport
 
 /// Two lines that a program has anyway: a state machine whose commands and state are Codable.
 struct Counter: StateMachine, Codable {
@@ -90,20 +91,4 @@ struct RuntimeLab {
             }
         }
     }
-}
-
-/// Keeps the messages that are at least warnings.
-struct WarningLog: LogHandler {
-    let lines: Locked<[String]>
-    var logLevel = Logger.Level.warning
-    var metadata: Logger.Metadata = [:]
-
-    init(lines: Locked<[String]>) { self.lines = lines }
-
-    subscript(metadataKey key: String) -> Logger.Metadata.Value? {
-        get { metadata[key] }
-        set { metadata[key] = newValue }
-    }
-
-    func log(event: LogEvent) { lines.withLock { $0.append("\(event.message)") } }
 }

@@ -3,7 +3,7 @@ import Testing
 @testable import Raft
 
 /// One test for each bug of the system that this one follows, at its version 0.7.6. The numbers are those of the
-/// article KnownBugs.
+/// docs/internals/known-bugs.md.
 @Suite("Regressions")
 struct RegressionTests {
     typealias Leaders = LeaderRulesTests

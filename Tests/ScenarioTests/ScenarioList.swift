@@ -10,7 +10,7 @@ enum ScenarioList {
     /// From 75 on: witnesses, copies in zones, timers, versions, relays.
     static let places = (Array(1...64) + Array(73...79)).map(twoDigits) + ["C1"]
 
-    /// The lines of the article KnownBugs.
+    /// The lines of docs/internals/known-bugs.md.
     static let bugs = (1...64).map { "R" + twoDigits($0) } + (1...16).map { "D\($0)" }
 
     private static func twoDigits(_ number: Int) -> String { (number < 10 ? "0" : "") + "\(number)" }

@@ -110,7 +110,7 @@ struct DocumentationTests {
     func documented() {
         #expect(Self.requirements.contains("lastApplied") && Self.requirements.contains("connect"))
         var count = 0
-        for file in TidyTests.sources where !file.path.hasPrefix("Examples/") {
+        for file in TidyTests.sources {
             count += file.lines.indices.count { PublicDeclaration(file.lines, $0) != nil }
             for (number, name) in Self.undocumented(in: file) {
                 breach(

@@ -18,7 +18,7 @@ struct ReadmeTests {
             "copy Examples/Counter/Counter.swift between the two marks of README.md")
     }
 
-    @Test("Every folder of Sources is listed in Architecture.md")
+    @Test("Every folder of Sources is listed in the page about the architecture")
     func map() throws {
         let map = try Self.text("docs/internals/architecture.md")
         let sources = SourceFile.root.appending(path: "Sources").path()
@@ -27,8 +27,13 @@ struct ReadmeTests {
         }
     }
 
-    @Test("It has at most 130 lines")
-    func length() throws {
-        #expect(try Self.text("README.md").split(separator: "\n", omittingEmptySubsequences: false).count <= 130)
+    @Test("Its figures are those of the page about performance")
+    func figures() throws {
+        let part = try #require(
+            try Self.text("README.md").firstMatch(of: /(?s)<!-- figures: begin -->(.*)<!-- figures: end/))
+        let figures = part.1.matches(of: /\*\*([0-9][^*]*)\*\*/).map { String($0.1) }
+        let page = try Self.text("docs/reference/performance.md")
+        #expect(figures.count >= 3)
+        for figure in figures { #expect(page.contains(" \(figure) "), "\(figure)") }
     }
 }

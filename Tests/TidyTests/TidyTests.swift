@@ -81,7 +81,7 @@ struct TidyTests {
 
     @Test("Libraries do not import Foundation, but executables may")
     func noFoundation() {
-        let executables = ["Sources/RaftCommand/", "Sources/RaftSimulateCommand/", "Examples/"]
+        let executables = ["Sources/RaftCommand/", "Sources/RaftSimulateCommand/"]
         for file in Self.sources where !executables.contains(where: file.path.hasPrefix) {
             for (number, text) in file.code where Self.holds(text, "import") && text.contains("Foundation") {
                 breach(

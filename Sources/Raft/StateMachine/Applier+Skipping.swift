@@ -9,7 +9,7 @@ extension Applier {
         }
         guard !failedCommand.isDecoded else { return "the state machine failed at entry \(id): \(error)" }
         return
-            "entry \(id) is not a command that this node can decode: \(error). Run the version that wrote it, or a later one. If no version can decode it, skip it on every member: see \"An entry that stops every member\" in the operations manual"
+            "entry \(id) is not a command that this node can decode: \(error). Run the version that wrote it, or a later one. If no version can decode it, skip it on every member: see \"An entry that stops every member\" in docs/operations/repair.md"
     }
 
     /// Removes the entries that an operator has ordered to skip, and fails the calls that wait for them.

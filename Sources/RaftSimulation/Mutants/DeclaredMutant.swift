@@ -1,4 +1,4 @@
-/// A rule that is broken on purpose by a patch in `Tests/Mutants`. The article Mutants of `Raft` shows the same list.
+/// A rule that is broken on purpose by a patch in `Tests/Mutants`.
 package struct DeclaredMutant: Sendable, Hashable {
     /// Its row, and the variant in it: `4.1`.
     package let number: String

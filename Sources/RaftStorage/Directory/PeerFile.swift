@@ -54,7 +54,7 @@ public final class PeerFile: PeerMemory {
     private static func decode(_ bytes: [UInt8], path: String) throws(RaftError) -> [NodeID: Incarnation] {
         let corrupt = RaftError(
             .corrupt,
-            "\(path): the file differs from what was written. Nothing was changed. Restore it from a backup, or copy the incarnations of the other members from their identity files."
+            "\(path): the file differs from what was written. Nothing was changed. Restore it from a backup of the file system, or copy the incarnations of the other members from their identity files."
         )
         guard let text = String(validating: bytes, as: UTF8.self) else { throw corrupt }
         let lines = text.split(separator: "\n")

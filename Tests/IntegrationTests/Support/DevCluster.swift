@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 /// A `raft dev` cluster in its own directory, on ports that the kernel chose.
@@ -118,35 +119,4 @@ final class DevCluster {
             try await self.run("put", key, value, "--timeout", "3s").code == 0
         }
     }
-}
-
-struct Unexpected: Error, CustomStringConvertible {
-    let description: String
-    init(_ description: String) { self.description = description }
-}
-
-/// Repeats a check until it succeeds. The time limit only ends a test that would otherwise run forever; no test depends
-/// on its length.
-func eventually(
-    _ what: String, limit: Duration = .seconds(60), _ isTrue: () async throws -> Bool
-) async throws {
-    let deadline = ContinuousClock.now + limit
-    while try await !isTrue() {
-        guard ContinuousClock.now < deadline else { throw Unexpected("not within \(limit): \(what)") }
-        try await Task.sleep(for: .milliseconds(30))
-    }
-}
-
-/// A directory that is removed together with this object.
-final class TemporaryDirectory {
-    let path: String
-
-    init() throws {
-        path = FileManager.default.temporaryDirectory.path + "/raft-integration-\(UUID().uuidString)"
-        try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true)
-    }
-
-    deinit { try? FileManager.default.removeItem(atPath: path) }
-
-    func file(_ name: String) -> String { path + "/" + name }
 }

@@ -2,6 +2,7 @@ import ArgumentParser
 import Foundation
 import Raft
 import RaftServer
+import TestSupport
 import Testing
 
 @testable import RaftCommand

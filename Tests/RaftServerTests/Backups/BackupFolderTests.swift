@@ -1,6 +1,7 @@
 import Foundation
 import Raft
 import RaftStorage
+import TestSupport
 import Testing
 
 @testable import RaftServer

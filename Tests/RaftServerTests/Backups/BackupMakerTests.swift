@@ -2,6 +2,7 @@ import Foundation
 import Logging
 import Raft
 import RaftClient
+import TestSupport
 import Testing
 
 @testable import RaftServer

@@ -5,6 +5,7 @@ import RaftClient
 import RaftEtcd
 import RaftKeyValue
 import RaftTransport
+import TestSupport
 
 @testable import RaftServer
 

@@ -4,6 +4,7 @@ import Raft
 import RaftClient
 import RaftServer
 import RaftTransport
+import TestSupport
 import Testing
 
 /// A sole voter in this process, with clients that call it over real mTLS.

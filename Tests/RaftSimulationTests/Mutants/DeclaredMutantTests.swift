@@ -14,14 +14,6 @@ struct DeclaredMutantTests {
         return folder
     }()
 
-    private static func row(_ mutant: DeclaredMutant) -> String {
-        let files = mutant.files.map { "`\($0.dropLast(".swift".count))`" }.joined(separator: ", ")
-        let runs = mutant.profile == .swarm ? "" : ", \(mutant.profile) runs"
-        let text = mutant.scenario.map { ", `\($0)`" } ?? ""
-        let place = mutant.needs.map { "not there yet: \($0)" } ?? files + runs + text
-        return "| \(mutant.number) | `\(mutant.name)` | \(mutant.fault) | \(place) | \(mutant.source) |"
-    }
-
     @Test("Numbers and names are unique, and a mutant that does not exist yet has no files")
     func unique() {
         let all = DeclaredMutant.all
@@ -34,15 +26,24 @@ struct DeclaredMutantTests {
         #expect(Set(all.compactMap { Int($0.number.prefix { $0 != "." }) }).isSuperset(of: 1...34))
     }
 
-    @Test("The article Mutants shows the same rows")
-    func article() throws {
-        let page = try String(
-            contentsOf: Self.root.appending(path: "docs/internals/mutants.md"), encoding: .utf8)
-        let shown = page.split(separator: "\n").map(String.init).filter {
-            $0.hasPrefix("| ") && $0.dropFirst(2).first?.isNumber == true
+    @Test("Each mutant breaks the files that its declaration names, and no others")
+    func files() throws {
+        let folder = Self.root.appending(path: "Tests/Mutants")
+        var broken: [String: Set<String>] = [:]
+        for name in try FileManager.default.contentsOfDirectory(atPath: folder.path()) {
+            let lines = try String(contentsOf: folder.appending(path: name), encoding: .utf8).split(separator: "\n")
+            let target = try #require(lines.first { $0.hasPrefix("+++ b/") }).dropFirst("+++ b/Sources/".count)
+            for line in lines where line.hasPrefix("+") {
+                for part in line.components(separatedBy: "Mutant.isOn(\"").dropFirst() {
+                    broken[String(part.prefix { $0 != "\"" }), default: []].insert(String(target))
+                }
+            }
         }
-        let rows = DeclaredMutant.all.map(Self.row)
-        #expect(shown == rows, "the table of Mutants.md should be:\n\(rows.joined(separator: "\n"))")
+        for mutant in DeclaredMutant.all {
+            let found = broken.removeValue(forKey: mutant.name) ?? []
+            #expect(found == Set(mutant.files), "correct the declaration of \(mutant.name)")
+        }
+        #expect(broken.isEmpty, "declare each in DeclaredMutant.all")
     }
 
     @Test("A mutant is found only by its full number or name")

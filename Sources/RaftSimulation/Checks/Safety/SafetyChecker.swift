@@ -2,7 +2,7 @@ internal import Raft
 
 /// A violated invariant.
 public struct Violation: Error, Hashable, Sendable, CustomStringConvertible {
-    /// The number of the invariant in the article Invariants of `Raft`, such as `I9`.
+    /// The number of the invariant in docs/internals/invariants.md, such as `I9`.
     public let invariant: String
     public let text: String
     public var description: String { "\(invariant): \(text)" }

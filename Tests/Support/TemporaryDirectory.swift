@@ -1,19 +1,19 @@
 import Foundation
 
 /// A directory that is removed together with this object.
-final class TemporaryDirectory: Sendable {
-    let path: String
+public final class TemporaryDirectory: Sendable {
+    public let path: String
 
     /// - Parameter isInMemory: uses a file system in memory if there is one, which no disk slows down.
-    init(isInMemory: Bool = false) throws {
+    public init(isInMemory: Bool = false) throws {
         let root =
             isInMemory && FileManager.default.isWritableFile(atPath: "/dev/shm")
             ? "/dev/shm" : FileManager.default.temporaryDirectory.path
-        path = root + "/raft-key-value-\(UUID().uuidString)"
+        path = root + "/raft-test-\(UUID().uuidString)"
         try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true)
     }
 
     deinit { try? FileManager.default.removeItem(atPath: path) }
 
-    func file(_ name: String) -> String { path + "/" + name }
+    public func file(_ name: String) -> String { path + "/" + name }
 }
