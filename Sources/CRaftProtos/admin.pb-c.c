@@ -2381,7 +2381,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__copies__descriptor =
   (ProtobufCMessageInit) raft__admin__v1__copies__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__status_response__field_descriptors[34] =
+static const ProtobufCFieldDescriptor raft__admin__v1__status_response__field_descriptors[35] =
 {
   {
     "id",
@@ -2791,6 +2791,18 @@ static const ProtobufCFieldDescriptor raft__admin__v1__status_response__field_de
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "release",
+    52,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__StatusResponse, release),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__admin__v1__status_response__field_indices_by_name[] = {
   30,   /* field[30] = activity */
@@ -2819,6 +2831,7 @@ static const unsigned raft__admin__v1__status_response__field_indices_by_name[] 
   27,   /* field[27] = no_leader_reason */
   12,   /* field[12] = peers */
   28,   /* field[28] = policy */
+  34,   /* field[34] = release */
   2,   /* field[2] = role */
   10,   /* field[10] = snapshot_index */
   13,   /* field[13] = stop_reason */
@@ -2833,7 +2846,7 @@ static const ProtobufCIntRange raft__admin__v1__status_response__number_ranges[3
   { 1, 0 },
   { 40, 25 },
   { 48, 30 },
-  { 0, 34 }
+  { 0, 35 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__status_response__descriptor =
 {
@@ -2843,7 +2856,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__status_response__descriptor =
   "Raft__Admin__V1__StatusResponse",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__StatusResponse),
-  34,
+  35,
   raft__admin__v1__status_response__field_descriptors,
   raft__admin__v1__status_response__field_indices_by_name,
   3,  raft__admin__v1__status_response__number_ranges,

@@ -1,4 +1,5 @@
 internal import ArgumentParser
+internal import RaftServer
 
 /// The executable `raft`.
 @main
@@ -12,15 +13,21 @@ struct RaftCommand: AsyncParsableCommand {
 
             \(Failure.exitCodeHelp)
             """,
-        version: "0.3.0",
-        subcommands: [
-            Dev.self, Serve.self, Cert.self, Put.self, Get.self, Delete.self, RangeCommand.self, CompareAndSwap.self,
-            Transaction.self, Watch.self,
-            Compact.self, Keys.self, Lease.self, Status.self, Top.self, Health.self, Member.self, Leader.self,
-            Cluster.self, Snapshot.self, Recover.self,
-            Session.self,
-            Log.self,
-            Check.self, Bench.self, Chaos.self,
+        version: Release.description,
+        groupedSubcommands: [
+            CommandGroup(name: "Node", subcommands: [Dev.self, Serve.self, Cert.self]),
+            CommandGroup(
+                name: "Key",
+                subcommands: [
+                    Put.self, Get.self, Delete.self, RangeCommand.self, CompareAndSwap.self, Transaction.self,
+                    Watch.self,
+                    Compact.self, Keys.self, Lease.self, Session.self,
+                ]),
+            CommandGroup(
+                name: "Cluster",
+                subcommands: [Status.self, Top.self, Health.self, Member.self, Leader.self, Cluster.self]),
+            CommandGroup(name: "Backup and repair", subcommands: [Snapshot.self, Recover.self, Log.self]),
+            CommandGroup(name: "Testing", subcommands: [Check.self, Bench.self, Chaos.self]),
         ])
 
     static func main() async {

@@ -71,7 +71,7 @@ struct ClusterStatusTests {
         #expect(status.notes == ["no leader", "node 2: h:2: refused"])
         #expect(
             status.json.text
-                == #"{"cluster":"dev","leader":null,"term":7,"mayFail":null,"differing":[],"nodes":[{"id":1,"address":"h:1","role":"candidate","term":7,"last":12,"commit":10,"applied":9,"snapshot":0,"reachable":true,"diskFull":false,"certificateDaysLeft":null,"backupSecondsAgo":null,"backupProblem":null,"noLeaderReason":null},{"id":2,"address":"h:2","role":null,"term":null,"last":null,"commit":null,"applied":null,"snapshot":null,"reachable":false,"diskFull":null,"certificateDaysLeft":null,"backupSecondsAgo":null,"backupProblem":null,"noLeaderReason":null}],"copies":null}"#
+                == #"{"cluster":"dev","leader":null,"term":7,"mayFail":null,"differing":[],"nodes":[{"id":1,"address":"h:1","role":"candidate","term":7,"last":12,"commit":10,"applied":9,"snapshot":0,"reachable":true,"diskFull":false,"certificateDaysLeft":null,"backupSecondsAgo":null,"backupProblem":null,"noLeaderReason":null,"release":null},{"id":2,"address":"h:2","role":null,"term":null,"last":null,"commit":null,"applied":null,"snapshot":null,"reachable":false,"diskFull":null,"certificateDaysLeft":null,"backupSecondsAgo":null,"backupProblem":null,"noLeaderReason":null,"release":null}],"copies":null}"#
         )
     }
 
@@ -112,13 +112,22 @@ struct ClusterStatusTests {
         #expect(printed == Array("\u{1B}[1mbold\u{1B}[0m\\x1b]0;title\\x07\n".utf8))
     }
 
+    @Test("Members that run different programs are named with them")
+    func releases() {
+        var leader = node(1, "leader")
+        leader.release = "0.3.0 (build 0a)"
+        let status = ClusterStatus(
+            cluster: "dev", answers: [("h:1", .success(leader)), ("h:2", .success(node(2, "follower")))])
+        #expect(status.notes == ["the programs differ: 0.2.0 or 0.1.0 on node 2; 0.3.0 (build 0a) on node 1"])
+    }
+
     @Test("A node's reason for having no leader is shown below the table and to programs")
     func noLeader() {
         var witness = node(3, "follower")
         witness.noLeaderReason = "the log of node 3 ends at 12@5"
         let status = ClusterStatus(cluster: "dev", answers: [("h:3", .success(witness))])
         #expect(status.notes == ["no leader", "node 3 finds no leader: the log of node 3 ends at 12@5"])
-        #expect(status.json.text.contains(#""noLeaderReason":"the log of node 3 ends at 12@5"}"#))
+        #expect(status.json.text.contains(#""noLeaderReason":"the log of node 3 ends at 12@5","#))
     }
 
     @Test("An endpoint that is no member's address is shown as one to correct")

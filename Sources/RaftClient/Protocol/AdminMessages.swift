@@ -18,7 +18,7 @@ extension MemberStatus {
     package func encoded() -> [UInt8] {
         let addresses = members.reduce(0) { $0 + $1.address.utf8.count + ($1.zone?.utf8.count ?? 0) + 160 }
         let reasons =
-            [stopReason, logShortage, noLeaderReason, backups?.problem] + peers.map(\.failure)
+            [release, stopReason, logShortage, noLeaderReason, backups?.problem] + peers.map(\.failure)
             + peers.map(\.incompatibility) + peers.map(\.stall)
         let texts = reasons.reduce(certificates?.byteCount ?? 0) { $0 + ($1?.utf8.count ?? 0) }
         let arena = MessageArena(budget: addresses + peers.count * 160 + 16_384 + texts)
@@ -92,6 +92,7 @@ extension MemberStatus {
         policy.lease_window = leaseWindow.map(wireNanoseconds) ?? 0
         message.policy = arena.one(policy)
         message.supported_version = UInt32(supportedVersion.rawValue)
+        message.release = arena.string(release ?? "")
         message.holds_version = holdsVersion ? 1 : 0
         message.activity = activity.map { arena.one($0.message(arena)) }
         message.backups = backups.map { arena.one($0.message(arena)) }
@@ -172,6 +173,7 @@ extension MemberStatus {
                 status.leaseWindow = policy.lease_window > 0 ? duration(wireNanoseconds: policy.lease_window) : nil
             }
             status.supportedVersion = max(ClusterVersion(rawValue: UInt16(clamping: message.supported_version)), .first)
+            status.release = ProtobufCodec.text(message.release)
             status.holdsVersion = message.holds_version != 0
             status.activity = message.activity.map { Activity($0.pointee) }
             status.backups = message.backups.map { Backups($0.pointee) }

@@ -94,6 +94,14 @@ struct ClusterStatus: Hashable {
         return "no leader"
     }
 
+    /// Says who runs which program, if they differ.
+    private var releaseNote: String? {
+        let releases = Dictionary(grouping: nodes.compactMap(\.status)) { $0.release ?? "0.2.0 or 0.1.0" }
+        guard releases.count > 1 else { return nil }
+        let parts = releases.sorted { $0.key < $1.key }.map { "\($0.key) on \($0.value.map(\.id).named)" }
+        return "the programs differ: \(parts.joined(separator: "; "))"
+    }
+
     /// The members that raise the versions only on request.
     var holders: [NodeID] { nodes.compactMap(\.status).filter(\.holdsVersion).map(\.id) }
 
@@ -148,6 +156,7 @@ struct ClusterStatus: Hashable {
                             ),
                             .init("backupProblem", .string(node.status?.backups?.problem)),
                             .init("noLeaderReason", .string(node.status?.noLeaderReason)),
+                            .init("release", .string(node.status?.release)),
                         ])
                     })),
             .init("copies", leading?.copies?.json ?? .null),
@@ -236,6 +245,7 @@ struct ClusterStatus: Hashable {
         }
         notes += MemberView(self).zoneProblems
         if let held = Self.note(ofHolders: holders) { notes.append(held) }
+        if let releaseNote { notes.append(releaseNote) }
         if let backupNote { notes.append(backupNote) }
         for node in nodes {
             let name = node.id.map { "node \($0)" } ?? node.address

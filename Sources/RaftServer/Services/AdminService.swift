@@ -25,6 +25,7 @@ struct AdminService: Sendable {
                 _ = try StatusRequest(decoding: call.request)
                 var status = MemberStatus(node.status)
                 status.certificates = MemberStatus.Certificates(tls.status)
+                status.release = Release.description
                 status.holdsVersion = holdsVersion
                 status.activity = activity()
                 status.backups = backups?.status
