@@ -7,24 +7,39 @@ import Testing
 @Suite("Data of earlier releases", .processes, .timeLimit(.minutes(10)))
 struct ReleasedDataTests {
     private static let folder = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-        .appending(path: "ReleasedData")
+        .deletingLastPathComponent().appending(path: "Compatibility/Data")
 
-    @Test("A cluster continues with all its keys, also after its version is raised", arguments: ["version-1"])
-    func continues(name: String) async throws {
-        let cluster = try await ServedCluster(3, name: "dev")
+    /// - Returns: The exported keys.
+    private func unpack(_ version: Int, for cluster: ServedCluster) async throws -> String {
+        let archive = Self.folder.appending(path: "version-\(version).tar.gz").path()
         let unpacked = try await RaftProgram.shell(
-            "tar -xzf \"$ARCHIVE\"", environment: ["ARCHIVE": Self.folder.appending(path: "\(name).tar.gz").path()],
-            in: cluster.directory.path)
+            "tar -xzf \"$ARCHIVE\"", environment: ["ARCHIVE": archive], in: cluster.directory.path)
         #expect(unpacked.code == 0, "\(unpacked.errors)")
-        let keys = try String(contentsOfFile: cluster.file("keys.jsonl"), encoding: .utf8)
+        return try String(contentsOfFile: cluster.file("keys.jsonl"), encoding: .utf8)
+    }
 
+    @Test("The backup of 0.2.0 is restored with all its keys")
+    func backup() async throws {
+        let cluster = try await ServedCluster(1, name: "dev")
+        let keys = try await unpack(2, for: cluster)
+        try await cluster.require(
+            "snapshot", "restore", "backup", "--data", "restored", "--id", "1", "--cluster", "dev", "--members",
+            cluster.members)
+        try await cluster.start(1, data: "restored")
+        #expect(try await cluster.require("kv", "export") == keys)
+    }
+
+    @Test("A cluster continues with all its keys, also after its versions are raised", arguments: [1, 2])
+    func continues(version: Int) async throws {
+        let cluster = try await ServedCluster(3, name: "dev")
+        let keys = try await unpack(version, for: cluster)
         for id in 1...3 {
             try await cluster.start(
                 id, data: "node-\(id)", "--members", cluster.members, "--hold-cluster-version")
         }
         #expect(try await cluster.require("kv", "export") == keys)
         try await cluster.putUntilDone("new", "1")
-        #expect(try await cluster.require("cluster", "version").hasPrefix("cluster version 1\n"))
+        #expect(try await cluster.require("cluster", "version").hasPrefix("cluster version \(version)\n"))
 
         try await eventually("every member has its new address, and the version is raised") {
             let members = try await cluster.require("member", "list")
