@@ -125,3 +125,12 @@ public enum HistoryFormat {
 
     private static func quotedOrNull(_ text: String?) -> String { text.map(JSONText.quoted) ?? "null" }
 }
+
+/// The error for a line that is not a valid operation.
+public struct HistoryFormatError: Error, Hashable, Sendable, CustomStringConvertible {
+    /// The number of the line, starting at 1.
+    public let line: Int
+    /// What is wrong with the line, and what is expected instead.
+    public let message: String
+    public var description: String { "line \(line): \(message)" }
+}

@@ -89,7 +89,7 @@ struct JSONTests {
         let watch = WatchResponse(id: 0, cancelReason: "a \"b\"\n", events: [deletion])
         #expect(
             print(watch.encoded(header.at(0)), MessageShape(etcd__watch_response__init))
-                == #"{"header":{"cluster_id":"18446744073709551615","member_id":"1","raft_term":"2"},"cancel_reason":"a \"b\"\u000a","events":[{"type":"DELETE","kv":{"key":"YQ==","mod_revision":"9"}}]}"#
+                == #"{"header":{"cluster_id":"18446744073709551615","member_id":"1","raft_term":"2"},"cancel_reason":"a \"b\"\n","events":[{"type":"DELETE","kv":{"key":"YQ==","mod_revision":"9"}}]}"#
         )
     }
 

@@ -117,7 +117,7 @@ struct NestedTransactionTests {
         for (revision, (steps, isAllowed)) in cases.enumerated() {
             for transaction in [NestedTransaction(then: steps), NestedTransaction(else: steps)] {
                 let found = try reason(transaction, at: UInt64(2 * revision) + (transaction.then.isEmpty ? 2 : 1))
-                #expect(found == (isAllowed ? nil : .duplicateKey), "\(steps)")
+                #expect(found == (isAllowed ? nil : "duplicateKey"), "\(steps)")
             }
         }
     }

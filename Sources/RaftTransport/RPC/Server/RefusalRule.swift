@@ -29,7 +29,7 @@ public enum RefusalRule: String, Hashable, Sendable, CaseIterable {
 }
 
 /// The reason why the other side of a handshake was refused.
-struct TLSRefusal {
+struct TLSRefusal: Equatable {
     let rule: RefusalRule
     let reason: String
     /// Whether the other side has sent an alert.

@@ -168,7 +168,8 @@ extension LeaderRules {
     /// With distant voters, rounds for reads overlap: a read need not wait until the one before it is confirmed. Nil if
     /// a quorum is so near that sharing the next round costs less.
     private func readRoundSpacing(_ configuration: ClusterConfiguration, _ state: borrowing NodeState) -> Duration? {
-        guard let longest = progress.lazy.compactMap(\.roundTrip.shortest).max(), longest >= RoundTrip.farAway else {
+        guard let longest = progress.lazy.compactMap(\.contact.roundTrip.shortest).max(), longest >= RoundTrip.farAway
+        else {
             return nil
         }
         // Negated, because a round ends with the nearest quorum, and `agreed` finds the greatest value.

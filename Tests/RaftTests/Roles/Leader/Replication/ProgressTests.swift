@@ -164,7 +164,7 @@ struct ProgressTests {
     /// A peer that answers heartbeats after this time, with an open window.
     func away(_ roundTrip: Duration) -> Progress {
         var progress = replicating(match: 4, next: 5)
-        progress.heartbeatSent(round: 1, now: .zero)
+        progress.contact.roundTrip.sent(round: 1, now: .zero)
         progress.heartbeatAnswered(
             HeartbeatReply(term: 1, stream: StreamID(1), round: 1, isRejected: false), now: roundTrip)
         return progress
