@@ -21,6 +21,21 @@ struct LeaderTests {
         return try JSONDecoder().decode(Leadership.self, from: ending.output)
     }
 
+    @Test("A lease ends although leadership keeps moving, also if nothing else is written")
+    func movingLeadership() async throws {
+        let cluster = try await ServedCluster(3, electionTimeout: .seconds(2))
+        try await cluster.bootstrap([1, 2, 3])
+        let lease = try await cluster.require("lease", "grant", "10s").filter(\.isNumber)
+        try await cluster.require("put", "a", "1", "--lease", lease)
+        var number = 0
+        try await eventually("the lease ends", limit: .seconds(120)) {
+            number += 1
+            _ = try await cluster.run("leader", "transfer", "\(number % 3 + 1)")
+            try await Task.sleep(for: .seconds(1))
+            return try await cluster.run("get", "a").code == 3
+        }
+    }
+
     @Test("03: followers notice a killed leader by its closed connections, and do not suspect one that stopped cleanly")
     func killed() async throws {
         let cluster = try await ServedCluster(3, electionTimeout: .seconds(2))

@@ -168,7 +168,7 @@ struct RaftNodeGroupsTests {
         writer.loop.stop()
     }
 
-    @Test("Commands that tasks propose while the node is busy reach it in a few messages")
+    @Test("Commands that tasks propose while the node is busy reach it in a few messages, on the fast path")
     func fewMessages() async throws {
         let loop = ManualLoop()
         let node = try RaftNode(
@@ -186,7 +186,7 @@ struct RaftNodeGroupsTests {
         // The executor has one thread, so this runs after the last task has suspended.
         try await CallerPlace.otherExecutor.start {}.value
         let messages = node.mailbox.close()
-        #expect(messages.map(\.callCount) == [256, 256, 88])
+        #expect(messages.map(\.callCount) == (BothPaths.usesFastPath ? [256, 256, 88] : tasks.map { _ in 1 }))
         for case .propose(let proposal) in messages { proposal.call.fail(RaftError(.stopped, "ended")) }
         for task in tasks { await #expect(throws: RaftError.self) { try await task.value } }
     }

@@ -132,7 +132,7 @@ final class DevSupervisor {
                 Console.error("\(what); it stays down (--no-restart)", prefix: "")
                 continue
             }
-            Console.error("\(what); starting it again in 1 s", prefix: "")
+            if isReady { Console.error("\(what); starting it again in 1 s", prefix: "") }
             Task { [post] in
                 try await Task.sleep(for: .seconds(1))
                 post.yield(.startAgain(id))

@@ -61,6 +61,7 @@ extension EtcdImport {
         var comparison = KeyComparison(settings.range)
         var batches = ChangeBatches()
         var summary = Summary(revision: 0, keyCount: 0, skippedCount: 0, dividedCount: 0)
+        var removedCount = 0
         var nextReport = clock.now + .seconds(1)
         while !comparison.isComplete {
             if let start = comparison.sourceStart {
@@ -79,7 +80,10 @@ extension EtcdImport {
                 comparison.add(target: page.entries, next: page.hasMore ? page.entries.last.map { $0.key + [0] } : nil)
             }
             var full: [[ImportChange]] = []
-            for change in comparison.changes() { full += batches.add([change]) }
+            for change in comparison.changes() {
+                if case .delete = change { removedCount += 1 }
+                full += batches.add([change])
+            }
             try await write(full, connection)
             if clock.now >= nextReport {
                 report("compared \(summary.keyCount) of \(pages.totalCount) keys")
@@ -87,6 +91,7 @@ extension EtcdImport {
             }
         }
         try await write([batches.take()], connection)
+        if removedCount > 0 { report("keys that were removed because etcd does not have them: \(removedCount)") }
         summary.revision = pages.revision
         return summary
     }

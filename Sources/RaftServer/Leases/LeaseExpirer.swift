@@ -132,6 +132,8 @@ final class LeaseExpirer: Sendable {
 
     private let node: RaftNode<KeyValueMachine>
     private let rules: Locked<LeaseExpiryRules>
+    /// An early entry of the last term in which this node has led.
+    private let ownEntry = Locked(LogID.zero)
     private let now: @Sendable () -> Duration
 
     /// - Parameter now: returns the time since a fixed point.
@@ -155,16 +157,23 @@ final class LeaseExpirer: Sendable {
             rules.clock.see(leaderOf: isCounted ? status.currentTerm.rawValue : nil, now: now)
             rules.lead(term?.rawValue)
         }
-        if let term { checkPage(in: term) }
+        if let term, hasAppliedEarlierTerms(status, leading: term) { checkPage(in: term) }
+    }
+
+    /// Until then, the renewal of a lease may be missing from the state.
+    private func hasAppliedEarlierTerms(_ status: NodeStatus, leading term: Term) -> Bool {
+        guard status.last.term == term else { return false }
+        return ownEntry.withLock { own in
+            if own.term != term { own = status.last }
+            return status.lastApplied >= own.index
+        }
     }
 
     private func checkPage(in term: Term) {
         let first = rules.withLock { $0.nextID }
         node.read(.local) { machine in
             let leases = try machine.reader().leaseTimes(from: first, limit: Self.pageCount)
-            // Until this leader has applied an entry of its own, a renewal of an earlier term may be missing.
-            let isComplete = machine.lastApplied?.term == term
-            return (leases, leases.map { isComplete ? machine.renewals.term(of: $0.id).rawValue : .max })
+            return (leases, leases.map { machine.renewals.term(of: $0.id).rawValue })
         } completion: { [self] result in
             guard case .success(.success(let (leases, terms))) = result, self.term == term else { return }
             let (ending, continues) = rules.withLock { rules -> ([UInt64], Bool) in

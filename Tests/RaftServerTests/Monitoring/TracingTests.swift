@@ -136,7 +136,7 @@ struct TracingTests {
             "attributes":[{"key":"raft.peer","value":{"intValue":"2"}},{"key":"raft.entry","value":{"intValue":"77"}},\
             {"key":"raft.entry_count","value":{"intValue":"5"}}],\
             "links":[{"traceId":"00000000000000050000000000000006","spanId":"0000000000000007"}],\
-            "status":{"code":2,"message":"no \\"quorum\\" "}}]}]}]}
+            "status":{"code":2,"message":"no \\"quorum\\"\\n"}}]}]}]}
 
             """
         #expect(line == expected)
