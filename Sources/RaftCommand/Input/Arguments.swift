@@ -135,3 +135,11 @@ extension Duration {
         return milliseconds == 0 ? "\(seconds) s" : "\(seconds * 1000 + milliseconds) ms"
     }
 }
+
+/// The name of a zone on the command line.
+enum ZoneArgument {
+    static func parse(_ text: String) throws(ArgumentProblem) -> String {
+        if let reason = MemberText.fault(ofZone: text) { throw ArgumentProblem(reason) }
+        return text
+    }
+}

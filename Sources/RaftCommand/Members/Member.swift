@@ -149,11 +149,3 @@ struct NodeArgument: Hashable {
         id = NodeID(number)
     }
 }
-
-/// The name of a zone on the command line.
-enum ZoneArgument {
-    static func parse(_ text: String) throws(ArgumentProblem) -> String {
-        if let reason = MemberText.fault(ofZone: text) { throw ArgumentProblem(reason) }
-        return text
-    }
-}
