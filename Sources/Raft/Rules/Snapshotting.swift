@@ -89,7 +89,8 @@ enum Snapshotting {
                 return
             }
         }
-        guard state.snapshots.mayBegin(state.now), applied > 0 else { return }
+        // A start from an older snapshot is behind the damaged one, and a snapshot of that state would not replace it.
+        guard state.snapshots.mayBegin(state.now), applied > 0, applied >= from else { return }
         guard
             isWanted || state.lastSkipped(through: applied) > from
                 || state.settings.snapshotPolicy.isDue(

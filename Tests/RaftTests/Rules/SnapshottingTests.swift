@@ -138,6 +138,17 @@ struct SnapshottingTests {
         #expect(desk.step([.tick]).acts == [])
     }
 
+    @Test("A node that has started from an older snapshot replaces the unreadable one once it has caught up with it")
+    func unreadableAhead() {
+        let desk = follower(applied: 4)
+        desk.state.record(manifest(6, 3))
+        desk.step([.snapshotUnreadable(manifest(6, 3).id, RaftError(.corrupt, "rot"))])
+        #expect(ordered(desk) == nil)
+        desk.state.commit(through: 6)
+        desk.step([.applied(through: 4)])
+        #expect(desk.step([.applied(through: 6)]).acts == [.buildSnapshot])
+    }
+
     @Test("A state machine without snapshots builds none, purges nothing and refuses requests")
     func disabled() {
         let desk = Desk(FollowerRules(), term: 3, log: [1, 1], commit: 2) {
