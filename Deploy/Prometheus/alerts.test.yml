@@ -101,6 +101,21 @@ tests:
           - { labels: 'ALERTS{alertname="RaftDiskFillsUp",alertstate="firing",instance="b",job="raft",severity="warning"}', value: 1 }
           - { labels: 'ALERTS{alertname="RaftDiskSlow",alertstate="firing",instance="c",job="raft",severity="warning"}', value: 1 }
 
+  - name: One cluster is near its quota, and another has reached it
+    interval: 1m
+    input_series:
+      - { series: 'raft_state_bytes{job="near",instance="a"}', values: "81x30" }
+      - { series: 'raft_quota_bytes{job="near",instance="a"}', values: "100x30" }
+      - { series: 'raft_state_bytes{job="full",instance="a"}', values: "100x30" }
+      - { series: 'raft_quota_bytes{job="full",instance="a"}', values: "100x30" }
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 10m
+        exp_samples:
+          - { labels: 'ALERTS{alertname="RaftQuotaNearlyReached",alertstate="firing",job="near",severity="warning"}', value: 1 }
+          - { labels: 'ALERTS{alertname="RaftQuotaNearlyReached",alertstate="firing",job="full",severity="warning"}', value: 1 }
+          - { labels: 'ALERTS{alertname="RaftQuotaReached",alertstate="firing",job="full",severity="critical"}', value: 1 }
+
   - name: A member lags, leaders change too often, and a node restarts repeatedly
     interval: 1m
     input_series:

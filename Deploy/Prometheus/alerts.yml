@@ -57,7 +57,22 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The disk of {{ $labels.instance }} is almost full"
-          description: "A node needs room for its log and three times its state. Enlarge the disk, or delete keys and run `raft snapshot trigger`."
+          description: "The default quota assumes that the node has the disk for itself. Enlarge the disk, remove other files, or delete keys and run `raft compact`."
+
+      - alert: RaftQuotaNearlyReached
+        expr: max by (job) (raft_state_bytes / raft_quota_bytes) > 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The keys and values of {{ $labels.job }} take more than 80 % of the quota"
+          description: "At the quota, writes that enlarge them are refused. Delete keys, or give every member a larger disk or --quota."
+
+      - alert: RaftQuotaReached
+        expr: max by (job) (raft_state_bytes / raft_quota_bytes) >= 1
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.job }} refuses writes that enlarge its keys and values"
+          description: "Delete keys, or give every member a larger disk or --quota. Writes work again at once."
 
       - alert: RaftDiskSlow
         expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(raft_log_sync_seconds_bucket[5m]))) > 0.1

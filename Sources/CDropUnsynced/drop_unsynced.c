@@ -106,7 +106,7 @@ static int is_watched(const char *path) {
     size_t length = strlen(root);
     if (journal < 0 || strncmp(path, root, length) != 0) return 0;
     if (path[length] != '/' && path[length] != 0) return 0;
-    return !ends(path, ".mdb");
+    return !ends(path, ".mdb") && !ends(path, ".mdb-lock");
 }
 
 /// Appends a record to the journal. The caller holds the lock.

@@ -1,14 +1,14 @@
-internal import CFileSteps
 internal import Glibc
 public import Raft
 internal import RaftKeyValueModel
 
-/// The key-value state machine of one node, stored in LMDB.
+/// The key-value state machine of one node, stored in append-only files with an index in LMDB.
 ///
 /// The stored state is only a cache: it can always be rebuilt from the newest snapshot and the log after it. Commits
 /// are not synced. The state survives a shutdown and a crash of the process. It is discarded and rebuilt after a power
 /// cut or a crash of the operating system, if the file system was unmounted before the state was synced, and after two
-/// starts without a clean shutdown (see ``CleanShutdownMarker``).
+/// starts without a clean shutdown (see ``CleanShutdownMarker``). Everything that is read is verified. After a failed
+/// checksum, commands fail, and the next start rebuilds the state.
 ///
 /// `lastApplied` is written in the same transaction as the values, so no command is applied twice or skipped.
 ///
@@ -26,10 +26,18 @@ public final class KeyValueMachine: StateMachine {
     /// The reason why an existing state was discarded, for the log; nil if it was kept or there was none.
     public private(set) var discardReason: String?
 
-    private let directory: String
-    private let initialMapBytes: Int
-    private let maximumMapBytes: Int
-    private let background: (any Loop)?
+    /// Whether the state was discarded because it was damaged.
+    package private(set) var wasDamaged = false
+
+    let directory: String
+    let sizes: Environment.Sizes
+    let background: (any Loop)?
+    private var alarm = DamageAlarm()
+    var upkeep = Upkeep()
+    /// Whether the directory has the state of a released version. It stays until this one is built.
+    private var hasOlderState: Bool
+    /// Called for the first damage that is found, on any thread.
+    package var onDamage: (@Sendable (DamagedState) -> Void)? { didSet { watchAlarm() } }
     private let marker: CleanShutdownMarker
     /// The number of entries in a run of the index of the past.
     let indexRunCount: Int
@@ -56,10 +64,11 @@ public final class KeyValueMachine: StateMachine {
     /// process uses it.
     ///
     /// - Parameters:
-    ///   - initialMapBytes: the initial size of the memory map, which is allocated on the disk immediately. The map
-    ///     doubles when it is full.
-    ///   - maximumMapBytes: the maximum size of the map. A command that needs more stops the node.
-    ///   - background: a thread that writes the changes of a large state to the disk gradually. Without it, the kernel
+    ///   - initialMapBytes: the initial size of the index, which is allocated on the disk immediately and doubles when it
+    ///     is full. Up to four times as much is tolerated in files that are no longer needed.
+    ///   - maximumMapBytes: the maximum size of the index, and of the keys and values. A command that needs more stops
+    ///     the node.
+    ///   - background: a thread that writes the changes of a large index to the disk gradually. Without it, the kernel
     ///     writes the changes of half a minute at once, which delays syncs of a log on the same disk.
     /// - Throws: ``RaftError/Code/storage`` if the directory cannot be used or the disk is full.
     public convenience init(
@@ -82,20 +91,35 @@ public final class KeyValueMachine: StateMachine {
         self.indexRunCount = indexRunCount ?? PreviousRuns.usualCount
         self.directory = directory
         self.background = background
-        self.initialMapBytes = initialMapBytes
-        self.maximumMapBytes = maximumMapBytes
+        sizes = Environment.Sizes(initialMapBytes: initialMapBytes, maximumMapBytes: maximumMapBytes)
         marker = CleanShutdownMarker(directory: directory, mountID: mountID)
         try Self.makeDirectory(directory)
-        var information = stat()
-        if stat(directory + "/data.mdb", &information) == 0, let reason = marker.refusal() {
-            discardReason = reason
-            try Self.removeFiles(in: directory)
+        hasOlderState = StateFiles(directory: directory).hasOlderState
+        // After an older version has run, a state of this one is out of date.
+        if hasOlderState {
+            discardReason = "the key-value state has the layout of an older version"
+        } else if StateFiles(directory: directory).hasState {
+            discardReason = marker.refusal()
+            wasDamaged = marker.isDamaged
         }
+        if discardReason != nil { try files.remove() }
         do { try openEnvironment() } catch let damage as DamagedState {
             // The state is only a cache of the log, so nothing is lost.
             discardReason = "the key-value state cannot be read: \(damage.reason)"
-            try Self.removeFiles(in: directory)
+            wasDamaged = true
+            alarm = DamageAlarm()
+            try files.remove()
             try openEnvironment()
+        }
+        watchAlarm()
+    }
+
+    private var files: StateFiles { StateFiles(directory: directory) }
+
+    private func watchAlarm() {
+        alarm.onFirst { [marker, onDamage] damage in
+            marker.writeDamaged()
+            onDamage?(damage)
         }
     }
 
@@ -110,7 +134,7 @@ public final class KeyValueMachine: StateMachine {
         guard let lastApplied, lastApplied.index > logEnd.index || lastApplied.term > logEnd.term else { return }
         discardReason = "the key-value state includes entry \(lastApplied), but the log ends at \(logEnd)"
         environment = nil
-        try Self.removeFiles(in: directory)
+        try files.remove()
         try openEnvironment()
     }
 
@@ -118,20 +142,30 @@ public final class KeyValueMachine: StateMachine {
         // This must be durable before LMDB reads or writes anything. From here on, the state is discarded after a power
         // cut, and a crash counts as a start without a clean shutdown.
         try marker.writeOpen()
-        let environment = try Environment(
-            marker: marker, initialMapBytes: initialMapBytes, maximumMapBytes: maximumMapBytes,
-            background: background)
-        lastApplied = try environment.applied()
-        compacted = try environment.compacted()
+        let environment = try makeEnvironment()
+        // Damage that only the node's start would find could not be repaired by that start.
+        _ = try environment.reader().sessionRecords()
+        lastApplied = environment.head.applied
+        compacted = environment.head.compacted
         renewals = LeaseRenewals(after: lastApplied)
         self.environment = environment
     }
 
-    private static func removeFiles(in directory: String) throws(RaftError) {
-        for name in ["mark", "mark.new", "data.mdb", "lock.mdb"]
-        where raft_remove(directory + "/" + name) != 0 && errno != ENOENT {
-            throw CleanShutdownMarker.failure("remove", directory + "/" + name)
-        }
+    private func makeEnvironment() throws -> Environment {
+        try Environment(marker: marker, sizes, changes, alarm, background: background)
+    }
+
+    /// Closes the files, and opens them again after `body`.
+    func reopen(after body: () -> Void) throws {
+        environment = nil
+        body()
+        environment = try makeEnvironment()
+    }
+
+    private func removeOlderState() {
+        hasOlderState = false
+        // If this fails, the next start builds the state again.
+        try? files.removeOlderState()
     }
 
     /// Removes a state and its directory, if they exist. The state must not be in use.
@@ -140,7 +174,8 @@ public final class KeyValueMachine: StateMachine {
     public static func erase(directory: String) throws(RaftError) {
         var information = stat()
         guard stat(directory, &information) == 0 else { return }
-        try removeFiles(in: directory)
+        try StateFiles(directory: directory).remove()
+        try StateFiles(directory: directory).removeOlderState()
         if rmdir(directory) != 0, errno != ENOENT { throw CleanShutdownMarker.failure("remove", directory) }
     }
 
@@ -154,27 +189,28 @@ public final class KeyValueMachine: StateMachine {
     public func open(logEnd: LogID) throws { try discard(ifAbove: logEnd) }
 
     public func apply(_ command: KeyValueCommand, at id: LogID) throws -> KeyValueOutput {
-        let (output, compacted) = try write { [compacted] writer, refusals in
-            try writer.setApplied(id)
-            var run = CommandRun(writer, revision: id.index.rawValue, changes, compacted: compacted)
-            let output = try refusals[run.revision] ?? run.apply(command)
-            try writer.append(changes)
-            return (output, run.compacted)
+        try write(through: id) { writer, refusals in
+            var run = CommandRun(writer, revision: id.index.rawValue)
+            return try refusals[run.revision] ?? run.apply(command)
         }
-        applied(through: id, compacted: compacted)
-        return output
     }
 
     /// Runs `body` in a write transaction. If a command is refused too late to revert it, `body` runs again, and gets the
     /// outputs of such commands by their revision.
-    private func write<Result>(_ body: (StateWriter, [UInt64: KeyValueOutput]) throws -> Result) throws -> Result {
+    private func write<Result>(
+        through id: LogID, _ body: (StateWriter, [UInt64: KeyValueOutput]) throws -> Result
+    ) throws -> Result {
+        if let damage = alarm.damage { throw damage }
+        let environment = try opened()
         var refusals: [UInt64: KeyValueOutput] = [:]
         while true {
             do {
-                return try opened().write { writer in
-                    changes.removeAll()
+                let result = try environment.write { writer in
+                    writer.head.applied = id
                     return try body(writer, refusals)
                 }
+                applied(through: id, compacted: environment.head.compacted)
+                return result
             } catch let refusal as CommandRun.LateRefusal {
                 refusals[refusal.revision] = .refused(refusal.reason)
             }
@@ -184,6 +220,7 @@ public final class KeyValueMachine: StateMachine {
     private func applied(through id: LogID, compacted: UInt64) {
         lastApplied = id
         self.compacted = compacted
+        if hasOlderState { removeOlderState() }
         if !changes.leases.isEmpty { renewals.note(changes.leases, through: id.term) }
         let replacedCount = changes.previous.count + changes.spilledPreviousCount
         unindexedCount = unindexedCount > .max - replacedCount ? .max : unindexedCount + replacedCount
@@ -202,43 +239,26 @@ public final class KeyValueMachine: StateMachine {
         keeping changes: ([KeyValueOutput]) -> [SessionRecord]
     ) throws {
         let start = outputs.count
-        let compacted = try write { [compacted] writer, refusals in
+        try write(through: batch.through) { writer, refusals in
             outputs.removeSubrange(start...)
-            var compacted = compacted
             // Not a for loop: the commands of a batch are decoded one by one.
             // swift-format-ignore: ReplaceForEachWithForLoop
             try batch.forEachCommand { command, id in
-                var run = CommandRun(writer, revision: id.index.rawValue, self.changes, compacted: compacted)
+                var run = CommandRun(writer, revision: id.index.rawValue)
                 outputs.append(try refusals[run.revision] ?? run.apply(command))
-                compacted = run.compacted
             }
-            try writer.append(self.changes)
             try writer.keep(changes(outputs))
-            try writer.setApplied(batch.through)
-            return compacted
         }
-        applied(through: batch.through, compacted: compacted)
     }
 
-    /// The digest of the keys with their values and metadata, the leases, and the start of the history.
-    ///
-    /// Nil if an older version, which computed no digests, has written a large state: until the next snapshot.
-    public var stateDigest: UInt64? { try? environment?.digest() }
-
-    /// Reads the whole state, and compares it with its checksum. For tests.
-    package func checkSum() throws { try opened().checkSum() }
-
-    /// Removes the checksum, as if an older version had written the state. For tests.
-    package func forgetDigest() throws { try opened().forgetSum() }
-
-    /// Removes the record of the past, as if an older version had written the state. For tests.
-    package func forgetPast() throws { try opened().forgetPast() }
+    /// The digest of the keys with their values and metadata, the leases, and the start of the history; nil if the state
+    /// is closed.
+    public var stateDigest: UInt64? { environment?.head.digest }
 
     /// Returns the last log entry applied to the state in a directory; nil if there is no state, or a start would
     /// discard it. The state must not be in use.
     public static func applied(in directory: String) throws(RaftError) -> LogIndex? {
-        var information = stat()
-        guard stat(directory + "/data.mdb", &information) == 0 else { return nil }
+        guard StateFiles(directory: directory).hasState else { return nil }
         do {
             let machine = try KeyValueMachine(directory: directory)
             defer { try? machine.close() }
@@ -252,7 +272,7 @@ public final class KeyValueMachine: StateMachine {
 
     public static let sessions = SessionSupport.kept
 
-    public func keptSessions() throws -> [SessionRecord] { try opened().sessionRecords() }
+    public func keptSessions() throws -> [SessionRecord] { try opened().reader().sessionRecords() }
 
     // MARK: Snapshots
 
@@ -266,9 +286,9 @@ public final class KeyValueMachine: StateMachine {
     /// Creates a snapshot of the current state, which is read in its own transaction.
     public func snapshot(for applicationVersion: UInt32) throws -> StateSnapshot {
         let view = try opened().makeView(
-            takeover, refersToHistory: applicationVersion >= KeyValueRecord.versionOfReferences)
+            directory: directory, takeover, refersToHistory: applicationVersion >= KeyValueRecord.versionOfReferences)
         return StateSnapshot { write in
-            defer { view.end() }
+            defer { view.live.end() }
             try write(KeyValueRecord.header[...])
             while let piece = try view.next(maximumBytes: Self.pieceBytes) { try write(piece[...]) }
         }
@@ -295,11 +315,9 @@ public final class KeyValueMachine: StateMachine {
         }
         lastApplied = nil
         environment = nil
-        try Self.removeFiles(in: directory)
+        try files.remove()
         try CleanShutdownMarker.syncDirectory(directory)
-        let fresh = try Environment(
-            marker: marker, initialMapBytes: initialMapBytes, maximumMapBytes: maximumMapBytes,
-            background: background)
+        let fresh = try makeEnvironment()
         while true {
             // Decode first and write later, because a write may be repeated with a larger map.
             var records: [KeyValueRecord] = []
@@ -308,28 +326,27 @@ public final class KeyValueMachine: StateMachine {
                 records.append(record)
             }
             try fresh.write { writer in
-                changes.removeAll()
-                for record in records { try restored.write(record, writer, changes) }
-                try writer.append(changes)
+                for record in records { try restored.write(record, writer) }
             }
             guard let more = try contents.next() else { break }
             bytes += more
         }
-        changes.removeAll()
         guard bytes.isEmpty else {
             throw RaftError(.corrupt, "key-value snapshot: the last \(bytes.count) bytes are not a complete record")
         }
         guard let compacted = restored.compacted else {
             throw RaftError(.corrupt, "key-value snapshot: the record with the start of its history is missing")
         }
-        fresh.remembered = restored.remembered ?? last.index.rawValue
         try fresh.write { writer in
-            try writer.compact(through: compacted)
+            writer.head.compacted = compacted
             try writer.keep(sessions)
-            try writer.setApplied(last)
+            writer.head.remembered = restored.remembered ?? last.index.rawValue
+            writer.head.applied = last
         }
         try marker.writeOpen()
         environment = fresh
+        if hasOlderState { removeOlderState() }
+        upkeep = Upkeep()
         unindexedCount = .max
         renewals = LeaseRenewals(after: last)
         lastApplied = last
@@ -343,12 +360,15 @@ public final class KeyValueMachine: StateMachine {
     /// Syncs the state and marks it as clean, so that the next start can use it even after a reboot.
     public func close() throws {
         guard let environment else { return }
+        guard alarm.damage == nil else { return abandon() }
         do { try environment.sync() } catch {
             // The kernel reports a write error only once: the next sync would succeed although data is lost.
             marker.remove()
             throw error
         }
-        try marker.writeClean()
+        // Ends the views first, because a reader may still find damage.
+        environment.endViews()
         self.environment = nil
+        if alarm.damage == nil { try marker.writeClean() }
     }
 }

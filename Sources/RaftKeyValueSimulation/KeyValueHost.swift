@@ -66,7 +66,7 @@ final class KeyValueHost: @unchecked Sendable {
         let hadState = boot > 1 || running != nil
         let machine = Machine(
             try KeyValueMachine(
-                directory: directory, initialMapBytes: 1 << 16, maximumMapBytes: 1 << 30, mountID: "\(boot)",
+                directory: directory, initialMapBytes: 1 << 10, maximumMapBytes: 1 << 30, mountID: "\(boot)",
                 indexRunCount: profile.indexRunCount))
         let isWitness = parts.configuration.isWitness
         machine.value.isWitness = isWitness
@@ -166,8 +166,17 @@ final class KeyValueHost: @unchecked Sendable {
         }
     }
 
-    /// Checks the whole state from time to time, on the loop where commands are applied.
+    /// Cleans the state, and checks all of it from time to time, on the loop where commands are applied.
     private func lookAtState(_ running: Running) {
+        running.node.look(.local, timeout: nil) { [groundTruth, id] machine in
+            do {
+                try machine.maintain()
+                _ = try machine.clean()
+            } catch {
+                groundTruth.fail("I28", "the state of node \(id) cannot be cleaned: \(error)")
+            }
+        } failure: { _ in
+        }
         guard random.next() % 4 == 0 else { return }
         running.node.read(.local) { [groundTruth, id] machine in
             try groundTruth.check(machine, on: id)

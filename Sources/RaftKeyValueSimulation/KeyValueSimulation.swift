@@ -2,7 +2,7 @@ public import RaftSimulation
 
 /// Simulated clusters that serve keys, transactions, watches and leases.
 ///
-/// They use the production state machine on LMDB, the production service above it, and production clients, on the
+/// They use the production state machine on real files, the production service above it, and production clients, on the
 /// simulated network, disks and clocks. In addition to the invariants of every cluster, I26 to I30, L11 and L12 of the
 /// docs/internals/invariants.md are checked.
 public enum KeyValueSimulation {

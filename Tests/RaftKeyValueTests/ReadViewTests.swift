@@ -52,7 +52,7 @@ struct ReadViewTests {
         let other = try KeyValueMachine(in: directory, "other")
         try fill(other, count: 20)
         let changes: [() throws -> Void] = [
-            { try machine.run(from: 11, [.put("large", String(repeating: "x", count: 1 << 20))]) },
+            { try machine.run(from: 11, (0..<2000).map { .put(String(repeating: "x", count: 500) + "\($0)", "") }) },
             { try machine.restore(from: other, through: 20) }, { try machine.close() },
         ]
         for change in changes {

@@ -18,7 +18,9 @@ struct ReferenceTests {
     func random(seed: UInt64) throws {
         let directory = try TemporaryDirectory(isInMemory: true)
         var name = "0"
-        var machine = try KeyValueMachine(in: directory, name)
+        // With the small size, records are moved and files deleted all the time.
+        let mapBytes = seed.isMultiple(of: 2) ? 1 << 20 : 64
+        var machine = try KeyValueMachine(in: directory, name, mapBytes: mapBytes)
         var source = CommandSource(seed: seed)
         var reference = ReferenceModel()
         var next: UInt64 = 10
@@ -35,7 +37,7 @@ struct ReferenceTests {
             #expect(try machine.leases().map(\.id) == reference.leases.sorted(), "seed \(seed), round \(round)")
             let changes = try machine.changes(after: ChangePosition(revision: machine.compacted)).changes
             #expect(changes == reference.changes, "seed \(seed), round \(round)")
-            try machine.checkSum()
+            try machine.verify()
             let digest = machine.stateDigest
             defer { #expect(digest != nil && machine.stateDigest == digest, "seed \(seed), round \(round)") }
             switch Int.random(in: 0..<8, using: &source.random) {
@@ -45,12 +47,15 @@ struct ReferenceTests {
                 let snapshot = try machine.snapshot(for: round.isMultiple(of: 2) ? KeyValueCommand.newestVersion : 0)
                 var contents = SnapshotContents(try snapshot.stored(through: last), pieceBytes: 100)
                 name = "\(round)"
-                let follower = try KeyValueMachine(in: directory, name)
+                let follower = try KeyValueMachine(in: directory, name, mapBytes: mapBytes)
                 try follower.restore(&contents, through: last)
                 machine = follower
             case 1:
                 try machine.close()
-                machine = try KeyValueMachine(in: directory, name)
+                machine = try KeyValueMachine(in: directory, name, mapBytes: mapBytes)
+            case 2, 3:
+                try machine.maintain()
+                while try machine.clean() {}
             default: break
             }
             if outputs != expected { return }

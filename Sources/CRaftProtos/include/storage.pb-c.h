@@ -28,7 +28,8 @@ typedef enum _Raft__Storage__V1__KeyValueCommand__Kind {
   RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_TRANSACTION = 4,
   RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_COMPACT = 5,
   RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_GRANT = 6,
-  RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_REVOKE = 7
+  RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_REVOKE = 7,
+  RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_QUOTA = 8
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND)
 } Raft__Storage__V1__KeyValueCommand__Kind;
 
@@ -73,6 +74,11 @@ struct  Raft__Storage__V1__KeyValueCommand
    * Only for revoke, which has no other field.
    */
   uint64_t lease;
+  /*
+   * Only for a quota, which has no other field. Without bytes, the member's quota is taken back.
+   */
+  uint64_t quota_member;
+  uint64_t quota_bytes;
   Raft__Storage__V1__KeyValueCommand__ExpectationCase expectation_case;
   union {
     ProtobufCBinaryData expected_value;
@@ -82,7 +88,7 @@ struct  Raft__Storage__V1__KeyValueCommand
 };
 #define RAFT__STORAGE__V1__KEY_VALUE_COMMAND__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__storage__v1__key_value_command__descriptor) \
-    , RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_UNSPECIFIED, {0,NULL}, {0,NULL}, {0,NULL}, 0, 0, 0, RAFT__STORAGE__V1__KEY_VALUE_COMMAND__EXPECTATION__NOT_SET, {0} }
+    , RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_UNSPECIFIED, {0,NULL}, {0,NULL}, {0,NULL}, 0, 0, 0, 0, 0, RAFT__STORAGE__V1__KEY_VALUE_COMMAND__EXPECTATION__NOT_SET, {0} }
 
 
 /* Raft__Storage__V1__KeyValueCommand methods */

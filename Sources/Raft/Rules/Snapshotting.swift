@@ -68,6 +68,12 @@ enum Snapshotting {
         build(&state, &effects)
         // The log is all that is left of a snapshot that cannot be read.
         if state.snapshots.damaged == nil { purge(&state, held: held, lagging: lagging, &effects) }
+        if state.snapshots.hasLargePredecessor, held == nil, state.snapshots.damaged == nil,
+            let newest = state.snapshots.newest
+        {
+            state.snapshots.hasLargePredecessor = false
+            effects.add(.pruneSnapshots(endingBefore: newest.last.index))
+        }
     }
 
     private static func build(_ state: inout NodeState, _ effects: inout Effects) {

@@ -10,6 +10,8 @@ struct SnapshotState: Sendable {
     private(set) var purgeable: LogIndex = 0
     /// Whether the purge for `newest` stopped before `purgeable`, at the position of a lagging peer.
     var isPurgedInPart = false
+    /// Whether the snapshot before `newest` is so much larger that its space is worth more than its use as a fallback.
+    var hasLargePredecessor = false
     /// When `newest` was created, or when this process started.
     private(set) var since: Instant
     private(set) var building: SnapshotID?
@@ -82,6 +84,7 @@ struct SnapshotState: Sendable {
             let isNewer = manifest.last.index > newest.last.index
             let isReplacement = damaged == newest.id && manifest.last == newest.last
             guard isNewer || isReplacement else { return }
+            hasLargePredecessor = newest.byteCount / 2 > manifest.byteCount &+ (4 << 20)
         }
         newest = manifest
         purgeable = index

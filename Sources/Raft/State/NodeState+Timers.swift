@@ -13,8 +13,11 @@ extension NodeState {
     }
 
     /// Whether this node waits three times as long before it campaigns, so that others can win first. True if it should
-    /// never lead, if its log has no room for the commands that a leader gets, or if it has stepped down for others.
-    private var delaysElection: Bool { preference == .never || logShortage != nil || standsBack }
+    /// never lead, if its log has no room for the commands that a leader gets, if it has stepped down for others, or if it
+    /// rebuilds its state.
+    private var delaysElection: Bool { preference == .never || logShortage != nil || standsBack || isRebuilding }
+
+    var isRebuilding: Bool { lastApplied < min(settings.leadsAfterApplying, log.last.index) }
 
     /// Restarts the wait for a leader. With derived timers it ends in the first third of their range: candidates that begin
     /// together agree on one of them, and only their later rounds need the whole range.

@@ -142,7 +142,7 @@ final class ChaosCluster: Sendable {
     /// Simulates a power cut for a node that was killed: reverts the unsynced writes in its files, and changes its boot
     /// id.
     ///
-    /// The key-value state is written through a memory map, which the library cannot observe. So unless it was closed
+    /// The index of the state is written through a memory map, which the library cannot observe. So unless it was closed
     /// cleanly, its beginning is overwritten with garbage.
     ///
     /// - Parameters: the same as for ``UnsyncedJournal/cutPower(keptShare:random:)``.
@@ -153,12 +153,12 @@ final class ChaosCluster: Sendable {
             ? try UnsyncedJournal(journal(id)).cutPower(keptShare: keptShare, random: &random) : .init()
         try writeBootID(id)
         let state = layout.data(id) + "/state"
-        let mark = (try? String(contentsOfFile: state + "/mark", encoding: .utf8)) ?? ""
-        let file = mark.contains(" clean ") ? -1 : open(state + "/data.mdb", O_WRONLY | O_CLOEXEC)
+        let mark = (try? String(contentsOfFile: state + "/index.mark", encoding: .utf8)) ?? ""
+        let file = mark.contains(" clean ") ? -1 : open(state + "/index.mdb", O_WRONLY | O_CLOEXEC)
         if file >= 0 {
             defer { Glibc.close(file) }
             if let problem = Console.write(file, [UInt8](repeating: 0xA5, count: 1 << 16)) {
-                throw Failure.system("write", state + "/data.mdb", problem)
+                throw Failure.system("write", state + "/index.mdb", problem)
             }
         }
         return loss

@@ -30,6 +30,58 @@ struct Serve: AsyncParsableCommand {
             logger.warning("\(warning)")
         }
         let signals = Signals([.terminate, .interrupt, .hangUp], endOfInput: options.stopOnEOF)
+        let running = Locked<(service: NodeService?, isStopping: Bool)>((nil, false))
+        let stopping = Task {
+            for await signal in signals.events {
+                let service = running.withLock { running in
+                    if signal != .hangUp { running.isStopping = true }
+                    return running.service
+                }
+                guard signal != .hangUp else {
+                    service?.reloadCertificates("SIGHUP")
+                    service?.reopenTraces()
+                    continue
+                }
+                logger.notice("stopping: \(signal)")
+                signals.leaveIfRepeated()
+                Task { await service?.stop() }
+            }
+        }
+        defer { stopping.cancel() }
+        var rebuilds: [ContinuousClock.Instant] = []
+        while true {
+            let service = try await Self.start(configuration, logger)
+            let isStopping = running.withLock { running in
+                running.service = service
+                return running.isStopping
+            }
+            if isStopping { await service.stop() }
+            // After five seconds the node has usually connected to the others, and its start is complete.
+            let tidying = Task {
+                guard (try? await Task.sleep(for: .seconds(5))) != nil else { return }
+                StartMemory.release()
+            }
+            let reason = await service.untilEnded()
+            tidying.cancel()
+            running.withLock { $0.service = nil }
+            guard let reason else { return logger.notice("stopped") }
+            rebuilds = rebuilds.filter { $0.duration(to: .now) < .seconds(3600) } + [.now]
+            guard service.hasDamagedState, !running.withLock({ $0.isStopping }) else {
+                throw Failure(.refused, "node \(configuration.id) stopped: \(reason.message)")
+            }
+            guard rebuilds.count <= Self.maximumRebuildCount else {
+                throw Failure(
+                    .refused,
+                    "node \(configuration.id) stopped: its state was damaged \(rebuilds.count) times within an hour; replace its disk or its memory"
+                )
+            }
+            logger.notice("starting again, to rebuild the key-value state")
+        }
+    }
+
+    private static let maximumRebuildCount = 3
+
+    private static func start(_ configuration: ServerConfiguration, _ logger: Logger) async throws -> NodeService {
         let service: NodeService
         do {
             service = try await NodeService.start(configuration, logger: logger)
@@ -45,28 +97,7 @@ struct Serve: AsyncParsableCommand {
         if let endpoint = configuration.metrics, let port = service.metricsPort {
             logger.notice("metrics at https://\(Self.place(endpoint, port))/metrics")
         }
-        let stopping = Task {
-            for await signal in signals.events {
-                guard signal != .hangUp else {
-                    service.reloadCertificates("SIGHUP")
-                    service.reopenTraces()
-                    continue
-                }
-                logger.notice("stopping: \(signal)")
-                signals.leaveIfRepeated()
-                Task { await service.stop() }
-            }
-        }
-        // After five seconds the node has usually connected to the others, and its start is complete.
-        let tidying = Task {
-            guard (try? await Task.sleep(for: .seconds(5))) != nil else { return }
-            StartMemory.release()
-        }
-        let reason = await service.untilEnded()
-        tidying.cancel()
-        stopping.cancel()
-        if let reason { throw Failure(.refused, "node \(configuration.id) stopped: \(reason.message)") }
-        logger.notice("stopped")
+        return service
     }
 
     /// The first log line: the node's address and its timeouts, which help when nodes do not find each other.

@@ -176,6 +176,11 @@ extension ServeOptions {
                 "Keep changes for at most this long, such as 12h or 7d. Default: no limit by age.  [RAFT_HISTORY_AGE]",
                 valueName: "time"))
         var historyAge: String?
+        @Option(
+            help: ArgumentHelp(
+                "Refuse writes that enlarge the keys and values beyond this size, such as 8GiB. The lowest of all members applies. Default: an eighth of the disk.  [RAFT_QUOTA]",
+                valueName: "size"))
+        var quota: String?
     }
 
     struct Limits: ParsableArguments {

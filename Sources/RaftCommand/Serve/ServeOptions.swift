@@ -109,6 +109,7 @@ struct ServeOptions: ParsableArguments {
             configuration.history.maximumBytes = count
         }
         if let age = try values.time(storage.historyAge, "--history-age") { configuration.history.maximumAge = age }
+        configuration.quota = try values.size(storage.quota, "--quota", minimumMiB: 1)
         configuration.maximumSnapshotBytesPerSecond = try values.integer(
             storage.snapshotRate, "--snapshot-rate", ServerConfiguration.snapshotRates, unit: " bytes a second")
         if let count = try values.integer(storage.maxSnapshotBytes, "--max-snapshot-bytes", 1...Int.max, unit: " bytes")

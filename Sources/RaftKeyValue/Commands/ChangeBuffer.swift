@@ -8,6 +8,8 @@ final class ChangeBuffer {
     @exclusivity(unchecked) private(set) var changes = RowBuffer()
     /// The replaced states, as encoded by ``RaftKeyValueModel/PreviousEntry``, at the positions of the changes.
     @exclusivity(unchecked) private(set) var previous = RowBuffer()
+    /// The records of current keys that are no change: restored, reverted or moved ones.
+    @exclusivity(unchecked) var moved = RowBuffer()
     /// The number of replaced states that were written to the history early, and are no longer in ``previous``.
     @exclusivity(unchecked) private(set) var spilledPreviousCount = 0
     /// Whether some changes were written early, too.
@@ -26,6 +28,22 @@ final class ChangeBuffer {
         fileprivate let changes, previous: RowBuffer.Mark
     }
 
+    subscript(kind: RecordFiles.Kind) -> RowBuffer {
+        switch kind {
+        case .changes: changes
+        case .previous: previous
+        case .moved: moved
+        }
+    }
+
+    func noteWritten(_ kind: RecordFiles.Kind) {
+        switch kind {
+        case .changes: changes.writtenCount = changes.bytes.count
+        case .previous: previous.writtenCount = previous.bytes.count
+        case .moved: moved.writtenCount = moved.bytes.count
+        }
+    }
+
     var mark: Mark { Mark(changes: changes.mark, previous: previous.mark) }
 
     /// Removes everything that was added after `mark`.
@@ -37,6 +55,7 @@ final class ChangeBuffer {
     func removeAll() {
         changes.removeAll()
         previous.removeAll()
+        if moved.count > 0 { moved.removeAll() }
         spilledPreviousCount = 0
         hasSpilledChanges = false
         if !leases.isEmpty { leases = [] }
@@ -48,11 +67,11 @@ final class ChangeBuffer {
     func spill(to writer: StateWriter) throws -> Bool {
         let hasManyChanges = changes.bytes.count > Self.maximumChangeBytes
         guard hasManyChanges || previous.bytes.count > Self.maximumPreviousBytes else { return false }
-        try PositionRows(transaction: writer.transaction, database: writer.databases.previous).append(previous)
+        try writer.appendRows(.previous)
         spilledPreviousCount += previous.count
         previous.removeAll()
         guard hasManyChanges else { return true }
-        try PositionRows(transaction: writer.transaction, database: writer.databases.history).append(changes)
+        try writer.appendRows(.changes)
         hasSpilledChanges = true
         changes.removeAll()
         return true
@@ -70,10 +89,12 @@ final class ChangeBuffer {
     /// Adds a change of a key.
     ///
     /// - Parameter set: the new state of the key, with lease 0 for none; nil if it was deleted.
+    /// - Returns: its place in ``changes``.
+    @discardableResult
     func append(
         _ position: ChangePosition, _ key: [UInt8],
         _ set: (value: [UInt8], created: UInt64, version: UInt64, lease: UInt64)?
-    ) {
+    ) -> Range<Int> {
         changes.append(position) { KeyChange.encode(position, key, set, into: &$0) }
     }
 

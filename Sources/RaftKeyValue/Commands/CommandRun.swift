@@ -5,10 +5,7 @@ internal import RaftKeyValueModel
 struct CommandRun {
     let writer: StateWriter
     let revision: UInt64
-    let changes: ChangeBuffer
     private var changeCount: UInt32 = 0
-    /// The last revision whose history is deleted.
-    private(set) var compacted: UInt64
     /// The changed keys with their previous state, to revert a transaction that is refused halfway; nil if the
     /// transaction cannot be refused, or if a part of it is in the history already.
     private var undo: [(key: [UInt8], before: KeyValue?)]?
@@ -37,18 +34,18 @@ struct CommandRun {
         let reason: String
     }
 
-    /// - Parameter changes: collects the command's changes for the history.
-    init(_ writer: StateWriter, revision: UInt64, _ changes: ChangeBuffer, compacted: UInt64) {
+    init(_ writer: StateWriter, revision: UInt64) {
         self.writer = writer
         self.revision = revision
-        self.changes = changes
-        self.compacted = compacted
     }
+
+    var changes: ChangeBuffer { writer.changes }
 
     mutating func apply(_ command: KeyValueCommand) throws -> KeyValueOutput {
         if let refusal = KeyValueLimits.refusal(command) { return .refused(refusal) }
         switch command {
         case .put(let key, let value):
+            if try exceedsQuota(key, value) { return .refused(quotaRefusal) }
             return .done(revision: revision, previous: try put(key, value)?.revision)
         case .delete(let key):
             guard let before = try writer.reader.get(key, { $0.head }) else { return .unchanged(current: nil) }
@@ -57,6 +54,7 @@ struct CommandRun {
         case .compareAndSwap(let key, let expectation, let value):
             let found = try writer.reader.get(key) { (isExpected: expectation.holds($0), revision: $0.revision) }
             guard found?.isExpected ?? (expectation == .absent) else { return .unchanged(current: found?.revision) }
+            if try exceedsQuota(key, value) { return .refused(quotaRefusal) }
             try put(key, value)
             return .done(revision: revision, previous: found?.revision)
         case .transaction(let transaction):
@@ -64,12 +62,10 @@ struct CommandRun {
         case .compact(let through):
             // Only earlier revisions can be compacted.
             let through = min(through, revision - 1)
-            if through > compacted {
-                compacted = through
-                try writer.compact(through: through)
-            }
-            return .compacted(through: compacted)
+            writer.head.compacted = max(writer.head.compacted, through)
+            return .compacted(through: writer.head.compacted)
         case .grant(let milliseconds):
+            if writer.head.isFull { return .refused(quotaRefusal) }
             let id = try writer.leaseReader.free(revision)
             try writer.grant(id, milliseconds: milliseconds)
             changes.leases.append((id, false))
@@ -85,14 +81,20 @@ struct CommandRun {
         }
     }
 
+    /// Whether a put would enlarge a state that has reached its quota.
+    private func exceedsQuota(_ key: [UInt8], _ value: [UInt8]) throws -> Bool {
+        try writer.head.isFull && writer.reader.get(key) { $0.value.count < value.count } ?? true
+    }
+
+    private var quotaRefusal: String { RefusalReason.noSpace(quota: UInt64(writer.head.quota ?? 0)).encoded }
+
     /// Deletes an existing key.
     ///
     /// - Parameter lease: the key's lease; 0 for none.
     private mutating func remove(_ key: [UInt8], of lease: UInt64) throws {
         let position = nextPosition()
         if lease != 0 { try writer.detach(key, from: lease) }
-        try writer.delete(key) { [changes] in changes.append(position, key, replaced: $0) }
-        changes.append(position, key, nil)
+        try writer.delete(key, at: position)
         if try changes.spill(to: writer) { undo = nil }
     }
 
@@ -105,18 +107,15 @@ struct CommandRun {
     @discardableResult
     private mutating func put(_ key: [UInt8], _ value: [UInt8], lease: UInt64? = nil) throws -> KeyHead? {
         let position = nextPosition()
-        let (before, now) = try writer.put(key, value) { [revision] before in
+        let (before, now) = try writer.put(key, value, at: position) { [revision] before in
             KeyHead(
                 revision: revision, created: before?.created ?? revision, version: (before?.version ?? 0) + 1,
                 lease: lease ?? 0)
-        } replacing: { [changes] in
-            changes.append(position, key, replaced: $0)
         }
         if (before?.lease ?? 0) != now.lease {
             if let before, before.lease != 0 { try writer.detach(key, from: before.lease) }
             if let lease { try writer.attach(key, to: lease) }
         }
-        changes.append(position, key, (value, now.created, now.version, now.lease))
         if try changes.spill(to: writer) { undo = nil }
         return before
     }
@@ -124,6 +123,7 @@ struct CommandRun {
     // MARK: Transactions
 
     private mutating func apply(_ transaction: KeyValueTransaction) throws -> KeyValueOutput {
+        if let quota = transaction.quota { try writer.set(quota) }
         limitsDeletions = !transaction.isUnbounded
         if let nested = transaction.nested { return try apply(nested) }
         let succeeded = try transaction.holds(writer.reader)
@@ -142,10 +142,15 @@ struct CommandRun {
     mutating func revertible(
         mayBeRefused: Bool, _ body: (inout CommandRun) throws -> TransactionResult
     ) throws -> KeyValueOutput {
-        undo = mayBeRefused ? [] : nil
+        let (isFull, byteCount) = (writer.head.isFull, writer.head.sum.byteCount)
+        undo = mayBeRefused || isFull ? [] : nil
         limitsReplacedBytes = mayBeRefused && limitsDeletions
         let mark = changes.mark
-        do { return .transaction(try body(&self)) } catch let refusal as Refusal {
+        do {
+            let result = try body(&self)
+            guard !isFull || writer.head.sum.byteCount <= byteCount else { throw Refusal(reason: quotaRefusal) }
+            return .transaction(result)
+        } catch let refusal as Refusal {
             guard let undo else { throw LateRefusal(revision: revision, reason: refusal.reason) }
             for (key, before) in undo.reversed() { try restore(key, before) }
             for lease in granted { try writer.end(lease) }
@@ -161,7 +166,7 @@ struct CommandRun {
             if now != 0 { try writer.detach(key, from: now) }
             if let lease = before?.lease { try writer.attach(key, to: lease) }
         }
-        if let before { try writer.put(before) } else { try writer.delete(key) }
+        if let before { try writer.put(before) } else { try writer.delete(key, at: nil) }
     }
 
     mutating func perform(_ operation: KeyValueTransaction.Operation) throws -> OperationResult {

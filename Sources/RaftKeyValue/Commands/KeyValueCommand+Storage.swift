@@ -23,6 +23,12 @@ extension KeyValueCommand: ReplicatedCommand {
                 Self.pack(&message, into: &bytes)
             }
         case .transaction(let transaction):
+            if let quota = transaction.quota {
+                message.kind = RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_QUOTA
+                message.quota_member = quota.member
+                message.quota_bytes = quota.byteCount
+                return Self.pack(&message, into: &bytes)
+            }
             message.kind = RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_TRANSACTION
             var packed: [UInt8] = []
             transaction.encode(into: &packed)
@@ -137,10 +143,11 @@ extension KeyValueCommand: ReplicatedCommand {
             expectation == RAFT__STORAGE__V1__KEY_VALUE_COMMAND__EXPECTATION__NOT_SET && message.key.len == 0
             && message.value.len == 0
         // Fields that are valid for one kind only. A bit set, not an array, to avoid an allocation for every command.
-        let (transaction, compaction, grant, revocation) = (1, 2, 4, 8)
+        let (transaction, compaction, grant, revocation, quota) = (1, 2, 4, 8, 16)
         let others =
             (message.transaction.len > 0 ? transaction : 0) | (message.compact_through > 0 ? compaction : 0)
             | (message.lease_milliseconds > 0 ? grant : 0) | (message.lease > 0 ? revocation : 0)
+            | (message.quota_member | message.quota_bytes > 0 ? quota : 0)
         func isOnly(_ field: Int) -> Bool { isBare && others & ~field == 0 }
         switch message.kind {
         case RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_GRANT where isOnly(grant):
@@ -155,6 +162,9 @@ extension KeyValueCommand: ReplicatedCommand {
             return
         case RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_COMPACT where isOnly(compaction):
             self = .compact(through: message.compact_through)
+            return
+        case RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_QUOTA where isOnly(quota):
+            self = .setting(MemberQuota(member: message.quota_member, byteCount: message.quota_bytes))
             return
         default: break
         }

@@ -21,13 +21,24 @@ public enum KeyValueCommand: Hashable, Sendable {
     case revoke(lease: UInt64)
 
     /// The newest version of these commands and their state. 1 adds nested transactions, 2 adds snapshots that do not
-    /// repeat the values of their history, 3 adds transactions that delete and replace any amount of data.
+    /// repeat the values of their history, 3 adds transactions that delete and replace any amount of data, and
+    /// quotas.
     package static let newestVersion: UInt32 = 3
     /// The first version with unbounded transactions.
     package static let versionOfUnbounded: UInt32 = 3
+    /// The first version with ``setting(_:)``.
+    package static let versionOfQuotas: UInt32 = 3
+
+    /// Records the quota of a member.
+    package static func setting(_ quota: MemberQuota) -> KeyValueCommand {
+        var transaction = KeyValueTransaction()
+        transaction.quota = quota
+        return .transaction(transaction)
+    }
 
     public var requiredVersion: UInt32 {
         guard case .transaction(let transaction) = self else { return 0 }
+        if transaction.quota != nil { return Self.versionOfQuotas }
         return transaction.isUnbounded ? Self.versionOfUnbounded : transaction.nested == nil ? 0 : 1
     }
 

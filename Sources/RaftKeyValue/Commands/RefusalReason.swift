@@ -10,6 +10,8 @@ package enum RefusalReason: Hashable, Sendable {
     case keyAbsent
     /// A transaction changes a key twice.
     case duplicateKey(Duplicate)
+    /// The state has reached its quota, and the command would enlarge it.
+    case noSpace(quota: UInt64)
 
     package enum Duplicate: String, CaseIterable, Sendable {
         case puts = "two puts"
@@ -24,6 +26,7 @@ package enum RefusalReason: Hashable, Sendable {
         case .leaseExists: "leaseExists"
         case .keyAbsent: "keyAbsent"
         case .duplicateKey: "duplicateKey"
+        case .noSpace: "noSpace"
         }
     }
 
@@ -34,13 +37,17 @@ package enum RefusalReason: Hashable, Sendable {
         case .leaseExists(let id): "there already is a lease \(id); choose another id"
         case .keyAbsent: "a key to update does not exist; set it with a value and without keeping its lease"
         case .duplicateKey(let kind): "\(kind.rawValue) of one key in one list of a transaction; leave one of them out"
+        case .noSpace(let quota):
+            "the keys and values have reached the quota of \(quota) bytes; delete keys, or give every member a larger disk or --quota"
         }
     }
 
     /// Nil unless the text is exactly what a reason is encoded to.
     package init?(decoding text: String) {
         let id = UInt64(text.drop { !$0.isNumber }.prefix(while: \.isNumber)) ?? 0
-        let all = [.noLease(id), .leaseExists(id), .keyAbsent] + Duplicate.allCases.map(Self.duplicateKey)
+        let all =
+            [.noLease(id), .leaseExists(id), .keyAbsent, .noSpace(quota: id)]
+            + Duplicate.allCases.map(Self.duplicateKey)
         guard let reason = all.first(where: { $0.encoded == text }) else { return nil }
         self = reason
     }

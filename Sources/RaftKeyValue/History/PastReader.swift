@@ -1,4 +1,3 @@
-internal import CLMDB
 internal import Raft
 internal import RaftKeyValueModel
 
@@ -7,56 +6,57 @@ internal import RaftKeyValueModel
 /// The state of a key at that revision is what the first later change has replaced. Without such a change, it is the
 /// current state.
 struct PastReader {
-    let transaction: OpaquePointer
-    let databases: Databases
+    let transaction: Transaction
     let revision: UInt64
     /// Whether so little has changed since the revision that looking at all of it costs less than the index.
     let isRecent: Bool
     let budget: ReadBudget?
 
-    /// Calls `body` with each key of a range, in order, until it returns false.
+    /// See ``ValueReader/forEach(in:countsRest:_:)``.
     func forEach(
-        in range: KeyRange, _ body: (_ key: UnsafeRawBufferPointer, _ stored: StoredValue) throws -> Bool
-    ) throws {
-        let runs = PreviousRuns(transaction: transaction, databases: databases)
+        in range: KeyRange, countsRest: Bool, _ body: (_ key: Bytes, _ stored: StoredValue) throws -> Bool
+    ) throws -> Int {
+        var restCount = 0
+        let runs = PreviousRuns(transaction: transaction)
         // In order of time: the first one that has a key has its first change.
         let replaced: [any ReplacedKeys] =
             try (isRecent ? [] : runs.cursors(after: revision, from: range.from))
             + [RecentlyReplaced(runs, after: revision, isRecent: isRecent, in: range, budget)]
-        let current = try KeyCursor(transaction, databases, from: range.from)
-        let previous = PositionRows(transaction: transaction, database: databases.previous)
-        var currentKey = current.key.map { Array($0) }
+        let current = try KeyCursor(transaction, from: range.from)
+        let previous = transaction.previous
+        var currentKey = current.current.map { Array($0.key) }
         while true {
             var least = currentKey
             for keys in replaced {
                 guard let key = keys.key else { continue }
                 if least.map({ key.lexicographicallyPrecedes($0) }) ?? true { least = key }
             }
-            guard let key = least, range.upTo.map({ key.lexicographicallyPrecedes($0) }) ?? true else { return }
+            guard let key = least, range.upTo.map({ key.lexicographicallyPrecedes($0) }) ?? true else {
+                return restCount
+            }
             try budget?.charge(ReadBudget.visitBytes + key.count)
             var change: ChangePosition?
             for keys in replaced where keys.key == key {
                 if change == nil { change = keys.position }
                 try keys.next()
             }
-            var isWanted = true
             func show(_ stored: StoredValue) throws {
                 // Otherwise the key was created, or created again, after the revision.
                 guard stored.revision <= revision else { return }
-                try budget?.charge(stored.value.count)
-                isWanted = try key.withUnsafeBytes { try body($0, stored) }
+                try budget?.charge(restCount > 0 ? 0 : stored.value.count)
+                if try restCount > 0 || !key.withUnsafeBytes({ try body($0, stored) }) { restCount += 1 }
             }
             if let change {
                 guard try previous.replaced(at: change, show) != nil else {
                     throw RaftError(.corrupt, "key-value state: the state before change \(change) is missing")
                 }
-            } else if currentKey == key {
-                try show(StoredValue(current.data))
+            } else if currentKey == key, let location = current.current?.location {
+                try show(transaction.source.value(at: location))
             }
-            guard isWanted else { return }
+            guard restCount == 0 || countsRest else { return 0 }
             if currentKey == key {
                 try current.next()
-                currentKey = current.key.map { Array($0) }
+                currentKey = current.current.map { Array($0.key) }
             }
         }
     }

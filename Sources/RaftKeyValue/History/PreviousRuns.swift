@@ -13,15 +13,15 @@ internal import RaftKeyValueModel
 ///
 ///     u32 size of the rest of the key · the rest · u32 count of positions · each: u64 revision · u32 ordinal
 struct PreviousRuns {
-    let transaction: OpaquePointer
-    let databases: Databases
+    let transaction: Transaction
 
     /// The usual number of entries in a run. One revision is never in two runs, so a run can have more.
     static let usualCount = 4096
     /// The number of bytes of a key in the key of its row.
     private static let prefixBytes = KeyValueLimits.maximumKeyBytes - 8
 
-    private var previous: PositionRows { PositionRows(transaction: transaction, database: databases.previous) }
+    private var previous: PositionRows { transaction.previous }
+    private var table: Table { transaction.table(transaction.databases.previousRuns) }
 
     /// A key, and the position of a change that has replaced its state.
     struct Entry {
@@ -49,9 +49,6 @@ struct PreviousRuns {
         guard entries.count >= runCount, let end = entries.last?.position.revision else { return entries.count }
         let count = entries.count
         entries.sort(by: <)
-        var cursor: OpaquePointer?
-        try Environment.check(mdb_cursor_open(transaction, databases.previousRuns, &cursor), "open a cursor")
-        defer { mdb_cursor_close(cursor) }
         var rest = entries[...]
         while let first = rest.first {
             let prefix = first.key.prefix(Self.prefixBytes)
@@ -66,27 +63,15 @@ struct PreviousRuns {
                     row.put(position.ordinal)
                 }
             }
-            try Self.bound(end, first.key).withUnsafeBytes { key in
-                try row.withUnsafeBytes { row in
-                    var key = MDB_val(key)
-                    var data = MDB_val(row)
-                    try Environment.check(
-                        mdb_cursor_put(cursor, &key, &data, UInt32(MDB_APPEND)), "write the index of the past")
-                }
-            }
+            try table.put(Self.bound(end, first.key), row, isLast: true)
         }
         return count
     }
 
     /// Removes the runs that contain only positions up to and including `revision`.
     func removeAll(through revision: UInt64) throws {
-        var cursor: OpaquePointer?
-        try Environment.check(mdb_cursor_open(transaction, databases.previousRuns, &cursor), "open a cursor")
-        defer { mdb_cursor_close(cursor) }
-        var key = MDB_val()
-        var data = MDB_val()
-        while mdb_cursor_get(cursor, &key, &data, MDB_FIRST) == 0, try Self.end(key) <= revision {
-            try Environment.check(mdb_cursor_del(cursor, 0), "shorten the index of the past")
+        try table.withCursor { cursor in
+            while let row = try cursor.move(MDB_FIRST), Self.end(row.key) <= revision { try cursor.delete() }
         }
     }
 
@@ -109,15 +94,7 @@ struct PreviousRuns {
 
     /// The last revision in the index; 0 if it is empty.
     private func lastEnd() throws -> UInt64 {
-        var cursor: OpaquePointer?
-        try Environment.check(mdb_cursor_open(transaction, databases.previousRuns, &cursor), "open a cursor")
-        defer { mdb_cursor_close(cursor) }
-        var key = MDB_val()
-        var data = MDB_val()
-        let code = mdb_cursor_get(cursor, &key, &data, MDB_LAST)
-        if code == MDB_NOTFOUND { return 0 }
-        try Environment.check(code, "read the index of the past")
-        return try Self.end(key)
+        try table.withCursor { try $0.move(MDB_LAST).map { Self.end($0.key) } } ?? 0
     }
 
     /// Creates a cursor for each run that has positions after `revision`, in order of the positions.
@@ -125,7 +102,7 @@ struct PreviousRuns {
         var cursors: [RunCursor] = []
         var next = revision
         while let cursor = try RunCursor(
-            transaction, databases.previousRuns, after: revision, firstEnd: next, from: key)
+            table, after: revision, firstEnd: next, from: key)
         {
             cursors.append(cursor)
             next = cursor.end
@@ -134,15 +111,10 @@ struct PreviousRuns {
     }
 
     fileprivate static func bound(_ end: UInt64, _ key: [UInt8]) -> [UInt8] {
-        withUnsafeBytes(of: end.bigEndian) { Array($0) } + key.prefix(prefixBytes)
+        end.bigEndianBytes + key.prefix(prefixBytes)
     }
 
-    fileprivate static func end(_ key: MDB_val) throws -> UInt64 {
-        guard key.mv_size >= 8 else {
-            throw RaftError(.corrupt, "key-value state: a key in the index of the past has \(key.mv_size) bytes")
-        }
-        return UInt64(bigEndian: key.mv_data.loadUnaligned(as: UInt64.self))
-    }
+    fileprivate static func end(_ key: Bytes) -> UInt64 { UInt64(bigEndian: key.loadUnaligned(as: UInt64.self)) }
 }
 
 /// Keys in order, each with the first change after some revision that has replaced its state.
@@ -159,7 +131,7 @@ final class RunCursor: ReplacedKeys {
     /// The last revision of the run.
     private(set) var end: UInt64 = 0
     private let revision: UInt64
-    private let cursor: OpaquePointer?
+    private let cursor: Table.Cursor
     /// The part of the current row that has not been read yet, and the first bytes of its keys.
     private var row: ByteReader
     private var prefix: [UInt8] = []
@@ -170,43 +142,26 @@ final class RunCursor: ReplacedKeys {
     /// nil if there is no such run.
     ///
     /// - Parameter revision: only changes after this one count.
-    fileprivate init?(
-        _ transaction: OpaquePointer, _ database: MDB_dbi, after revision: UInt64, firstEnd: UInt64, from: [UInt8]
-    ) throws {
-        var cursor: OpaquePointer?
-        try Environment.check(mdb_cursor_open(transaction, database, &cursor), "open a cursor")
-        self.cursor = cursor
+    fileprivate init?(_ table: Table, after revision: UInt64, firstEnd: UInt64, from: [UInt8]) throws {
+        cursor = try table.openCursor()
         self.revision = revision
         row = ByteReader([], of: "the index of the past")
         let next = firstEnd.addingReportingOverflow(1)
-        guard !next.overflow, let found = try Self.seek(cursor, PreviousRuns.bound(next.partialValue, [])) else {
+        guard !next.overflow, let found = try cursor.seek(PreviousRuns.bound(next.partialValue, [])) else {
             return nil
         }
-        end = try PreviousRuns.end(found.key)
-        if let first = try Self.seek(cursor, PreviousRuns.bound(end, from)) { try take(first) }
+        end = PreviousRuns.end(found.key)
+        if let first = try cursor.seek(PreviousRuns.bound(end, from)) { take(first) }
         repeat { try self.next() } while key.map { $0.lexicographicallyPrecedes(from) } ?? false
     }
 
-    deinit { mdb_cursor_close(cursor) }
-
-    private static func seek(
-        _ cursor: OpaquePointer?, _ bound: [UInt8]
-    ) throws -> (key: MDB_val, data: MDB_val)? {
-        try bound.withUnsafeBytes { bound in
-            var key = MDB_val(bound)
-            var data = MDB_val()
-            let code = mdb_cursor_get(cursor, &key, &data, MDB_SET_RANGE)
-            if code == MDB_NOTFOUND { return nil }
-            try Environment.check(code, "read the index of the past")
-            return (key, data)
-        }
-    }
+    deinit { cursor.close() }
 
     /// Begins with a row, unless it belongs to another run.
-    private func take(_ found: (key: MDB_val, data: MDB_val)) throws {
-        guard try PreviousRuns.end(found.key) == end else { return }
-        prefix = Array(UnsafeRawBufferPointer(found.key).dropFirst(8))
-        row = ByteReader(Array(UnsafeRawBufferPointer(found.data))[...], of: "the index of the past")
+    private func take(_ found: Table.Row) {
+        guard PreviousRuns.end(found.key) == end else { return }
+        prefix = Array(found.key.dropFirst(8))
+        row = ByteReader(Array(found.value)[...], of: "the index of the past")
     }
 
     func next() throws {
@@ -229,11 +184,8 @@ final class RunCursor: ReplacedKeys {
             key = nil
             guard !prefix.isEmpty else { return }
             prefix = []
-            var found = (key: MDB_val(), data: MDB_val())
-            let code = mdb_cursor_get(cursor, &found.key, &found.data, MDB_NEXT)
-            if code == MDB_NOTFOUND { return }
-            try Environment.check(code, "read the index of the past")
-            try take(found)
+            guard let found = try cursor.move(MDB_NEXT) else { return }
+            take(found)
         }
     }
 }

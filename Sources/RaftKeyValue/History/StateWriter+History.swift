@@ -1,49 +1,36 @@
-internal import CLMDB
 internal import Raft
 internal import RaftKeyValueModel
 
 extension StateWriter {
-    var previousRuns: PreviousRuns { PreviousRuns(transaction: transaction, databases: databases) }
+    var previousRuns: PreviousRuns { PreviousRuns(transaction: transaction) }
 
-    /// Appends the changes of a batch, and the states that they have replaced.
-    func append(_ changes: ChangeBuffer) throws {
-        try PositionRows(transaction: transaction, database: databases.history).append(changes.changes)
-        try PositionRows(transaction: transaction, database: databases.previous).append(changes.previous)
+    /// Appends the buffered changes to the history, or the states that they have replaced.
+    func appendRows(_ kind: RecordFiles.Kind) throws {
+        guard let start = try files.append(kind) else { return }
+        try (kind == .changes ? transaction.changes : transaction.previous).append(changes[kind], at: start)
+        head.historyBytes += changes[kind].bytes.count
     }
 
-    /// Stores the last deleted revision, and deletes the history up to it.
-    func compact(through revision: UInt64) throws {
-        try Environment.compactedKey.withUnsafeBytes { bytes in
-            var key = MDB_val(bytes)
-            var data = MDB_val(mv_size: 8, mv_data: nil)
-            try Environment.check(
-                mdb_put(transaction, databases.meta, &key, &data, UInt32(MDB_RESERVE)), "write the position")
-            data.mv_data.storeBytes(of: revision.littleEndian, as: UInt64.self)
-        }
-        for database in [databases.history, databases.previous] {
-            try PositionRows(transaction: transaction, database: database).removeAll(through: revision)
-        }
+    /// Deletes the rows that are compacted. Call it after the buffered rows were appended, which may be among them.
+    func removeCompactedRows() throws {
+        let revision = head.compacted
+        head.historyBytes -= try transaction.changes.removeAll(through: revision)
+        head.historyBytes -= try transaction.previous.removeAll(through: revision)
         try previousRuns.removeAll(through: revision)
     }
 }
 
 /// Reads the history in one transaction.
 struct HistoryReader {
-    let transaction: OpaquePointer
-    let databases: Databases
+    let transaction: Transaction
     /// The last revision whose history is deleted.
     let compacted: UInt64
 
-    /// The maximum number of bytes to scan for one piece of a snapshot.
-    static let scanBytes = 4 << 20
-    /// The same for one page of changes, which takes a few milliseconds. Commands wait for it.
+    /// The maximum number of bytes to scan for one page of changes, which takes a few milliseconds. Commands wait for it.
     static let pageScanBytes = 512 << 10
 
-    private var changes: PositionRows { PositionRows(transaction: transaction, database: databases.history) }
-    private var previous: PositionRows { PositionRows(transaction: transaction, database: databases.previous) }
-
-    /// The size of the history on disk.
-    func byteCount() throws -> Int { try changes.byteCount() + previous.byteCount() }
+    private var changes: PositionRows { transaction.changes }
+    private var previous: PositionRows { transaction.previous }
 
     /// Returns the first changes after `position`.
     ///

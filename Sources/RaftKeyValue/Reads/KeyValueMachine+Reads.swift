@@ -9,7 +9,10 @@ extension KeyValueMachine {
     /// - Parameter maximumBytes: how much its reads may visit in all before they throw ``ReadBudget/Exceeded``; nil for no
     ///   limit. Single keys are not counted.
     package func reader(maximumBytes: Int? = nil) throws -> StateReader {
-        var reader = try opened().makeStateReader(current: current, compacted: compacted, recentCount: indexRunCount)
+        let environment = try opened()
+        var reader = StateReader(
+            transaction: try environment.reader(), current: current, compacted: compacted,
+            remembered: environment.head.remembered, recentCount: UInt64(indexRunCount))
         if let maximumBytes {
             budget.leftBytes = maximumBytes
             reader.budget = budget
@@ -108,7 +111,7 @@ extension KeyValueMachine {
         {
             return ChangePage(changes: [], position: max(position, ChangePosition(revision: current)), isComplete: true)
         }
-        return try opened().makeHistoryReader().page(
+        return try reader().history.page(
             after: position, in: range, maximumBytes: maximumBytes, end: ChangePosition(revision: current),
             includesPrevious: includesPrevious)
     }
@@ -120,10 +123,7 @@ extension KeyValueMachine {
     public func leaseMilliseconds(_ id: UInt64) throws -> UInt64? { try reader().leaseMilliseconds(id) }
 
     /// Returns the approximate size of the history on disk, with the states that its changes have replaced.
-    public func historyBytes() throws -> Int { try opened().makeHistoryReader().byteCount() }
-
-    /// Returns the number of bytes that the state has used in its file, including pages that are free again. For tests.
-    package func usedBytes() throws -> Int { try opened().usedBytes() }
+    public func historyBytes() throws -> Int { try opened().head.historyBytes }
 
     /// Executes a transaction that only reads (see ``KeyValueTransaction/isReadOnly``). The result is the same as if it
     /// were applied as a command.

@@ -20,8 +20,6 @@ struct QueryCollector {
     private var byteCount = 0
     private var matchCount = 0
     private var keyCount: UInt64 = 0
-    /// Whether the result is complete, so that only the other keys must be counted.
-    private var isFull = false
 
     /// - Parameters:
     ///   - maximumCount: the maximum number of entries, if the query allows more.
@@ -34,10 +32,9 @@ struct QueryCollector {
 
     /// Adds a key.
     ///
-    /// - Returns: whether more keys are needed.
+    /// - Returns: false if the result is complete without it. Then it is not counted.
     mutating func add(_ key: UnsafeRawBufferPointer, _ stored: StoredValue) -> Bool {
         keyCount += 1
-        guard !isFull else { return true }
         guard query.revisions?.contains(stored.revision) ?? true, query.created?.contains(stored.created) ?? true else {
             return true
         }
@@ -46,8 +43,8 @@ struct QueryCollector {
             // In this order the first matching keys are the result.
             let size = size(of: stored, key.count)
             guard candidates.count < limit, candidates.isEmpty || byteCount + size <= maximumBytes else {
-                isFull = true
-                return query.includesCount
+                keyCount -= 1
+                return false
             }
             byteCount += size
             candidates.append(Candidate(key: Array(key), stored: stored))
@@ -58,6 +55,9 @@ struct QueryCollector {
         if candidates.count >= 2 * limit + 64 { keepFirst() }
         return true
     }
+
+    /// Counts keys that are not added.
+    mutating func count(_ restCount: Int) { keyCount += UInt64(restCount) }
 
     private func size(of stored: StoredValue, _ keyCount: Int) -> Int {
         keyCount + (query.includesValues ? stored.value.count : 0)
@@ -116,7 +116,8 @@ extension KeyQuery {
         maximumBytes: Int
     ) throws -> KeyQueryResult {
         var collector = QueryCollector(self, maximumCount: maximumCount, maximumBytes: maximumBytes)
-        try reader.forEach(in: range) { collector.add($0, $1) }
+        let restCount = try reader.forEach(in: range, countsRest: includesCount) { collector.add($0, $1) }
+        collector.count(restCount)
         return collector.result(at: revision)
     }
 }

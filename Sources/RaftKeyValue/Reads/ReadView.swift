@@ -31,7 +31,7 @@ package final class ReadView: Sendable {
         func end() {
             budget.end()
             open.withLock { open in
-                if let open { mdb_txn_abort(open.reader.transaction) }
+                if let open { mdb_txn_abort(open.reader.transaction.handle) }
                 open = nil
             }
             hasEnded.store(true, ordering: .releasing)

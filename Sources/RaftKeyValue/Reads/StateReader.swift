@@ -5,8 +5,7 @@ package import RaftKeyValueModel
 ///
 /// The public reads of ``KeyValueMachine`` describe the parameters.
 package struct StateReader {
-    var transaction: OpaquePointer
-    let databases: Databases
+    var transaction: Transaction
     /// The last revision that is applied.
     package let current: UInt64
     /// The last revision whose history is deleted.
@@ -18,10 +17,10 @@ package struct StateReader {
     var budget: ReadBudget?
     var orders: CreationOrders?
 
-    var values: ValueReader { ValueReader(transaction: transaction, databases: databases, budget: budget) }
-    var history: HistoryReader { HistoryReader(transaction: transaction, databases: databases, compacted: compacted) }
+    var values: ValueReader { ValueReader(transaction: transaction, budget: budget) }
+    var history: HistoryReader { HistoryReader(transaction: transaction, compacted: compacted) }
     private var leaseReader: LeaseReader {
-        LeaseReader(transaction: transaction, databases: databases, budget: budget)
+        LeaseReader(transaction: transaction, budget: budget)
     }
 
     // MARK: Keys
@@ -47,7 +46,10 @@ package struct StateReader {
                 _ = try values.get(key) { stored in key.withUnsafeBytes { collector.add($0, stored) } }
             }
         } else {
-            try forEach(in: query.range, at: query.revision) { collector.add($0, $1) }
+            let restCount = try forEach(in: query.range, at: query.revision, countsRest: query.includesCount) {
+                collector.add($0, $1)
+            }
+            collector.count(restCount)
         }
         var result = collector.result(at: query.revision ?? current)
         result.current = current
@@ -57,20 +59,25 @@ package struct StateReader {
 
     /// Calls `body` with each key of a range, in order, until it returns false.
     ///
-    /// - Parameter revision: nil for the current one.
+    /// - Parameters:
+    ///   - revision: nil for the current one.
+    ///   - countsRest: whether to count the keys that `body` has not taken.
+    /// - Returns: the number of these keys, with the one for which `body` has returned false; 0 if they are not counted.
     /// - Throws: ``HistoryCompacted`` and ``FutureRevision``.
     package func forEach(
-        in range: KeyRange, at revision: UInt64?,
+        in range: KeyRange, at revision: UInt64?, countsRest: Bool,
         _ body: (_ key: UnsafeRawBufferPointer, _ stored: StoredValue) throws -> Bool
-    ) throws {
-        guard let revision, revision != current else { return try values.forEach(in: range, body) }
+    ) throws -> Int {
+        guard let revision, revision != current else {
+            return try values.forEach(in: range, countsRest: countsRest, body)
+        }
         guard revision < current else { throw FutureRevision(revision: revision, current: current) }
         let first = max(compacted + 1, remembered)
         guard revision >= first else { throw HistoryCompacted(revision: first - 1) }
-        try PastReader(
-            transaction: transaction, databases: databases, revision: revision,
+        return try PastReader(
+            transaction: transaction, revision: revision,
             isRecent: current - revision <= recentCount, budget: budget
-        ).forEach(in: range, body)
+        ).forEach(in: range, countsRest: countsRest, body)
     }
 
     // MARK: Transactions that only read

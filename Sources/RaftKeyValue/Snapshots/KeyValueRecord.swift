@@ -14,6 +14,7 @@ internal import RaftKeyValueModel
 ///     u8 4 · u64 lease · u64 its time in milliseconds
 ///     u8 5 · the same, for a lease whose id a client has chosen
 ///     u8 6 · u32 length of the key · u32 length of the value · u64 revision · key
+///     u8 7 · u64 member · u64 its quota in bytes
 ///
 /// Kind 6 stands for kind 1 if the history has the key's last change, so that the value is not written twice.
 ///
@@ -37,6 +38,7 @@ enum KeyValueRecord {
     case past(KeyValue)
     case compacted(UInt64)
     case lease(UInt64, milliseconds: UInt64, isChosen: Bool)
+    case quota(MemberQuota)
 
     static let header = Array("RAFTKV03".utf8)
     /// The headers of older layouts, whose keys have no created revision and version, or no lease. They are refused,
@@ -62,9 +64,15 @@ enum KeyValueRecord {
         bytes.put(milliseconds)
     }
 
+    static func append(_ quota: MemberQuota, to bytes: inout [UInt8]) {
+        bytes.append(7)
+        bytes.put(quota.member)
+        bytes.put(quota.byteCount)
+    }
+
     /// Appends an encoded change as it is. A snapshot contains the whole history, and decoding and encoding each change
     /// would cost more than applying it did.
-    static func append(change stored: ArraySlice<UInt8>, to bytes: inout [UInt8]) {
+    static func append(change stored: some Collection<UInt8>, to bytes: inout [UInt8]) {
         bytes.append(2)
         bytes.put(UInt32(stored.count))
         bytes.append(contentsOf: stored)
@@ -112,7 +120,9 @@ enum KeyValueRecord {
     }
 
     /// Appends a key with its value.
-    static func append(key: [UInt8], head: KeyHead, _ value: UnsafeRawBufferPointer, to bytes: inout [UInt8]) {
+    static func append(
+        key: some Collection<UInt8>, head: KeyHead, _ value: UnsafeRawBufferPointer, to bytes: inout [UInt8]
+    ) {
         bytes.append(1)
         bytes.put(UInt32(key.count))
         bytes.put(UInt32(value.count))
@@ -125,7 +135,9 @@ enum KeyValueRecord {
     }
 
     /// Appends a key whose last change is in the history.
-    static func append(reference key: [UInt8], revision: UInt64, valueCount: Int, to bytes: inout [UInt8]) {
+    static func append(
+        reference key: some Collection<UInt8>, revision: UInt64, valueCount: Int, to bytes: inout [UInt8]
+    ) {
         bytes.append(6)
         bytes.put(UInt32(key.count))
         bytes.put(UInt32(valueCount))
@@ -222,6 +234,9 @@ enum KeyValueRecord {
             let revision = try rest.take(UInt64.self)
             let key = Array(try rest.take(count: keyCount))
             return (.reference(key, revision: revision, valueCount: valueCount), referenceHeadSize + keyCount)
+        case 7:
+            guard bytes.count >= 17 else { return nil }
+            return (.quota(MemberQuota(member: try rest.take(UInt64.self), byteCount: try rest.take(UInt64.self))), 17)
         default:
             throw RaftError(
                 .corrupt,

@@ -13,16 +13,16 @@ struct RestoredState {
         switch record {
         case .compacted(let revision): compacted = revision
         case .remembered(let revision): remembered = revision
-        case .key, .reference, .change, .past, .lease: break
+        case .key, .reference, .change, .past, .lease, .quota: break
         }
     }
 
-    /// Writes one record. The changes of the history go to `changes`.
+    /// Writes one record.
     ///
     /// The past states come first, and the changes are applied to them again. So the states that each change has
     /// replaced are kept here, too, although the snapshot has only the first one of each key. The current states of the
     /// keys come last. Older versions write them before the history, and no past states: then nothing is applied again.
-    func write(_ record: KeyValueRecord, _ writer: StateWriter, _ changes: ChangeBuffer) throws {
+    func write(_ record: KeyValueRecord, _ writer: StateWriter) throws {
         switch record {
         case .key(let entry):
             try writer.put(entry)
@@ -36,18 +36,14 @@ struct RestoredState {
             if found.head.lease != 0 { try writer.attach(key, to: found.head.lease) }
         case .past(let entry): try writer.put(entry)
         case .change(let change):
-            changes.append(change)
-            guard remembered != nil else { return }
-            let replaced = { changes.append(change.position, change.key, replaced: $0) }
-            if let entry = change.entry {
-                _ = try writer.put(entry.key, entry.value) { _ in
-                    KeyHead(entry)
-                } replacing: {
-                    replaced($0)
-                }
-            } else if try writer.reader.get(change.key, { _ in true }) != nil {
-                try writer.delete(change.key, replacing: replaced)
+            if remembered != nil, let entry = change.entry {
+                try writer.put(entry.key, entry.value, at: change.position) { _ in KeyHead(entry) }
+            } else if remembered != nil, try writer.reader.get(change.key, { _ in true }) != nil {
+                try writer.delete(change.key, at: change.position)
+            } else {
+                writer.changes.append(change)
             }
+        case .quota(let quota): try writer.set(quota)
         case .lease(let id, let milliseconds, let isChosen):
             try writer.grant(id, milliseconds: milliseconds, isChosen: isChosen)
         case .compacted, .remembered: break

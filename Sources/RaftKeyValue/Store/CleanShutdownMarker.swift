@@ -13,6 +13,7 @@ internal import Raft
 ///
 ///     raft-key-value LAYOUT clean MOUNT
 ///     raft-key-value LAYOUT open MOUNT STARTS
+///     raft-key-value LAYOUT damaged MOUNT
 struct CleanShutdownMarker {
     private enum State: Equatable {
         /// The state is in use, or was when the process ended. `starts` counts the starts in a row without a clean
@@ -20,10 +21,13 @@ struct CleanShutdownMarker {
         case open(starts: Int)
         /// The state was synced, and not written afterwards.
         case clean
+        /// A checksum has failed.
+        case damaged
     }
 
     /// The layout of the state's database. A state of another layout is rebuilt.
-    static let layout = "4"
+    static let layout = "5"
+    static let name = "index.mark"
     /// After this many starts without a clean shutdown, the state is discarded, since it may be the cause.
     static let maximumStarts = 2
     /// The constant size of the file. So it can be rewritten on a full disk, and it fits into one sector, which a crash
@@ -35,13 +39,14 @@ struct CleanShutdownMarker {
     /// trusted.
     let mountID: String?
 
-    private var path: String { directory + "/mark" }
+    private var path: String { directory + "/" + Self.name }
 
     /// The reason why the state must not be used; nil if it can be: it is clean, or was left open on this same mount.
     func refusal() -> String? {
         guard let (state, mount) = read() else {
             return "the key-value state was incomplete, or was left open by another version"
         }
+        if state == .damaged { return "the key-value state was damaged" }
         guard case .open(let starts) = state else { return nil }
         guard let mountID, mount == mountID else {
             return "the machine restarted, or the file system was unmounted, before the key-value state was synced"
@@ -52,22 +57,24 @@ struct CleanShutdownMarker {
         return hasLostWrites() ? "some of the key-value state could not be written to the disk" : nil
     }
 
+    var isDamaged: Bool { read()?.0 == .damaged }
+
     private func read() -> (State, mount: Substring)? {
         guard let bytes = try? Self.read(path, maximumBytes: 4096) else { return nil }
         let words = String(decoding: bytes, as: UTF8.self).split(whereSeparator: { $0 == " " || $0 == "\n" })
         guard words.count >= 4, words[0] == "raft-key-value", words[1] == Self.layout else { return nil }
         switch (words[2], words.count) {
         case ("clean", 4): return (.clean, words[3])
+        case ("damaged", 4): return (.damaged, words[3])
         case ("open", 5): return Int(words[4]).map { (.open(starts: $0), words[3]) }
-        // Older versions write no count, and do not identify the mount.
         default: return nil
         }
     }
 
-    /// Whether the kernel has failed to write the file back after the process ended. It reports such an error to the
-    /// next process that opens and syncs the file.
+    /// Whether the kernel has failed to write the index back after the process ended. It reports such an error to the
+    /// next process that opens and syncs the file. Lost records are noticed by their checksums.
     private func hasLostWrites() -> Bool {
-        let file = open(directory + "/data.mdb", O_RDWR | O_CLOEXEC)
+        let file = open(directory + "/" + IndexFile.name, O_RDWR | O_CLOEXEC)
         guard file >= 0 else { return false }
         defer { close(file) }
         return raft_write_back(file, 0, 1) < 0
@@ -82,6 +89,11 @@ struct CleanShutdownMarker {
 
     /// Records that the state is synced. The record is durable when this returns.
     func writeClean() throws(RaftError) { try write("clean \(mountID ?? "unknown")") }
+
+    /// Makes the next start rebuild the state, and tells it why.
+    func writeDamaged() {
+        do { try write("damaged \(mountID ?? "unknown")") } catch { remove() }
+    }
 
     private func write(_ text: String) throws(RaftError) {
         var bytes = Array("raft-key-value \(Self.layout) \(text)\n".utf8)

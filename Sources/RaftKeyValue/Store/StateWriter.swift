@@ -3,137 +3,173 @@ internal import Raft
 internal import RaftKeyValueModel
 
 /// Writes the state in one transaction.
-struct StateWriter {
-    let transaction: OpaquePointer
-    let databases: Databases
+final class StateWriter {
+    let transaction: Transaction
+    let head: StateHead
+    let files: RecordFiles
+    /// Collects what the transaction adds to the files.
+    let changes: ChangeBuffer
     /// A cursor on the values, which ends with the transaction.
-    let cursor: OpaquePointer
-    let sum: StateChecksum
-    /// The first revision whose state can be read, if it is not compacted.
-    let remembered: UInt64
+    private let cursor: Table.Cursor
+
+    init(_ transaction: Transaction, _ head: StateHead, _ files: RecordFiles, _ changes: ChangeBuffer) throws {
+        self.transaction = transaction
+        self.head = head
+        self.files = files
+        self.changes = changes
+        cursor = try transaction.table(transaction.databases.values).openCursor()
+    }
 
     /// Reads the values, including the writes of this transaction.
-    var reader: ValueReader { ValueReader(transaction: transaction, databases: databases) }
-    private var longKeys: LongKeys { LongKeys(transaction: transaction, databases: databases) }
+    var reader: ValueReader { ValueReader(transaction: transaction) }
 
-    /// Sets a key with the given metadata. Does not attach it to its lease.
-    func put(_ entry: KeyValue) throws { _ = try put(entry.key, entry.value) { _ in KeyHead(entry) } }
-
-    /// Sets a key. `head` computes its new metadata from the previous one. Does not attach the key to its lease.
+    /// Sets a key, and adds the change to the history. Does not attach the key to its lease.
     ///
-    /// - Parameter replacing: called with the previous state, if the key exists, before it is overwritten.
+    /// - Parameter makeHead: computes the new metadata from the previous one.
     /// - Returns: the previous metadata, nil if the key was absent, and the new metadata.
+    @discardableResult
     func put(
-        _ key: [UInt8], _ value: [UInt8], _ head: (_ before: KeyHead?) -> KeyHead,
-        replacing: (StoredValue) -> Void = { _ in }
+        _ key: [UInt8], _ value: [UInt8], at position: ChangePosition, _ makeHead: (_ before: KeyHead?) -> KeyHead
     ) throws -> (before: KeyHead?, now: KeyHead) {
-        guard LongKeys.isLong(key) else {
-            return try key.withUnsafeBytes { try put($0, value, at: $0, cursor, replacing, head) }
-        }
-        let place = try longKeys.makePlace(for: key)
-        return try withCursor(databases.longValues) { cursor in
-            try place.withUnsafeBytes { place in
-                try key.withUnsafeBytes { try put($0, value, at: place, cursor, replacing, head) }
-            }
+        try withPlace(of: key) { name, place, cursor in
+            let old = try cursor.find(place).map(Location.init)
+            let before = try old.map { try keepPrevious(key, $0, position) }
+            let now = makeHead(before)
+            let range = changes.append(position, key, (value, now.created, now.version, now.lease))
+            let checksum = value.withUnsafeBytes { StoredValue(head: now, value: $0).checksum }
+            try set(name, at: place, cursor, from: old, to: files.adopt(range, in: .changes, checksum: checksum))
+            return (before, now)
         }
     }
 
-    /// - Parameter place: the key in the database of the cursor.
-    private func put(
-        _ name: UnsafeRawBufferPointer, _ value: [UInt8], at place: UnsafeRawBufferPointer, _ cursor: OpaquePointer,
-        _ replacing: (StoredValue) -> Void, _ head: (_ before: KeyHead?) -> KeyHead
-    ) throws -> (before: KeyHead?, now: KeyHead) {
-        var key = MDB_val(place)
-        var data = MDB_val()
-        // The cursor stays at the key, so the write need not search for it from the root again.
-        let code = mdb_cursor_get(cursor, &key, &data, MDB_SET)
-        var before: KeyHead?
-        if code != MDB_NOTFOUND {
-            try Environment.check(code, "read a key")
-            let stored = try StoredValue(data)
-            before = stored.head
-            sum.subtract(name, data)
-            replacing(stored)
+    /// Sets a key with the given metadata, without a change in the history. Does not attach it to its lease.
+    func put(_ entry: KeyValue) throws {
+        let head = KeyHead(entry)
+        let position = ChangePosition(revision: head.revision, ordinal: 0)
+        let range = changes.moved.append(position) {
+            KeyChange.encode(position, entry.key, (entry.value, head.created, head.version, head.lease), into: &$0)
         }
-        let now = head(before)
-        key = MDB_val(place)
-        data = MDB_val(mv_size: KeyHead.size + value.count, mv_data: nil)
-        try Environment.check(mdb_cursor_put(cursor, &key, &data, UInt32(MDB_RESERVE)), "write a key")
-        now.write(to: data.mv_data)
-        value.withUnsafeBytes { value in
-            guard let base = value.baseAddress else { return }
-            (data.mv_data + KeyHead.size).copyMemory(from: base, byteCount: value.count)
+        let checksum = entry.value.withUnsafeBytes { StoredValue(head: head, value: $0).checksum }
+        let location = try files.adopt(range, in: .moved, checksum: checksum)
+        try withPlace(of: entry.key) { name, place, cursor in
+            try set(name, at: place, cursor, from: cursor.find(place).map(Location.init), to: location)
         }
-        sum.add(name, data)
-        return (before, now)
     }
 
     /// Deletes an existing key.
     ///
-    /// - Parameter replacing: called with the previous state before it is deleted.
-    func delete(_ key: [UInt8], replacing: (StoredValue) -> Void = { _ in }) throws {
-        guard LongKeys.isLong(key) else {
-            return try key.withUnsafeBytes { try delete($0, at: $0, cursor, replacing) }
+    /// - Parameter position: that of the change in the history; nil for no change.
+    func delete(_ key: [UInt8], at position: ChangePosition?) throws {
+        try withPlace(of: key) { name, place, cursor in
+            guard let old = try cursor.find(place).map(Location.init) else {
+                throw transaction.source.alarm.raise("a key to delete is absent")
+            }
+            if let position {
+                _ = try keepPrevious(key, old, position)
+                changes.append(position, key, nil)
+            }
+            head.sum -= StateSum(key: name, at: old)
+            try files.release(old)
+            try cursor.delete()
+            if LongKeys.isLong(key) { try transaction.longKeys.release(Array(place)) }
         }
-        guard let place = try longKeys.place(of: key) else {
-            throw RaftError(.storage, "key-value state: cannot delete a key: it is absent")
+    }
+
+    /// Copies a record to a new file if it is the current state of its key.
+    func move(_ key: Bytes, ifAt location: Location) throws {
+        func move(_ place: Bytes, _ cursor: Table.Cursor) throws {
+            guard let old = try cursor.find(place).map(Location.init), old.file == location.file,
+                old.offset == location.offset
+            else { return }
+            _ = try transaction.source.value(at: old)
+            let bytes = try transaction.source.bytes(at: old)
+            let range = changes.moved.append(ChangePosition(revision: 0)) { $0 += bytes }
+            try set(key, at: place, cursor, from: old, to: files.adopt(range, in: .moved, checksum: old.checksum))
         }
-        try withCursor(databases.longValues) { cursor in
-            try place.withUnsafeBytes { place in
-                try key.withUnsafeBytes { try delete($0, at: place, cursor, replacing) }
+        guard key.count > LongKeys.prefixBytes else { return try move(key, cursor) }
+        try transaction.longKeys.place(of: Array(key))?.withUnsafeBytes { place in
+            try transaction.table(transaction.databases.longValues).withCursor { try move(place, $0) }
+        }
+    }
+
+    /// Calls `body` with a key, its place in its database, and a cursor on that database.
+    @inline(__always)
+    private func withPlace<Result>(
+        of key: [UInt8], _ body: (_ name: Bytes, _ place: Bytes, Table.Cursor) throws -> Result
+    ) throws -> Result {
+        guard LongKeys.isLong(key) else { return try key.withUnsafeBytes { try body($0, $0, cursor) } }
+        return try transaction.longKeys.makePlace(for: key).withUnsafeBytes { place in
+            try transaction.table(transaction.databases.longValues).withCursor { cursor in
+                try key.withUnsafeBytes { try body($0, place, cursor) }
             }
         }
-        try longKeys.release(place)
     }
 
-    private func delete(
-        _ name: UnsafeRawBufferPointer, at place: UnsafeRawBufferPointer, _ cursor: OpaquePointer,
-        _ replacing: (StoredValue) -> Void
-    ) throws {
-        var key = MDB_val(place)
-        var data = MDB_val()
-        try Environment.check(mdb_cursor_get(cursor, &key, &data, MDB_SET), "delete a key")
-        sum.subtract(name, data)
-        replacing(try StoredValue(data))
-        try Environment.check(mdb_cursor_del(cursor, 0), "delete a key")
+    private func keepPrevious(_ key: [UInt8], _ location: Location, _ position: ChangePosition) throws -> KeyHead {
+        let stored = try transaction.source.value(at: location)
+        changes.append(position, key, replaced: stored)
+        return stored.head
     }
 
-    /// Calls `body` with a cursor on a database.
-    func withCursor<Result>(_ database: MDB_dbi, _ body: (OpaquePointer) throws -> Result) throws -> Result {
-        var cursor: OpaquePointer?
-        try Environment.check(mdb_cursor_open(transaction, database, &cursor), "open a cursor")
-        defer { mdb_cursor_close(cursor) }
-        return try body(cursor!)
+    /// - Parameter old: the location that the cursor has just found; nil for a new key.
+    private func set(_ name: Bytes, at place: Bytes, _ cursor: Table.Cursor, from old: Location?, to new: Location)
+        throws
+    {
+        if let old {
+            head.sum -= StateSum(key: name, at: old)
+            try files.release(old)
+        }
+        head.sum += StateSum(key: name, at: new)
+        try new.withBytes { try cursor.put(place, $0, isCurrent: old != nil) }
+    }
+
+    func appendMoved() throws {
+        if try files.append(.moved) != nil { changes.moved.removeAll() }
     }
 
     /// Writes session records. A record without a value is removed.
     func keep(_ records: [SessionRecord]) throws {
+        let table = transaction.table(transaction.databases.sessions)
         for record in records {
-            try record.key.withUnsafeBytes { bytes in
-                var key = MDB_val(bytes)
-                guard let value = record.value else {
-                    let code = mdb_del(transaction, databases.sessions, &key, nil)
-                    if code != MDB_NOTFOUND { try Environment.check(code, "end a session") }
-                    return
-                }
-                try value.withUnsafeBytes { value in
-                    var data = MDB_val(value)
-                    try Environment.check(mdb_put(transaction, databases.sessions, &key, &data, 0), "write a session")
-                }
-            }
+            if let value = record.value { try table.put(record.key, value) } else { try table.delete(record.key) }
         }
     }
 
-    func setApplied(_ id: LogID) throws {
-        try Environment.appliedKey.withUnsafeBytes { bytes in
-            var key = MDB_val(bytes)
-            var data = MDB_val(mv_size: 16, mv_data: nil)
-            try Environment.check(
-                mdb_put(transaction, databases.meta, &key, &data, UInt32(MDB_RESERVE)), "write the position")
-            data.mv_data.storeBytes(of: id.term.rawValue.littleEndian, as: UInt64.self)
-            data.mv_data.storeBytes(of: id.index.rawValue.littleEndian, toByteOffset: 8, as: UInt64.self)
+    /// Records the quota of a member, or takes it back.
+    func set(_ quota: MemberQuota) throws {
+        let table = transaction.table(transaction.databases.quotas)
+        if let old = try transaction.quotas().first(where: { $0.member == quota.member }) { head.sum -= StateSum(old) }
+        if quota.byteCount == 0 {
+            try table.delete(quota.member.bigEndianBytes)
+        } else {
+            try table.put(quota.member.bigEndianBytes, quota.byteCount.bigEndianBytes)
+            head.sum += StateSum(quota)
         }
-        try PositionedNumber.remembered.store(remembered, transaction, databases.meta, at: id)
-        sum.apply(through: id)
+        head.quota = try transaction.quotas().map { Int(clamping: $0.byteCount) }.min()
+    }
+}
+
+extension Transaction {
+    /// The recorded quotas, sorted by member.
+    func quotas() throws -> [MemberQuota] {
+        var quotas: [MemberQuota] = []
+        try table(databases.quotas).forEach { key, value in
+            quotas.append(
+                MemberQuota(
+                    member: UInt64(bigEndian: key.loadUnaligned(as: UInt64.self)),
+                    byteCount: UInt64(bigEndian: value.loadUnaligned(as: UInt64.self))))
+            return true
+        }
+        return quotas
+    }
+
+    /// All records of the sessions, sorted by key.
+    func sessionRecords() throws -> [SessionRecord] {
+        var records: [SessionRecord] = []
+        try table(databases.sessions).forEach { key, value in
+            records.append(SessionRecord(key: Array(key), value: Array(value)))
+            return true
+        }
+        return records
     }
 }

@@ -1,11 +1,7 @@
-internal import CLMDB
-internal import Raft
 internal import RaftKeyValueModel
 
-/// The metadata stored in front of a value: four numbers of 8 bytes, little-endian.
+/// The metadata of a key.
 struct KeyHead {
-    static let size = 32
-
     let revision: UInt64
     let created: UInt64
     let version: UInt64
@@ -24,24 +20,10 @@ struct KeyHead {
             revision: entry.revision, created: entry.created, version: entry.version, lease: entry.lease ?? 0)
     }
 
-    init(_ bytes: UnsafeRawBufferPointer) {
-        revision = UInt64(littleEndian: bytes.loadUnaligned(as: UInt64.self))
-        created = UInt64(littleEndian: bytes.loadUnaligned(fromByteOffset: 8, as: UInt64.self))
-        version = UInt64(littleEndian: bytes.loadUnaligned(fromByteOffset: 16, as: UInt64.self))
-        lease = UInt64(littleEndian: bytes.loadUnaligned(fromByteOffset: 24, as: UInt64.self))
-    }
-
     func entry(_ key: [UInt8], _ value: [UInt8]) -> KeyValue {
         KeyValue(
             key: key, value: value, revision: revision, created: created, version: version,
             lease: lease == 0 ? nil : lease)
-    }
-
-    func write(to memory: UnsafeMutableRawPointer) {
-        memory.storeBytes(of: revision.littleEndian, as: UInt64.self)
-        memory.storeBytes(of: created.littleEndian, toByteOffset: 8, as: UInt64.self)
-        memory.storeBytes(of: version.littleEndian, toByteOffset: 16, as: UInt64.self)
-        memory.storeBytes(of: lease.littleEndian, toByteOffset: 24, as: UInt64.self)
     }
 }
 
@@ -62,13 +44,10 @@ package struct StoredValue {
         self.value = value
     }
 
-    init(_ data: MDB_val) throws {
-        guard data.mv_size >= KeyHead.size else {
-            throw RaftError(.corrupt, "key-value state: a stored value of \(data.mv_size) bytes")
-        }
-        let all = UnsafeRawBufferPointer(data)
-        head = KeyHead(all)
-        value = UnsafeRawBufferPointer(rebasing: all.dropFirst(KeyHead.size))
+    /// The CRC-32C of the four numbers of the metadata, little-endian, and the value. Digests depend on it.
+    var checksum: UInt32 {
+        let numbers = (revision.littleEndian, created.littleEndian, version.littleEndian, lease.littleEndian)
+        return value.checksum(after: withUnsafeBytes(of: numbers) { $0.checksum() })
     }
 
     func entry(_ key: [UInt8]) -> KeyValue { head.entry(key, Array(value)) }
@@ -76,45 +55,42 @@ package struct StoredValue {
 
 /// Reads the values in one transaction.
 struct ValueReader {
-    let transaction: OpaquePointer
-    let databases: Databases
+    let transaction: Transaction
     var budget: ReadBudget?
 
     /// Calls `body` with the stored data of a key. Returns nil if the key is absent.
     func get<Result>(_ key: [UInt8], _ body: (StoredValue) throws -> Result) throws -> Result? {
-        guard LongKeys.isLong(key) else { return try get(key, in: databases.values, body) }
-        return try LongKeys(transaction: transaction, databases: databases).place(of: key).flatMap {
-            try get($0, in: databases.longValues, body)
-        }
-    }
-
-    private func get<Result>(
-        _ place: [UInt8], in database: MDB_dbi, _ body: (StoredValue) throws -> Result
-    ) throws -> Result? {
-        try place.withUnsafeBytes { bytes in
-            var key = MDB_val(bytes)
-            var data = MDB_val()
-            let code = mdb_get(transaction, database, &key, &data)
-            if code == MDB_NOTFOUND { return nil }
-            try Environment.check(code, "read a key")
-            return try body(try StoredValue(data))
-        }
+        let found =
+            LongKeys.isLong(key)
+            ? try transaction.longKeys.place(of: key).flatMap(transaction.table(transaction.databases.longValues).get)
+            : try transaction.table(transaction.databases.values).get(key)
+        guard let found else { return nil }
+        return try body(try transaction.source.value(at: Location(found)))
     }
 
     /// Calls `body` with each key of a range, in order, until it returns false. `body` must not write to the state.
+    ///
+    /// - Parameter countsRest: whether to count the keys that `body` has not taken, which does not read their values.
+    /// - Returns: the number of these keys, with the one for which `body` has returned false; 0 if they are not counted.
+    @discardableResult
     func forEach(
-        in range: KeyRange, _ body: (_ key: UnsafeRawBufferPointer, _ stored: StoredValue) throws -> Bool
-    ) throws {
+        in range: KeyRange, countsRest: Bool = false, _ body: (_ key: Bytes, _ stored: StoredValue) throws -> Bool
+    ) throws -> Int {
         try budget?.charge(ReadBudget.visitBytes)
-        let cursor = try KeyCursor(transaction, databases, from: range.from)
-        try withExtendedLifetime(cursor) {
-            while let key = cursor.key {
-                if let upTo = range.upTo, !key.lexicographicallyPrecedes(upTo) { return }
-                try budget?.charge(ReadBudget.visitBytes + key.count + cursor.data.mv_size)
-                guard try body(key, StoredValue(cursor.data)) else { return }
+        let cursor = try KeyCursor(transaction, from: range.from)
+        defer { withExtendedLifetime(cursor) {} }
+        var restCount = 0
+        try (range.upTo ?? []).withUnsafeBytes { upTo in
+            while let (key, location) = cursor.current, range.upTo == nil || key.compare(upTo) < 0 {
+                try budget?.charge(ReadBudget.visitBytes + (restCount > 0 ? 0 : Int(location.count)))
+                if try restCount > 0 || !body(key, transaction.source.value(at: location)) {
+                    guard countsRest else { return }
+                    restCount += 1
+                }
                 try cursor.next()
             }
         }
+        return restCount
     }
 
     /// Returns the first entries of a range.

@@ -42,6 +42,7 @@ extension RPCStatus {
             case .leaseExists: EtcdError.leaseExists
             case .keyAbsent: EtcdError.keyNotFound
             case .duplicateKey: EtcdError.duplicateKey
+            case .noSpace: EtcdError.noSpace
             case nil: RPCStatus(.invalidArgument, reason)
             }
     }
@@ -53,7 +54,7 @@ extension RPCStatus {
             case let status as RPCStatus: status
             case is HistoryCompacted: EtcdError.compacted
             case is FutureRevision: EtcdError.futureRevision
-            default: RPCStatus(etcd: RaftError(error, or: .stateMachine))
+            default: RPCStatus(etcd: RaftError(reading: error))
             }
     }
 }

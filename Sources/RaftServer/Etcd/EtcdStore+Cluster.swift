@@ -2,6 +2,7 @@ internal import Raft
 internal import RaftClient
 internal import RaftEtcd
 internal import RaftKeyValue
+internal import RaftKeyValueModel
 internal import RaftTransport
 
 // Members and maintenance.
@@ -102,14 +103,16 @@ extension EtcdStore {
         look(.local, caller, answer) { [node] machine in
             let status = node.status
             var answer = EtcdStatus()
-            answer.usedBytes = Int64(try machine.usedBytes())
-            answer.storedBytes = answer.usedBytes
+            let usage = try machine.usage()
+            answer.storedBytes = Int64(usage.fileBytes)
+            answer.usedBytes = Int64(min(usage.byteCount + usage.historyBytes, usage.fileBytes))
             answer.leader = status.leader?.id.rawValue ?? 0
             answer.commitIndex = status.commitIndex.rawValue
             answer.appliedIndex = status.lastApplied.rawValue
             answer.isLearner = status.role == .learner
             if status.leader == nil { answer.problems.append(EtcdError.noLeader.message) }
             if let shortage = status.logShortage { answer.problems.append(shortage.message) }
+            if usage.isFull { answer.problems.append(EtcdError.noSpace.message) }
             return answer
         }
     }
@@ -122,10 +125,13 @@ extension EtcdStore {
                         .unimplemented,
                         "nobody switches an alarm: it begins and ends with its cause; `raft status` shows both")))
         }
-        let status = node.status
-        var alarms = status.differingMembers.map { EtcdAlarm(member: $0.rawValue, .corrupt) }
-        if status.logShortage != nil { alarms.append(EtcdAlarm(member: status.id.rawValue, .noSpace)) }
-        answer(.success(alarms))
+        look(.local, caller, answer) { [node] machine in
+            let (status, usage) = (node.status, try machine.usage())
+            var full = Set(usage.quotas.filter { $0.byteCount <= usage.byteCount }.map(\.member))
+            if status.logShortage != nil { full.insert(status.id.rawValue) }
+            return status.differingMembers.map { EtcdAlarm(member: $0.rawValue, .corrupt) }
+                + full.sorted().map { EtcdAlarm(member: $0, .noSpace) }
+        }
     }
 
     func hash(atRevision revision: Int64, for caller: EtcdCaller, answer: @escaping Answer<EtcdHash>) {
@@ -147,7 +153,8 @@ extension EtcdStore {
     }
 
     func defragment(for caller: EtcdCaller, answer: @escaping Answer<Void>) {
-        answer(.failure(RPCStatus(.unimplemented, "not necessary: the state uses its free pages again")))
+        // The state gives its space back by itself. This only does the first step at once.
+        look(.local, caller, answer) { _ = try $0.clean() }
     }
 
     func moveLeader(to member: UInt64, for caller: EtcdCaller, answer: @escaping Answer<Void>) {

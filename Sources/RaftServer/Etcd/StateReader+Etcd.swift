@@ -30,9 +30,9 @@ extension StateReader {
         var writer = RangeWriter(header, at: revision)
         let limit = query.limit.map { Int($0) } ?? .max
         var (count, byteCount) = (0, 0)
-        try forEach(in: query.range, at: query.revision) { key, stored in
+        let restCount = try forEach(in: query.range, at: query.revision, countsRest: true) { key, stored in
+            guard count < limit else { return false }
             count += 1
-            guard count <= limit else { return true }
             let value = query.includesValues ? stored.value : UnsafeRawBufferPointer(start: nil, count: 0)
             byteCount += key.count + value.count
             try room.check(byteCount + 16 * count)
@@ -43,7 +43,7 @@ extension StateReader {
                 lease: Int64(bitPattern: stored.lease))
             return true
         }
-        return writer.finish(hasMore: count > limit && !request.wantsCountOnly, count: Int64(count))
+        return writer.finish(hasMore: restCount > 0 && !request.wantsCountOnly, count: Int64(count + restCount))
     }
 
     /// - Parameter usedBytes: the size of the earlier results in the same answer.

@@ -272,7 +272,7 @@ final class LeaseExpirer: Sendable {
         node.read(.linearizable, timeout: timeout ?? .seconds(5), read) { [self] result in
             switch result {
             case .failure(let error): completion(.failure(error))
-            case .success(.failure(let error)): completion(.failure(RaftError(error, or: .stateMachine)))
+            case .success(.failure(let error)): completion(.failure(RaftError(reading: error)))
             case .success(.success(nil)): completion(.success(nil))
             case .success(.success(let found?)):
                 guard self.term == term else {

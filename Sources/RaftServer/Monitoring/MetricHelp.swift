@@ -14,6 +14,10 @@ enum MetricHelp {
         "raft_log_bytes": "The size of the log on disk.",
         "raft_log_is_full": "1 while the disk has no room for the log.",
         "raft_log_sync_seconds": "The time that syncs of the log take.",
+        "raft_state_bytes": "The size of the keys, values and leases, as it counts for the quota.",
+        "raft_quota_bytes": "The size at which writes that enlarge the state are refused.",
+        "raft_history_bytes": "The size of the history of changes.",
+        "raft_state_file_bytes": "The size of the state's files.",
         "raft_disk_bytes": "The size of the file system with the data.",
         "raft_disk_free_bytes": "The free space of the file system with the data, without what only root may use.",
         "raft_backup_age_seconds":

@@ -36,10 +36,11 @@ final class MetricsServer: Sendable {
     /// Starts to answer requests.
     func open(
         _ node: RaftNode<KeyValueMachine>, _ main: RPCServer, _ tls: TLSContext, _ directory: DataDirectory,
-        _ backups: BackupMaker?
+        _ keeper: StateKeeper, _ backups: BackupMaker?
     ) {
         server.servePage(Self.path, to: Self.roles) { [metrics, weak main] in
             if let main { metrics.noteMemory(main.memoryUse) }
+            metrics.noteState(keeper.report)
             return metrics.page(
                 node.status, tls.status, connectionCount: main?.connectionCount ?? 0,
                 logBytes: try? directory.logBytes(), disk: DiskSpace(of: directory.path), backups: backups?.status,

@@ -1,6 +1,7 @@
 internal import CoreMetrics
 internal import Raft
 internal import RaftClient
+internal import RaftKeyValue
 internal import RaftMetrics
 internal import RaftTransport
 
@@ -12,6 +13,7 @@ final class ServerMetrics: Sendable {
     private let logBytes, diskBytes, freeDiskBytes, connections, reloads, failedReloads, dropped: Meter
     private let backupInterval, backupAge, backupCount, backupFails: Meter
     private let requestMemory, answerMemory, memoryLimit: Meter
+    private let stateBytes, historyBytes, stateFileBytes, quota: Meter
     private let start: Int64
     private let certificate: [(end: Meter, days: Meter)]
 
@@ -30,6 +32,10 @@ final class ServerMetrics: Sendable {
         start = now
         meter("start_time_seconds").set(Double(now))
         logBytes = meter("log_bytes")
+        stateBytes = meter("state_bytes")
+        historyBytes = meter("history_bytes")
+        stateFileBytes = meter("state_file_bytes")
+        quota = meter("quota_bytes")
         diskBytes = meter("disk_bytes")
         freeDiskBytes = meter("disk_free_bytes")
         backupInterval = meter("backup_interval_seconds")
@@ -62,6 +68,14 @@ final class ServerMetrics: Sendable {
         requestMemory.set(use.requestBytes)
         answerMemory.set(use.answerBytes)
         memoryLimit.set(use.maximumBytes)
+    }
+
+    /// Records the sizes of the key-value state for the next page.
+    func noteState(_ report: (usage: StateUsage, quota: Int?)) {
+        stateBytes.set(report.usage.byteCount)
+        historyBytes.set(report.usage.historyBytes)
+        stateFileBytes.set(report.usage.fileBytes)
+        quota.set(report.quota.map(Double.init) ?? .nan)
     }
 
     /// Updates all metrics, and returns them as text.

@@ -252,7 +252,7 @@ struct ClientService: Sendable {
         case let status as RPCStatus: status
         case let error as HistoryCompacted: RPCStatus(compacted: error.revision, error.description)
         case let error as FutureRevision: RPCStatus(future: error.current, error.description)
-        default: RPCStatus(RaftError(error, or: .stateMachine))
+        default: RPCStatus(RaftError(reading: error))
         }
     }
 

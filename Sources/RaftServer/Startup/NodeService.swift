@@ -27,12 +27,14 @@ public final class NodeService: Sendable {
     private let ended: EndSignal
     private let periodicTasks: PeriodicTasks
     private let traces: TraceFile?
+    private let damage: DamageResponse
 
     private init(
         node: RaftNode<KeyValueMachine>, listeners: Listeners, directory: DataDirectory, loops: EventLoops,
         preparation: ThreadLoop, certificates: Certificates, ended: EndSignal, periodicTasks: PeriodicTasks,
-        traces: TraceFile?
+        traces: TraceFile?, damage: DamageResponse
     ) {
+        self.damage = damage
         port = listeners.server.port
         self.traces = traces
         self.certificates = certificates
@@ -124,11 +126,11 @@ public final class NodeService: Sendable {
         // Twice the amount that may be in flight to a follower. For followers further behind, entries are read from the
         // log files, or the page cache.
         settings.maximumTailBytes = 8 << 20
-        // Snapshots can be rare: the key-value state has its own file, so a start seldom replays the log after a
-        // snapshot. And they are expensive: each one writes the whole state again, on three disks at the same time.
-        settings.snapshotPolicy = SnapshotPolicy(logBytes: ServerConfiguration.snapshotLogBytes)
         settings.maximumCommandBytes = ServerConfiguration.maximumCommandBytes
         try settings.validate()
+        if let quota = configuration.quota, quota < 1 << 20 {
+            throw RaftError(.invalidConfiguration, "quota is \(quota) bytes; it must be at least 1 MiB")
+        }
         if let period = configuration.followsWritesAfter, !ServerConfiguration.followingPeriods.contains(period) {
             throw RaftError(.invalidConfiguration, "followsWritesAfter is \(period); it must be 10 seconds to a day")
         }
@@ -150,6 +152,7 @@ public final class NodeService: Sendable {
             configuration.data, cluster: configuration.cluster, node: configuration.id, mode: mode,
             fileSystem: measured, using: &generator)
         var start = NodeStart(configuration, settings)
+        let budget = DiskBudget(of: directory.path)
         let preparation = ThreadLoop(name: "raft-files")
         let certificates = Certificates(tls, logger: logger)
         var traces: TraceFile?
@@ -158,7 +161,8 @@ public final class NodeService: Sendable {
             if let path = configuration.traces {
                 traces = try TraceFile(path, cluster: configuration.cluster, node: configuration.id, logger: logger)
             }
-            let log = try SegmentedLog(directory: directory, preparation: preparation)
+            let log = try SegmentedLog(
+                directory: directory, segmentBytes: budget.segmentBytes, preparation: preparation)
             let recovered: RecoveredLog
             let machine: KeyValueMachine
             do {
@@ -169,7 +173,8 @@ public final class NodeService: Sendable {
                 let state = configuration.data + "/state"
                 // A witness may still have keys from before it was recorded.
                 if start.snapshot?.byteCount == 0 { try KeyValueMachine.erase(directory: state) }
-                machine = try KeyValueMachine(directory: state, background: preparation)
+                machine = try KeyValueMachine(
+                    directory: state, initialMapBytes: budget.initialMapBytes, background: preparation)
                 machine.isWitness = configuration.isWitness
                 try machine.discard(ifAbove: recovered.last)
             } catch {
@@ -184,6 +189,10 @@ public final class NodeService: Sendable {
                 onEnd: traces?.add)
             var settings = start.settings
             settings.tracer = spans
+            budget.fit(&settings)
+            if machine.wasDamaged { settings.leadsAfterApplying = recovered.last.index }
+            let damage = DamageResponse(logger: logger)
+            machine.onDamage = { damage.note($0) }
             let ended = EndSignal()
             var loops = NodeLoops.with(loop)
             let release = loops.release
@@ -206,6 +215,7 @@ public final class NodeService: Sendable {
                 bootstrap: isNew && configuration.firstStart == .bootstrap ? configuration.members : nil,
                 snapshots: snapshots, peers: try directory.peers(),
                 refusesForwarded: { [callers = ForwardedCallers(cluster: configuration.cluster)] member, caller in
+                    if caller == StateKeeper.caller { return nil }
                     placement?.noteWrites(1, near: member)
                     guard let caller else { return "the forwarded write does not name its client" }
                     return callers.refusal(identity: caller.identity, method: caller.method)
@@ -215,8 +225,11 @@ public final class NodeService: Sendable {
                 guard let transport, let address = leader.address else { return call.fail(refusal) }
                 transport.forwardToLeader(call, to: leader.id, at: address, or: refusal)
             }
+            damage.set(node)
+            var limits = KeyValueFrontend.Limits(configuration)
+            budget.fit(&limits.history)
             let front = KeyValueFrontend(
-                node: node, KeyValueFrontend.Limits(configuration), forwardToLeader: forwardToLeader, spans: spans,
+                node: node, limits, forwardToLeader: forwardToLeader, spans: spans,
                 placement: placement, watchLoop: eventLoops.watches, largeWork: eventLoops.largeWork,
                 longReads: eventLoops.longReads
             ) {
@@ -255,13 +268,16 @@ public final class NodeService: Sendable {
                 holdsVersion: !configuration.raisesClusterVersion, now: { loop.now }
             ).offer(on: server)
             try await node.start()
-            let periodicTasks = PeriodicTasks(front, backups, placement, node, on: loop)
+            let keeper = StateKeeper(node: node, budget, chosenQuota: configuration.quota, logger: logger) {
+                [path = directory.path] in isWitness ? nil : DiskBudget(of: path).quota
+            }
+            let periodicTasks = PeriodicTasks(front, keeper, backups, placement, node, on: loop)
             certificates.watcher.start { [weak node] in node?.announceCertificates($0, isUsed: $1) }
-            metrics?.open(node, server, tls, directory, backups?.maker)
+            metrics?.open(node, server, tls, directory, keeper, backups?.maker)
             listeners.health?.open(Readiness(node, isWitness: isWitness).check)
             return NodeService(
                 node: node, listeners: listeners, directory: directory, loops: eventLoops, preparation: preparation,
-                certificates: certificates, ended: ended, periodicTasks: periodicTasks, traces: traces)
+                certificates: certificates, ended: ended, periodicTasks: periodicTasks, traces: traces, damage: damage)
         } catch {
             backups?.stop()
             await traces?.close()
@@ -284,8 +300,11 @@ public final class NodeService: Sendable {
         preparation.stop()
         await traces?.close()
         await loops.shutDown()
-        return node.status.stopReason
+        return damage.error ?? node.status.stopReason
     }
+
+    /// Whether the node stops because its key-value state is damaged. Start it again: it then rebuilds the state.
+    public var hasDamagedState: Bool { damage.error != nil }
 
     /// Reloads the certificate, key, authorities and revocation lists. This also happens automatically when the files
     /// change. The result is in the log and in the status.

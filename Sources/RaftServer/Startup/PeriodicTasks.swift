@@ -3,14 +3,14 @@ internal import Raft
 internal import RaftKeyValue
 internal import RaftTransport
 
-/// The periodic work for watches, leases, the history, backups and the place of the leader.
+/// The periodic work for watches, leases, the history, the state, backups and the place of the leader.
 struct PeriodicTasks: Sendable {
     private let front: KeyValueFrontend
     private let backups: RegularBackups?
     private let tasks: [RepeatedTask]
 
     init(
-        _ front: KeyValueFrontend, _ backups: RegularBackups?, _ placement: LeaderPlacement?,
+        _ front: KeyValueFrontend, _ keeper: StateKeeper, _ backups: RegularBackups?, _ placement: LeaderPlacement?,
         _ node: RaftNode<KeyValueMachine>, on loop: NIOLoop
     ) {
         self.front = front
@@ -27,6 +27,7 @@ struct PeriodicTasks: Sendable {
             every(KeyValueFrontend.interval) { front.check() },
             every(KeyValueFrontend.leaseInterval) { front.checkLeases() },
             every(KeyValueFrontend.historyInterval) { front.checkHistory() },
+            every(StateKeeper.tick, atOnce: true) { keeper.check() },
         ]
         if let maker = backups?.maker {
             // At once, because whoever has just started the node wants to know whether the folder is wrong.

@@ -97,6 +97,9 @@ public struct ServerConfiguration: Sendable {
     public var maximumWatchCount = 20_000
     /// How much of the history of changes is kept while this node leads.
     public var history = HistoryLimits()
+    /// The size of the keys and values, in bytes, at which writes that enlarge them are refused; at least 1 MiB. Nil for an
+    /// eighth of the disk. The lowest quota of all members applies.
+    public var quota: Int?
     public static let largestMaximumTransactionCount = KeyValueTransaction.maximumCount
 
     /// A snapshot is created after this many bytes of log, or as many as the state has if that is more. After a power

@@ -374,7 +374,7 @@ final class WatchHub: Sendable {
         case .success(.failure(let error as HistoryCompacted)):
             end(watcher, RPCStatus(compacted: error.revision, error.description))
         case .success(.failure(let error)):
-            end(watcher, RPCStatus(RaftError(error, or: .stateMachine)))
+            end(watcher, RPCStatus(RaftError(reading: error)))
         case .failure(let error): end(watcher, RPCStatus(error))
         }
     }

@@ -43,7 +43,7 @@ struct LargeChangeTests {
         let page = try machine.changes(
             after: ChangePosition(revision: 66), in: KeyRange(), maximumBytes: .max, includesPrevious: true)
         #expect(page.changes.map(\.previous?.revision) == Array(1...66))
-        try machine.checkSum()
+        try machine.verify()
     }
 
     @Test("An unbounded transaction deletes more than 100,000 keys, and none beside its range")
@@ -70,7 +70,7 @@ struct LargeChangeTests {
             ])
         #expect(try machine.dump().map(\.revision) == [19] + Array(1...16))
         #expect(try machine.changes(after: ChangePosition(revision: 16)).changes.map(\.revision) == [17, 19])
-        try machine.checkSum()
+        try machine.verify()
     }
 
     @Test("Changes that are too many for memory are all in the history, and the observer is sent there")

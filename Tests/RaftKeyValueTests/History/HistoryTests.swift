@@ -159,10 +159,10 @@ struct HistoryTests {
         #expect(try all(machine, after: ChangePosition(revision: 390)).map(\.revision) == Array(391...400))
     }
 
-    @Test("Small changes share a row that fits on a page, and a large change has its own row")
+    @Test("Small changes share a row, and a large change has its own row")
     func rows() throws {
         let changes = ChangeBuffer()
-        let sizes = [100, 900, 900, 900, 5000, 1, 1]
+        let sizes = [1000, 3900, 3900, 3900, 20_000, 1, 1]
         for (revision, size) in sizes.enumerated() {
             let value = [UInt8](repeating: 1, count: size)
             changes.append(ChangePosition(revision: UInt64(revision + 1), ordinal: 0), [7], (value, 1, 1, 0))
@@ -177,26 +177,6 @@ struct HistoryTests {
         changes.cut(to: mark)
         #expect(try KeyChange.all(decoding: changes.changes.bytes[...]).map(\.revision) == Array(1...7))
         #expect(changes.changes.rows.count == 4 && changes.changes.count == 7)
-    }
-
-    @Test("Compacted history makes room for new changes, so the file stops growing")
-    func fileStaysSmall() throws {
-        let machine = try KeyValueMachine(in: directory)
-        var index: UInt64 = 1
-        for _ in 0..<150 {
-            try machine.run(
-                from: index,
-                (index..<index + 200).map {
-                    .put(key: Array("\($0 * 7919 % 5000)".utf8), value: [UInt8](repeating: 1, count: 250))
-                })
-            index += 200
-            try machine.run(from: index, [.compact(through: max(index, 1000) - 1000)])
-            index += 1
-        }
-        // 1.5 MiB of keys and a thousand changes with what they replaced, 600 KiB. Rows that needed contiguous pages made
-        // it half a megabyte larger.
-        let used = try machine.usedBytes()
-        #expect(used < 4_600_000)
     }
 
     @Test("The observer hears of each run with changes in order, and of a restored state")
@@ -223,8 +203,7 @@ struct HistoryTests {
     @Test("A write that is restarted on a larger map appears once in the history")
     func grows() throws {
         let machine = try KeyValueMachine(in: directory, mapBytes: 1 << 16)
-        let value = [UInt8](repeating: 1, count: 100_000)
-        try machine.run(from: 1, (0..<30).map { .put(key: [UInt8($0)], value: value) })
-        #expect(try all(machine).map(\.revision) == Array(1...30))
+        try machine.run(from: 1, (0..<200).map { .put(key: [UInt8](repeating: $0, count: 500), value: [1]) })
+        #expect(try all(machine).map(\.revision) == Array(1...200))
     }
 }

@@ -118,21 +118,6 @@ struct PastTests {
         #expect(throws: HistoryCompacted(revision: 2)) { try read(machine, at: 2) }
     }
 
-    @Test("After an older version has changed the state, only the revisions from then on can be read")
-    func olderVersion() throws {
-        var machine = try KeyValueMachine(in: directory)
-        try machine.run(from: 1, [.put("a", "1"), .put("a", "2"), .put("a", "3")])
-        try machine.forgetPast()
-        try machine.close()
-        machine = try KeyValueMachine(in: directory)
-        #expect(throws: HistoryCompacted(revision: 2)) { try read(machine, at: 2) }
-        try machine.run(from: 4, [.put("a", "4"), .delete("a")])
-        try machine.close()
-        machine = try KeyValueMachine(in: directory)
-        #expect(throws: HistoryCompacted(revision: 2)) { try read(machine, at: 2) }
-        #expect(try (3...5).map { try read(machine, at: $0).map(\.revision) } == [[3], [4], []])
-    }
-
     @Test("A snapshot of an older version is accepted, and the revisions from then on can be read")
     func olderSnapshot() throws {
         var bytes = KeyValueRecord.header

@@ -98,26 +98,15 @@ struct SnapshotTests {
         #expect(try target.changes(after: ChangePosition(revision: 1001)).changes.count == 1)
     }
 
-    @Test("If the map must grow, writes continue, the current snapshot fails and the next one succeeds")
+    @Test("A snapshot keeps its state while the index grows, and its values are replaced and their files deleted")
     func growth() throws {
-        let source = try KeyValueMachine(in: directory, "source", mapBytes: 1 << 20)
-        try fill(source, 1...10)
-        let view = try source.snapshot()
-        try fill(source, 11...60, size: 100_000)
-        #expect(throws: RaftError.self) { try view.write { _ in } }
-        let reader = try store(source.snapshot(), through: LogID(term: 1, index: 60))
-        #expect(reader.manifest.byteCount > 5_000_000)
-    }
-
-    @Test("While a snapshot is written there is space to overwrite at least half of the state")
-    func roomBesideView() throws {
-        let source = try KeyValueMachine(in: directory, "source", mapBytes: 1 << 20)
-        try fill(source, 1...30, size: 100_000)
+        let source = try KeyValueMachine(in: directory, "source", mapBytes: 1 << 16)
+        try fill(source, 1...30, size: 10_000)
         let before = try source.dump()
         let view = try source.snapshot()
-        for index in 1...15 as ClosedRange<UInt64> {
-            try source.run(from: 30 + index, [.put("key\(index)", String(repeating: "-", count: 100_000))])
-        }
+        try source.run(from: 31, (0..<200).map { .put(key: [UInt8](repeating: $0, count: 500), value: []) })
+        try source.run(from: 231, before.map { .delete(key: $0.key) } + [.compact(through: .max)])
+        while try source.clean() {}
         let reader = try store(view, through: LogID(term: 1, index: 30))
         let target = try KeyValueMachine(in: directory, "target")
         var contents = SnapshotContents(reader)

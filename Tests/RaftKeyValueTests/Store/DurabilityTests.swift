@@ -16,7 +16,7 @@ struct DurabilityTests {
     }
 
     private func mark(_ name: String = "state") throws -> String {
-        try String(contentsOfFile: directory.file(name) + "/mark", encoding: .utf8)
+        try String(contentsOfFile: directory.file(name) + "/index.mark", encoding: .utf8)
     }
 
     @Test("After a clean shutdown the state is there again, even after a reboot")
@@ -39,7 +39,7 @@ struct DurabilityTests {
         let machine = try KeyValueMachine(in: directory)
         try machine.run(from: 1, [.put("a", "1")])
         try machine.close()
-        let url = URL(fileURLWithPath: directory.file("state") + "/data.mdb")
+        let url = URL(fileURLWithPath: directory.file("state") + "/index.mdb")
         var bytes = try Data(contentsOf: url)
         switch kind {
         case "flip": for offset in 16..<24 { bytes[offset] ^= 0xFF }
@@ -111,22 +111,41 @@ struct DurabilityTests {
         #expect(try KeyValueMachine(in: directory).lastApplied == LogID(term: 1, index: 1))
     }
 
-    @Test("A clean marker of an older version is trusted, and an open one is not")
-    func olderMarks() throws {
-        for (state, isTrusted) in [("clean", true), ("open", false)] {
-            let machine = try KeyValueMachine(in: directory, state)
-            try machine.run(from: 1, [.put("a", "1")])
-            try machine.close()
-            let text = "raft-key-value 4 \(state) \(KeyValueMachine.boot)\n"
-            try text.write(toFile: directory.file(state) + "/mark", atomically: true, encoding: .utf8)
-            #expect(try (KeyValueMachine(in: directory, state).lastApplied != nil) == isTrusted)
-        }
+    @Test(
+        "The state of a released version stays until this one is built, and makes an earlier one of this version void")
+    func olderState() throws {
+        let machine = try KeyValueMachine(in: directory)
+        try machine.run(from: 1, [.put("a", "1")])
+        try machine.close()
+        let older = ["data.mdb", "lock.mdb", "mark"].map { directory.file("state/" + $0) }
+        for path in older { try Data("older".utf8).write(to: URL(fileURLWithPath: path)) }
+        try KeyValueMachine(in: directory).close()
+        #expect(older.allSatisfy(FileManager.default.fileExists))
+        let again = try KeyValueMachine(in: directory)
+        #expect(again.lastApplied == nil && again.discardReason?.contains("older version") == true)
+        try again.run(from: 1, [.put("a", "2")])
+        #expect(!older.contains(where: FileManager.default.fileExists))
+    }
+
+    @Test("Records of a write that the end of the process has interrupted are ignored")
+    func interruptedWrite() throws {
+        let machine = try KeyValueMachine(in: directory)
+        try machine.run(from: 1, [.put("a", "1")])
+        machine.abandon()
+        let url = URL(fileURLWithPath: directory.file("state/1.records"))
+        try (Data(contentsOf: url) + Data("half a record".utf8)).write(to: url)
+        try Data("a new file".utf8).write(to: URL(fileURLWithPath: directory.file("state/9.records")))
+        let again = try KeyValueMachine(in: directory)
+        try again.run(from: 2, [.put("b", "2")])
+        try again.verify()
+        #expect(try again.dump().count == 2)
+        #expect(!FileManager.default.fileExists(atPath: directory.file("state/9.records")))
     }
 
     @Test("The marker file is overwritten in place and never grows, so it can be written on a full disk")
     func markStays() throws {
         func look() throws -> [Int?] {
-            let attributes = try FileManager.default.attributesOfItem(atPath: directory.file("state") + "/mark")
+            let attributes = try FileManager.default.attributesOfItem(atPath: directory.file("state") + "/index.mark")
             return [attributes[.systemFileNumber] as? Int, attributes[.size] as? Int]
         }
         let machine = try KeyValueMachine(in: directory)
@@ -165,9 +184,9 @@ struct DurabilityTests {
         try machine.run(from: 1, [.put("a", "1")])
         try machine.close()
         if let text {
-            try text.write(toFile: directory.file("state") + "/mark", atomically: true, encoding: .utf8)
+            try text.write(toFile: directory.file("state") + "/index.mark", atomically: true, encoding: .utf8)
         } else {
-            try FileManager.default.removeItem(atPath: directory.file("state") + "/mark")
+            try FileManager.default.removeItem(atPath: directory.file("state") + "/index.mark")
         }
         let again = try KeyValueMachine(in: directory)
         #expect(again.lastApplied == nil)
@@ -198,15 +217,18 @@ struct DurabilityTests {
     @Test("If the map becomes full during a batch it grows, and each command is still applied once")
     func growth() throws {
         let machine = try KeyValueMachine(in: directory, mapBytes: 1)
-        let value = [UInt8](repeating: 9, count: 10_000)
+        let value = [UInt8](repeating: 9, count: 1000)
+        let padding = [UInt8](repeating: 0, count: 500)
         var outputs: [KeyValueOutput] = []
         for round in 0..<4 {
             outputs += try machine.run(
-                from: UInt64(round * 50 + 1), (0..<50).map { .put(key: [UInt8($0), UInt8(round)], value: value) })
-            #expect(try machine.get([0, UInt8(round)])?.value == value)
+                from: UInt64(round * 50 + 1),
+                (0..<50).map { .put(key: [UInt8($0), UInt8(round)] + padding, value: value) })
+            #expect(try machine.get([0, UInt8(round)] + padding)?.value == value)
         }
         #expect(outputs == (1...200).map { .done(revision: $0, previous: nil) })
         #expect(try machine.dump().count == 200)
+        try machine.verify()
         try copyState(to: "copy")
         #expect(try KeyValueMachine(in: directory, "copy", mapBytes: 1).dump().count == 200)
     }
@@ -243,7 +265,7 @@ struct DurabilityTests {
     @Test("Only the owner can read the state")
     func modes() throws {
         _ = try KeyValueMachine(in: directory)
-        for (name, mode) in [("", 0o700), ("/data.mdb", 0o600), ("/mark", 0o600)] {
+        for (name, mode) in [("", 0o700), ("/index.mdb", 0o600), ("/index.mark", 0o600)] {
             let attributes = try FileManager.default.attributesOfItem(atPath: directory.file("state") + name)
             #expect(attributes[.posixPermissions] as? Int == mode)
         }

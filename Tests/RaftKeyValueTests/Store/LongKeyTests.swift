@@ -57,7 +57,7 @@ struct LongKeyTests {
                     #expect(found.allSatisfy { states[Int(past)][$0.key] == $0.revision })
                 }
             }
-            try machine.checkSum()
+            try machine.verify()
         }
     }
 

@@ -149,6 +149,16 @@ struct SnapshottingTests {
         #expect(desk.step([.applied(through: 6)]).acts == [.buildSnapshot])
     }
 
+    @Test("A snapshot that is far larger than its successor is deleted, although the log still continues from it")
+    func largePredecessor() {
+        let desk = follower(kept: 100)
+        var large = manifest(4, 2)
+        large.byteCount = 100 << 20
+        desk.state.record(large)
+        #expect(desk.step([.snapshotBuilt(manifest(6, 3))]).acts.last == .pruneSnapshots(endingBefore: 6))
+        #expect(desk.step([.tick]).acts == [])
+    }
+
     @Test("A state machine without snapshots builds none, purges nothing and refuses requests")
     func disabled() {
         let desk = Desk(FollowerRules(), term: 3, log: [1, 1], commit: 2) {

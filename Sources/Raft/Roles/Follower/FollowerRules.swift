@@ -145,7 +145,7 @@ struct FollowerRules: RoleRules {
 
     /// Obeys the request only from the leader of the current term, and only if this log matches the leader's (R35).
     private func timeoutNow(_ request: TimeoutNowRequest, _ state: borrowing NodeState) -> Transition {
-        guard state.mayLead, request.term == state.currentTerm, request.leader == state.leader,
+        guard state.mayLead, !state.isRebuilding, request.term == state.currentTerm, request.leader == state.leader,
             state.log.term(at: request.lastLog.index) == request.lastLog.term
         else {
             state.settings.reached(.timeoutNowIgnored)

@@ -408,6 +408,19 @@ struct FollowerRulesTests {
         desk.expect(desk.request(order(2, 2, LogID(2, 2))), .become(.candidate(isTransfer: true)))
     }
 
+    @Test("A node that rebuilds its state takes no leadership until it has applied its log")
+    func rebuilding() {
+        let desk = Desk(FollowerRules(), term: 2, log: [1, 2], leader: 2, lastContact: .zero) {
+            $0.leadsAfterApplying = 9
+        }
+        let order = PeerRequest.timeoutNow(TimeoutNowRequest(term: 2, leader: 2, lastLog: LogID(2, 2)))
+        desk.expect(desk.request(order))
+        desk.state.commit(through: 2)
+        desk.step([.tick])
+        desk.step([.applied(through: 2)])
+        desk.expect(desk.request(order), .become(.candidate(isTransfer: true)))
+    }
+
     @Test("A refused caller learns who leads")
     func hint() {
         let desk = Desk(FollowerRules(), term: 2, log: [1], leader: 2, lastContact: .zero)

@@ -32,34 +32,11 @@ struct StateSumTests {
         }
     }
 
-    @Test("A state of an earlier version gets a digest with its next snapshot, and keeps it up to date")
-    func earlierVersion() throws {
-        let (old, new) = (try KeyValueMachine(in: directory, "old"), try KeyValueMachine(in: directory, "new"))
-        for machine in [old, new] { try machine.run(from: 1, commands) }
-        try old.forgetDigest()
-        #expect(old.stateDigest == nil)
-        // Changes before, during and after the writing of the snapshot are counted once.
-        for machine in [old, new] { try machine.run(from: 6, [.put("a", "5"), .put("d", "6")]) }
-        let snapshot = try old.snapshot()
-        for machine in [old, new] { try machine.run(from: 8, [.delete("d"), .put("e", "7")]) }
-        #expect(old.stateDigest == nil)
-        try snapshot.write { _ in }
-        #expect(old.stateDigest != nil && old.stateDigest == new.stateDigest)
-        for machine in [old, new] { try machine.run(from: 10, [.put("e", "8")]) }
-        #expect(old.stateDigest == new.stateDigest)
-        try old.checkSum()
-        try old.close()
-        #expect(try KeyValueMachine(in: directory, "old").stateDigest == new.stateDigest)
-    }
-
-    @Test("The digest of a small state is computed when it is opened")
-    func smallState() throws {
+    @Test("The digest is the one that release 0.2.0 computes, so members of both can be compared")
+    func released() throws {
         let machine = try KeyValueMachine(in: directory)
-        try machine.run(from: 1, commands)
-        let digest = machine.stateDigest
-        try machine.forgetDigest()
-        try machine.close()
-        #expect(try KeyValueMachine(in: directory).stateDigest == digest)
+        try machine.run(from: 1, [.put("a", "1"), .put("b", "2"), .grant(milliseconds: 5000), .put("a", "3")])
+        #expect(machine.stateDigest == 0xDA42_8929_C8F1_D103)
     }
 
     @Test("The applied index of a state can be read while no process uses it")

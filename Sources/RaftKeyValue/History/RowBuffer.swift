@@ -9,6 +9,8 @@ struct RowBuffer {
     struct Row {
         let position: ChangePosition
         let start: Int
+        /// No item has a later revision.
+        var lastRevision: UInt64
     }
     struct Mark {
         fileprivate let rowCount: Int
@@ -16,17 +18,16 @@ struct RowBuffer {
         fileprivate let count: Int
     }
 
-    /// The maximum size of a row, unless a single item is larger.
-    ///
-    /// Two rows of this size fit into one 4 KiB page of LMDB. A larger row needs its own contiguous pages. Those are
-    /// hard to find among single free pages, so the file grew to twice the size of its content.
-    static let rowBytes = 2000
+    /// The maximum size of a row, unless a single item is larger. A reader of one item verifies its whole row.
+    static let rowBytes = 8 << 10
 
     private(set) var rows: [Row] = []
     /// The encoded items of all rows.
     private(set) var bytes: [UInt8] = []
     /// The number of items.
     private(set) var count = 0
+    /// How many of the bytes are in their file already.
+    var writtenCount = 0
 
     var mark: Mark { Mark(rowCount: rows.count, byteCount: bytes.count, count: count) }
 
@@ -34,13 +35,14 @@ struct RowBuffer {
         rows.removeSubrange(mark.rowCount...)
         bytes.removeSubrange(mark.byteCount...)
         count = mark.count
+        writtenCount = min(writtenCount, mark.byteCount)
     }
 
     mutating func removeAll() {
         rows.removeAll(keepingCapacity: true)
         // Release the memory after an unusually large batch.
         bytes.removeAll(keepingCapacity: bytes.capacity <= 1 << 20)
-        count = 0
+        (count, writtenCount) = (0, 0)
     }
 
     /// The bytes of a row.
@@ -51,12 +53,17 @@ struct RowBuffer {
     /// Adds an item.
     ///
     /// - Parameter encode: appends the bytes of the item.
-    mutating func append(_ position: ChangePosition, _ encode: (inout [UInt8]) -> Void) {
+    /// - Returns: their place in ``bytes``.
+    @discardableResult
+    mutating func append(_ position: ChangePosition, _ encode: (inout [UInt8]) -> Void) -> Range<Int> {
         let start = bytes.count
         encode(&bytes)
         count += 1
-        guard let row = rows.last, bytes.count - row.start <= Self.rowBytes else {
-            return rows.append(Row(position: position, start: start))
+        if let row = rows.last, bytes.count - row.start <= Self.rowBytes {
+            rows[rows.count - 1].lastRevision = position.revision
+        } else {
+            rows.append(Row(position: position, start: start, lastRevision: position.revision))
         }
+        return start..<bytes.count
     }
 }

@@ -1,0 +1,196 @@
+internal import CChecksum
+internal import CLMDB
+internal import Glibc
+internal import Raft
+
+typealias Bytes = UnsafeRawBufferPointer
+
+/// One database of the index in one transaction.
+///
+/// LMDB has no checksums. So each value here ends with a CRC-32C of the key and the value, which every read verifies. A key
+/// counts as absent only if its two neighbours are intact, because a changed key would hide itself or mislead the search.
+struct Table {
+    typealias Row = (key: Bytes, value: Bytes)
+
+    let transaction: OpaquePointer
+    let database: MDB_dbi
+    /// The environment of the transaction keeps it.
+    unowned(unsafe) let alarm: DamageAlarm
+
+    /// Thrown inside a write when the map is full. The write is then repeated with a larger map.
+    struct MapFull: Error {}
+
+    private static let checksumBytes = 4
+
+    func get(_ key: Bytes) throws -> Bytes? {
+        var (name, data) = (MDB_val(key), MDB_val())
+        let code = mdb_get(transaction, database, &name, &data)
+        if code == MDB_NOTFOUND { return try withCursor { try $0.find(key) } }
+        try check(code, "read a key")
+        return try verified(key, data)
+    }
+
+    func get(_ key: [UInt8]) throws -> Bytes? { try key.withUnsafeBytes { try get($0) } }
+
+    /// - Parameter isLast: whether the key is after all others, which saves the search.
+    func put(_ key: [UInt8], _ value: [UInt8], isLast: Bool = false) throws {
+        try key.withUnsafeBytes { key in
+            var (name, data) = (MDB_val(key), MDB_val(mv_size: value.count + Self.checksumBytes, mv_data: nil))
+            let flags = UInt32(MDB_RESERVE | (isLast ? MDB_APPEND : 0))
+            try check(mdb_put(transaction, database, &name, &data, flags), "write a key")
+            value.withUnsafeBytes { Self.fill(data, key, $0) }
+        }
+    }
+
+    /// - Returns: whether the key existed.
+    @discardableResult
+    func delete(_ key: [UInt8]) throws -> Bool {
+        try withCursor { cursor in
+            guard try key.withUnsafeBytes({ try cursor.find($0) }) != nil else { return false }
+            try cursor.delete()
+            return true
+        }
+    }
+
+    func statistics() throws -> MDB_stat {
+        var statistics = MDB_stat()
+        try check(mdb_stat(transaction, database, &statistics), "measure the index")
+        return statistics
+    }
+
+    /// Calls `body` with each row from a key on, in order, until it returns false.
+    func forEach(from first: [UInt8] = [], _ body: (Row) throws -> Bool) throws {
+        try withCursor { cursor in
+            var next = try cursor.seek(first)
+            while let row = next, try body(row) { next = try cursor.move(MDB_NEXT) }
+        }
+    }
+
+    func withCursor<Result>(_ body: (Cursor) throws -> Result) throws -> Result {
+        let cursor = try openCursor()
+        defer { cursor.close() }
+        return try body(cursor)
+    }
+
+    func openCursor() throws -> Cursor {
+        var handle: OpaquePointer?
+        try check(mdb_cursor_open(transaction, database, &handle), "open a cursor")
+        return Cursor(table: self, handle: handle)
+    }
+
+    struct Cursor {
+        let table: Table
+        let handle: OpaquePointer?
+
+        func close() { mdb_cursor_close(handle) }
+
+        func move(_ operation: MDB_cursor_op, _ bound: Bytes = Bytes(start: nil, count: 0)) throws -> Row? {
+            var (key, data) = (MDB_val(bound), MDB_val())
+            let code = mdb_cursor_get(handle, &key, &data, operation)
+            if code == MDB_NOTFOUND { return nil }
+            try table.check(code, "read the index")
+            return (Bytes(key), try table.verified(Bytes(key), data))
+        }
+
+        /// Moves to a key, and returns its value. If it is absent, the cursor is somewhere else.
+        func find(_ key: Bytes) throws -> Bytes? {
+            let next = try move(MDB_SET_RANGE, key)
+            if let next, next.key.compare(key) == 0 { return next.value }
+            _ = try moveBefore(key, from: next)
+            return nil
+        }
+
+        /// Moves to the first key that is not before `bound`.
+        func seek(_ bound: [UInt8]) throws -> Row? {
+            // LMDB does not accept an empty key, not even as a bound.
+            guard !bound.isEmpty else { return try move(MDB_FIRST) }
+            return try bound.withUnsafeBytes { bound in
+                let next = try move(MDB_SET_RANGE, bound)
+                if let next, next.key.compare(bound) == 0 { return next }
+                let before = try moveBefore(bound, from: next)
+                return next == nil ? nil : try move(before == nil ? MDB_FIRST : MDB_NEXT)
+            }
+        }
+
+        private func moveBefore(_ key: Bytes, from next: Row?) throws -> Row? {
+            let before = try move(next == nil ? MDB_LAST : MDB_PREV)
+            guard before.map({ $0.key.compare(key) < 0 }) ?? true, next.map({ $0.key.compare(key) > 0 }) ?? true else {
+                throw table.alarm.raise("the keys of the index are out of order")
+            }
+            return before
+        }
+
+        /// - Parameter isCurrent: whether the cursor is at this key, and its value has the same size. That saves the search.
+        func put(_ key: Bytes, _ value: Bytes, isCurrent: Bool) throws {
+            try withUnsafeTemporaryAllocation(byteCount: value.count + Table.checksumBytes, alignment: 1) { room in
+                var (name, data) = (MDB_val(key), MDB_val(Bytes(room)))
+                Table.fill(data, key, value)
+                try table.check(
+                    mdb_cursor_put(handle, &name, &data, UInt32(isCurrent ? MDB_CURRENT : 0)), "write a key")
+            }
+        }
+
+        func delete() throws { try table.check(mdb_cursor_del(handle, 0), "delete a key") }
+    }
+
+    // MARK: Checksums and errors
+
+    private static func fill(_ data: MDB_val, _ key: Bytes, _ value: Bytes) {
+        if let start = value.baseAddress { data.mv_data.copyMemory(from: start, byteCount: value.count) }
+        let checksum = value.checksum(after: key.checksum())
+        data.mv_data.storeBytes(of: checksum.littleEndian, toByteOffset: value.count, as: UInt32.self)
+    }
+
+    private func verified(_ key: Bytes, _ data: MDB_val) throws -> Bytes {
+        let value = Bytes(start: data.mv_data, count: max(0, data.mv_size - Self.checksumBytes))
+        guard data.mv_size >= Self.checksumBytes,
+            Bytes(data).number(at: value.count) == value.checksum(after: key.checksum())
+        else { throw alarm.raise("an entry of the index has a wrong checksum") }
+        return value
+    }
+
+    func check(_ code: Int32, _ action: StaticString) throws {
+        if code != 0 { try Self.check(code, "\(action)", alarm) }
+    }
+
+    static func check(_ code: Int32, _ action: @autoclosure () -> String, _ alarm: DamageAlarm) throws {
+        if code == 0 { return }
+        if code == MDB_MAP_FULL { throw MapFull() }
+        let reason = "cannot \(action()): \(String(cString: mdb_strerror(code)))"
+        let damages = [MDB_INVALID, MDB_CORRUPTED, MDB_VERSION_MISMATCH, MDB_PAGE_NOTFOUND, MDB_INCOMPATIBLE]
+        if damages.contains(code) { throw alarm.raise(reason) }
+        throw RaftError(code == ENOSPC || code == EDQUOT ? .outOfSpace : .storage, "key-value state: \(reason)")
+    }
+}
+
+extension MDB_val {
+    /// Refers to the bytes without a copy. LMDB never writes through the pointer of a key, or of a value that it
+    /// copies.
+    init(_ bytes: Bytes) {
+        self.init(mv_size: bytes.count, mv_data: UnsafeMutableRawPointer(mutating: bytes.baseAddress))
+    }
+}
+
+extension Bytes {
+    init(_ value: MDB_val) { self.init(start: value.mv_data, count: value.mv_size) }
+
+    /// Reads a little-endian number.
+    @inline(__always)
+    func number<Number: FixedWidthInteger & BitwiseCopyable>(at offset: Int, as: Number.Type = Number.self) -> Number {
+        Number(littleEndian: loadUnaligned(fromByteOffset: offset, as: Number.self))
+    }
+
+    func checksum(after earlier: UInt32 = 0) -> UInt32 { raft_crc32c(earlier, baseAddress, count) }
+
+    /// Returns a negative number, zero or a positive one, in the order of LMDB's keys.
+    func compare(_ other: Bytes) -> Int {
+        let common = Swift.min(count, other.count)
+        let order = common == 0 ? 0 : Int(memcmp(baseAddress!, other.baseAddress!, common))
+        return order != 0 ? order : count - other.count
+    }
+}
+
+extension FixedWidthInteger {
+    /// The number as a key, so that LMDB sorts by it.
+    var bigEndianBytes: [UInt8] { withUnsafeBytes(of: bigEndian) { Array($0) } }
+}

@@ -1,0 +1,113 @@
+internal import Glibc
+internal import Raft
+package import RaftKeyValueModel
+
+/// The sizes of a key-value state, in bytes.
+package struct StateUsage: Hashable, Sendable {
+    /// The size of the keys, values and leases, as it counts for the quota. It is the same on every member.
+    package var byteCount = 0
+    package var historyBytes = 0
+    /// The size of the state's files on this member.
+    package var fileBytes = 0
+    /// The quotas that members have announced.
+    package var quotas: [MemberQuota] = []
+
+    package init() {}
+
+    /// The quota that applies; nil if there is none.
+    package var quota: Int? { quotas.map { Int(clamping: $0.byteCount) }.min() }
+    /// Whether commands that enlarge the state are refused.
+    package var isFull: Bool { quota.map { byteCount >= $0 } ?? false }
+}
+
+/// What ``KeyValueMachine/maintain()`` remembers between calls.
+struct Upkeep {
+    /// The slow check, which one thread at a time advances.
+    struct Check: Sendable {
+        var progress = StateCheck()
+        var isRunning = false
+        /// The number of calls until the next pass begins.
+        var pause = 0
+    }
+    let check = Locked(Check())
+    /// The last applied entry at the last call.
+    var applied: UInt64 = 0
+    var isIdle = false
+    /// The most that the index has needed since it was last copied.
+    var neededIndexBytes: Int?
+
+    /// With at most this many commands between two calls, the state counts as idle.
+    static let idleCount: UInt64 = 100
+    static let pauseCount = 600
+}
+
+// Work that is no command. Call these methods within `RaftNode.read`.
+
+extension KeyValueMachine {
+    package func usage() throws -> StateUsage {
+        let environment = try opened()
+        var usage = StateUsage()
+        usage.byteCount = environment.head.sum.byteCount
+        usage.historyBytes = environment.head.historyBytes
+        usage.fileBytes = environment.files.byteCount + environment.index.mapBytes
+        usage.quotas = try environment.reader().quotas()
+        return usage
+    }
+
+    /// Checks a part of the state for damage, and shrinks the index if most of its keys are gone. Call it about twice a
+    /// second, followed by ``clean()``.
+    package func maintain() throws {
+        let applied = lastApplied?.index.rawValue ?? 0
+        upkeep.isIdle = applied &- upkeep.applied <= Upkeep.idleCount
+        upkeep.applied = applied
+        try shrinkIndex()
+        try beginCheck()
+    }
+
+    /// Gives back some disk space, in a few milliseconds.
+    ///
+    /// - Returns: whether there may be more to do.
+    package func clean() throws -> Bool { try opened().clean(isIdle: upkeep.isIdle) }
+
+    /// Reads the whole state, and verifies every checksum.
+    ///
+    /// - Throws: ``DamagedState``.
+    package func verify() throws {
+        var check = StateCheck()
+        while try !check.step(reader()) {}
+        try snapshot().write { _ in }
+    }
+
+    private func beginCheck() throws {
+        let isDue = upkeep.check.withLock { check in
+            check.pause = max(0, check.pause - 1)
+            return check.pause == 0 && !check.isRunning
+        }
+        guard isDue else { return }
+        let view = try makeReadView()
+        upkeep.check.withLock { $0.isRunning = true }
+        let step = { @Sendable [check = upkeep.check] in
+            defer { view.live.end() }
+            var progress = check.withLock { $0.progress }
+            // Damage raises the alarm, and a step whose view has ended is repeated.
+            let hasEnded = try? view.read { try progress.step($0) }
+            check.withLock { $0 = Upkeep.Check(progress: progress, pause: hasEnded == true ? Upkeep.pauseCount : 0) }
+        }
+        if let background { background.after(.zero, Block(step)) } else { step() }
+    }
+
+    /// Replaces the index with a copy once it needs a quarter of what it did. LMDB reuses free pages, but never returns them.
+    private func shrinkIndex() throws {
+        let (mapBytes, neededBytes) = (try opened().index.mapBytes, try opened().index.neededBytes())
+        let most = max(upkeep.neededIndexBytes ?? mapBytes / 2, neededBytes)
+        upkeep.neededIndexBytes = most
+        guard mapBytes > 2 * sizes.initialMapBytes, neededBytes < most / 4 else { return }
+        upkeep.neededIndexBytes = neededBytes
+        let copy = directory + "/" + IndexFile.copyName
+        try opened().detachViews()
+        guard try opened().index.writeCopy(to: copy) else { return }
+        try reopen {
+            if rename(copy, directory + "/" + IndexFile.name) != 0 { unlink(copy) }
+        }
+    }
+}

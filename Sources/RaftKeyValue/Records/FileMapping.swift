@@ -1,0 +1,36 @@
+internal import Glibc
+internal import Raft
+
+/// A file that is mapped for reading. It stays readable after it is deleted, as long as this object exists.
+final class FileMapping: @unchecked Sendable {
+    // @unchecked: the memory is only read.
+    private let start: UnsafeMutableRawPointer
+    /// May exceed the file, which can grow meanwhile.
+    let byteCount: Int
+    /// A shorter mapping of the same file, which a reader may still refer to.
+    private let earlier: FileMapping?
+
+    init(_ descriptor: Int32, path: String, byteCount: Int, after earlier: FileMapping? = nil) throws(RaftError) {
+        guard let start = mmap(nil, byteCount, PROT_READ, MAP_SHARED, descriptor, 0), start != MAP_FAILED else {
+            throw CleanShutdownMarker.failure("map", path)
+        }
+        // With read-ahead, one read of a state that exceeds the memory would evict a hundred pages.
+        madvise(start, byteCount, MADV_RANDOM)
+        self.start = start
+        self.byteCount = byteCount
+        self.earlier = earlier
+    }
+
+    deinit { munmap(start, byteCount) }
+
+    /// Nil if the bytes are outside the mapping.
+    func bytes(_ offset: Int, count: Int) -> Bytes? {
+        offset + count <= byteCount ? Bytes(start: start + offset, count: count) : nil
+    }
+
+    /// Begins to read a part from the disk, for a reader that goes through it in order.
+    func prefetch(_ offset: Int, count: Int) {
+        let first = offset - offset % Int(getpagesize())
+        if first < byteCount { madvise(start + first, min(count, byteCount - first), MADV_WILLNEED) }
+    }
+}

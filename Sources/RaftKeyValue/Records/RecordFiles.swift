@@ -1,0 +1,284 @@
+internal import Glibc
+internal import Raft
+
+/// The append-only files with all values and the history.
+///
+/// A change is written once: the history and the index of the current keys refer to the same record. Nothing is synced,
+/// so a file that is deleted soon never reaches the disk. The index says how much of each file is valid,
+/// and commits after the files were written. Used by one thread at a time.
+final class RecordFiles {
+    // Exclusivity is unchecked: only the thread that writes the state uses this.
+    enum Kind: UInt8, CaseIterable {
+        /// The changes of the history, in order.
+        case changes
+        /// The states that the changes have replaced.
+        case previous
+        /// Records of current keys that were moved from old files, or restored.
+        case moved
+    }
+
+    struct Contents {
+        var byteCount = 0
+        /// The size of the records that are the current state of a key.
+        var liveBytes = 0
+        /// The history needs the file until it is compacted through this revision.
+        var lastRevision: UInt64 = 0
+    }
+
+    final class File {
+        let number: UInt32
+        let kind: Kind
+        @exclusivity(unchecked) fileprivate(set) var contents = Contents()
+        /// The contents as of the last commit; nil if the current transaction has created the file.
+        fileprivate var committed: Contents?
+        @exclusivity(unchecked) fileprivate var isChanged = false
+        /// Open while records are appended.
+        fileprivate var descriptor: Int32?
+
+        fileprivate init(number: UInt32, kind: Kind) {
+            self.number = number
+            self.kind = kind
+        }
+
+        deinit { if let descriptor { close(descriptor) } }
+    }
+
+    static let suffix = ".records"
+    static func name(of number: UInt32) -> String { "\(number)\(suffix)" }
+
+    private let directory: String
+    private let source: Transaction.Source
+    private let buffer: ChangeBuffer
+    private let reserve: SpaceReserve
+    private let background: (any Loop)?
+    private let writeBack: RecordWriteBack?
+    /// A file gets no more records once it has this size.
+    private let fileBytes: Int
+    @exclusivity(unchecked) private(set) var all: [UInt32: File] = [:]
+    /// The files that get new records, by kind.
+    @exclusivity(unchecked) private var active: [File?] = Kind.allCases.map { _ in nil }
+    @exclusivity(unchecked) private var changed: [File] = []
+    private var removed: [File] = []
+    private var nextNumber: UInt32 = 1
+    /// Whether a file was completed since this was last reset.
+    var hasCompletedFile = true
+
+    /// Opens the files that the index names, and deletes those of an interrupted transaction.
+    init(
+        directory: String, _ transaction: Transaction, buffer: ChangeBuffer, fileBytes: Int, reserve: SpaceReserve,
+        background: (any Loop)?
+    ) throws {
+        self.directory = directory
+        source = transaction.source
+        self.buffer = buffer
+        self.fileBytes = fileBytes
+        self.reserve = reserve
+        self.background = background
+        writeBack = background.map(RecordWriteBack.init)
+        try transaction.table(transaction.databases.files).forEach { key, value in
+            let number = UInt32(bigEndian: key.loadUnaligned(as: UInt32.self))
+            let file = File(number: number, kind: Kind(rawValue: value[0]) ?? .moved)
+            file.contents = Contents(
+                byteCount: value.number(at: 1), liveBytes: value.number(at: 9), lastRevision: value.number(at: 17))
+            file.committed = file.contents
+            try map(file)
+            all[number] = file
+            nextNumber = number &+ 1
+            return true
+        }
+        let known = Set(all.keys.map(Self.name))
+        for name in Self.names(in: directory) where !known.contains(name) { unlink(directory + "/" + name) }
+    }
+
+    /// The names of all record files in a directory.
+    static func names(in directory: String) -> [String] {
+        guard let stream = opendir(directory) else { return [] }
+        defer { closedir(stream) }
+        var names: [String] = []
+        while let entry = readdir(stream) {
+            let name = String(
+                cString: entry.pointer(to: \.d_name).map(UnsafeRawPointer.init)!.assumingMemoryBound(to: CChar.self))
+            if name.hasSuffix(suffix) { names.append(name) }
+        }
+        return names
+    }
+
+    private func path(of file: File) -> String { directory + "/" + Self.name(of: file.number) }
+
+    private func map(_ file: File) throws {
+        let descriptor = open(path(of: file), O_RDONLY | O_CLOEXEC)
+        guard descriptor >= 0 || errno == ENOENT else { throw CleanShutdownMarker.failure("open", path(of: file)) }
+        defer { if descriptor >= 0 { close(descriptor) } }
+        var status = stat()
+        guard descriptor >= 0, fstat(descriptor, &status) == 0, status.st_size >= file.contents.byteCount else {
+            throw source.alarm.raise("\(Self.name(of: file.number)) is missing or too short")
+        }
+        source.mappings[file.number] = try FileMapping(
+            descriptor, path: path(of: file), byteCount: max(1, file.contents.byteCount))
+    }
+
+    var byteCount: Int { all.values.reduce(0) { $0 + $1.contents.byteCount } }
+
+    // MARK: Appending
+
+    /// Returns the location of a record that was just added to the buffer of a kind, and counts it as current.
+    ///
+    /// - Parameter range: its place in the buffer.
+    func adopt(_ range: Range<Int>, in kind: Kind, checksum: UInt32) throws -> Location {
+        let file = try activeFile(kind)
+        noteChange(file)
+        file.contents.liveBytes += range.count
+        return Location(
+            file: file.number, offset: UInt32(file.contents.byteCount + range.lowerBound), count: UInt32(range.count),
+            checksum: checksum)
+    }
+
+    /// Notes that a record is no longer the current state of its key.
+    func release(_ location: Location) throws {
+        guard let file = all[location.file] else { throw source.alarm.raise("\(location) does not exist") }
+        noteChange(file)
+        file.contents.liveBytes -= Int(location.count)
+    }
+
+    /// Writes the buffer early if the location is in it.
+    func makeReadable(_ location: Location) throws {
+        for case let file? in active where file.number == location.file {
+            guard Int(location.offset) >= file.contents.byteCount + buffer[file.kind].writtenCount else { return }
+            return try write(to: file)
+        }
+    }
+
+    /// Appends the buffer of a kind to its file. The caller empties it before it adds anything.
+    ///
+    /// - Returns: where the buffer begins; nil if it is empty.
+    @discardableResult
+    func append(_ kind: Kind) throws -> (file: UInt32, offset: Int)? {
+        guard let last = buffer[kind].rows.last else { return nil }
+        let file = try activeFile(kind)
+        try write(to: file)
+        noteChange(file)
+        let offset = file.contents.byteCount
+        file.contents.byteCount += buffer[kind].bytes.count
+        if kind != .moved { file.contents.lastRevision = max(file.contents.lastRevision, last.lastRevision) }
+        if file.contents.byteCount >= fileBytes { complete(file) }
+        return (file.number, offset)
+    }
+
+    /// Appends nothing more to a file. Its buffer must be empty.
+    func complete(_ file: File) {
+        guard let descriptor = file.descriptor else { return }
+        close(descriptor)
+        file.descriptor = nil
+        active[Int(file.kind.rawValue)] = nil
+        hasCompletedFile = true
+        writeBack?.add(path(of: file), byteCount: file.contents.byteCount)
+    }
+
+    private func activeFile(_ kind: Kind) throws -> File {
+        if let file = active[Int(kind.rawValue)] { return file }
+        while all[nextNumber] != nil { nextNumber &+= 1 }
+        let file = File(number: nextNumber, kind: kind)
+        nextNumber &+= 1
+        let path = path(of: file)
+        let descriptor = Int32(
+            try reserve.retrying("create", path) { Int(open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0o600)) })
+        file.descriptor = descriptor
+        all[file.number] = file
+        noteChange(file)
+        source.mappings[file.number] = try FileMapping(descriptor, path: path, byteCount: 2 * fileBytes)
+        active[Int(kind.rawValue)] = file
+        return file
+    }
+
+    private func write(to file: File) throws {
+        guard let descriptor = file.descriptor else { return }
+        let (start, bytes) = (file.contents.byteCount, buffer[file.kind].bytes)
+        var done = buffer[file.kind].writtenCount
+        try bytes.withUnsafeBytes { bytes in
+            while done < bytes.count {
+                done += try reserve.retrying("write", path(of: file)) {
+                    pwrite(descriptor, bytes.baseAddress! + done, bytes.count - done, start + done)
+                }
+            }
+        }
+        buffer.noteWritten(file.kind)
+        if let mapping = source.mappings[file.number], mapping.byteCount < start + done {
+            source.mappings[file.number] = try FileMapping(
+                descriptor, path: path(of: file), byteCount: 2 * (start + done), after: mapping)
+        }
+    }
+
+    // MARK: Transactions
+
+    private func noteChange(_ file: File) {
+        guard !file.isChanged else { return }
+        file.isChanged = true
+        changed.append(file)
+    }
+
+    /// Deletes a file when the transaction commits.
+    func remove(_ file: File) {
+        complete(file)
+        all[file.number] = nil
+        removed.append(file)
+    }
+
+    /// Writes into the index what the transaction has changed.
+    func store(_ transaction: Transaction) throws {
+        let table = transaction.table(transaction.databases.files)
+        var value: [UInt8] = []
+        for file in changed {
+            value.removeAll(keepingCapacity: true)
+            value.append(file.kind.rawValue)
+            value.put(UInt64(file.contents.byteCount))
+            value.put(UInt64(truncatingIfNeeded: file.contents.liveBytes))
+            value.put(file.contents.lastRevision)
+            try table.put(file.number.bigEndianBytes, value)
+        }
+        for file in removed { try table.delete(file.number.bigEndianBytes) }
+    }
+
+    func commit() {
+        for file in changed { (file.committed, file.isChanged) = (file.contents, false) }
+        changed.removeAll(keepingCapacity: true)
+        guard !removed.isEmpty else { return }
+        for file in removed { delete(file) }
+        removed = []
+    }
+
+    func abort() {
+        for case let file? in active { complete(file) }
+        for file in removed { all[file.number] = file }
+        for file in changed {
+            file.isChanged = false
+            if let committed = file.committed {
+                file.contents = committed
+                truncate(path(of: file), committed.byteCount)
+            } else {
+                all[file.number] = nil
+                delete(file)
+            }
+        }
+        (changed, removed) = ([], [])
+    }
+
+    private func delete(_ file: File) {
+        // A file that stays is deleted at the next start.
+        unlink(path(of: file))
+        writeBack?.remove(path(of: file))
+        // The kernel frees the file with its last mapping, which takes milliseconds.
+        let mapping = Locked(source.mappings.removeValue(forKey: file.number))
+        background?.after(.milliseconds(1), Block { mapping.withLock { $0 = nil } })
+    }
+
+    /// Makes all files durable.
+    func sync() throws(RaftError) {
+        for file in all.values {
+            let descriptor = open(path(of: file), O_RDONLY | O_CLOEXEC)
+            guard descriptor >= 0 else { throw CleanShutdownMarker.failure("open", path(of: file)) }
+            defer { close(descriptor) }
+            guard fsync(descriptor) == 0 else { throw CleanShutdownMarker.failure("sync", path(of: file)) }
+        }
+        try CleanShutdownMarker.syncDirectory(directory)
+    }
+}

@@ -1,0 +1,30 @@
+internal import Raft
+
+/// The error for a state whose files are not as they were written.
+package struct DamagedState: Error, CustomStringConvertible {
+    let reason: String
+    package var description: String {
+        "the key-value state of this node is damaged: \(reason); its next start rebuilds it from the snapshot and the log"
+    }
+}
+
+/// Remembers the first damage that a reader or the writer of a state has found, on any thread.
+final class DamageAlarm: Sendable {
+    private let first = Locked<DamagedState?>(nil)
+    private let handler = Locked<(@Sendable (DamagedState) -> Void)?>(nil)
+
+    var damage: DamagedState? { first.withLock { $0 } }
+
+    func onFirst(_ body: @escaping @Sendable (DamagedState) -> Void) { handler.withLock { $0 = body } }
+
+    /// Returns the error to throw.
+    func raise(_ reason: String) -> DamagedState {
+        let damage = DamagedState(reason: reason)
+        let isFirst = first.withLock { first in
+            defer { first = first ?? damage }
+            return first == nil
+        }
+        if isFirst { handler.withLock { $0 }?(damage) }
+        return damage
+    }
+}

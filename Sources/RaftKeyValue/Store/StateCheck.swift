@@ -1,0 +1,56 @@
+internal import Raft
+
+/// Verifies the whole state, a little at a time, so that damage is found in keys that nobody reads.
+struct StateCheck: Sendable {
+    /// The table that is being checked, and the key with which to continue.
+    private var table = 0
+    private var next: [UInt8] = []
+
+    /// The most that one step reads. A row may need a read from the disk.
+    private static let stepCount = 1024
+    private static let stepBytes = 4 << 20
+
+    /// - Returns: whether a pass over the whole state has ended. The next step begins another one.
+    /// - Throws: ``DamagedState``, and ``ReadBudget/Exceeded`` if the view of the reader has ended.
+    mutating func step(_ reader: StateReader) throws -> Bool {
+        let (transaction, databases) = (reader.transaction, reader.transaction.databases)
+        var (count, byteCount) = (0, 0)
+        while table < databases.tables.count {
+            let database = databases.tables[table]
+            var last: Bytes?
+            var rest: [UInt8]?
+            try transaction.table(database).forEach(from: next) { key, value in
+                guard count < Self.stepCount, byteCount < Self.stepBytes else {
+                    rest = Array(key)
+                    return false
+                }
+                try reader.budget?.charge(0)
+                guard last.map({ $0.compare(key) < 0 }) ?? true else {
+                    throw transaction.source.alarm.raise("the keys of the index are out of order")
+                }
+                last = key
+                count += 1
+                if database == databases.history || database == databases.previous {
+                    byteCount += try transaction.source.row(at: Location(value)).count
+                } else if database == databases.values || database == databases.longValues {
+                    let name = database == databases.values ? Array(key) : try transaction.longKeys.key(at: Array(key))
+                    byteCount += try Self.check(name, at: Location(value), transaction.source)
+                }
+                return true
+            }
+            next = rest ?? []
+            if rest != nil { return false }
+            table += 1
+        }
+        table = 0
+        return true
+    }
+
+    private static func check(_ key: [UInt8], at location: Location, _ source: Transaction.Source) throws -> Int {
+        let record = try source.record(at: location)
+        guard key.withUnsafeBytes({ record.key.compare($0) }) == 0 else {
+            throw source.alarm.raise("the record at \(location) has another key")
+        }
+        return Int(location.count)
+    }
+}

@@ -1,0 +1,89 @@
+internal import Raft
+internal import RaftKeyValueModel
+
+/// The single values of the state. They are stored with every transaction.
+final class StateHead {
+    // Exclusivity is unchecked: only the thread that writes the state uses this.
+    /// The last applied log entry; nil if none was ever applied.
+    @exclusivity(unchecked) var applied: LogID?
+    /// The last revision whose history is deleted; 0 if the history is complete.
+    @exclusivity(unchecked) var compacted: UInt64 = 0
+    /// The first revision whose state can be read, if it is not compacted. It is later than the last compaction only if an
+    /// older version has written the snapshot from which the state was restored.
+    @exclusivity(unchecked) var remembered: UInt64 = 0
+    @exclusivity(unchecked) var sum = StateSum()
+    /// The size of the rows of the history.
+    @exclusivity(unchecked) var historyBytes = 0
+    /// The lowest quota that a member has announced; nil if there is none.
+    @exclusivity(unchecked) var quota: Int?
+
+    private static let key = Array("head".utf8)
+
+    /// Takes the values that a transaction has stored.
+    func load(_ transaction: Transaction) throws {
+        let bytes = try transaction.table(transaction.databases.meta).get(Self.key)
+        func number(_ place: Int) -> UInt64 { bytes?.number(at: 8 * place) ?? 0 }
+        applied = number(1) == 0 ? nil : LogID(term: Term(number(0)), index: LogIndex(number(1)))
+        compacted = number(2)
+        remembered = number(3)
+        sum = StateSum(hash: number(4), byteCount: Int(number(5)))
+        historyBytes = Int(number(6))
+        quota = number(7) == 0 ? nil : Int(number(7))
+    }
+
+    func store(_ transaction: Transaction) throws {
+        let numbers: [UInt64] = [
+            applied?.term.rawValue ?? 0, applied?.index.rawValue ?? 0, compacted, remembered, sum.hash,
+            UInt64(sum.byteCount), UInt64(historyBytes), UInt64(quota ?? 0),
+        ]
+        let bytes = numbers.map(\.littleEndian).withUnsafeBytes { Array($0) }
+        try transaction.table(transaction.databases.meta).put(Self.key, bytes)
+    }
+
+    /// What members compare. Released versions compute the same number.
+    var digest: UInt64 { sum.hash &+ StateSum.mixed(compacted) }
+
+    /// Whether commands that enlarge the state are refused.
+    var isFull: Bool { quota.map { sum.byteCount >= $0 } ?? false }
+}
+
+/// Sums over all keys, leases and quotas. They do not depend on how the state came about, so all members have the same.
+struct StateSum: Equatable {
+    /// The sum of the hashes. A write needs only those of the old and of the new value.
+    var hash: UInt64 = 0
+    /// The size that counts for the quota.
+    var byteCount = 0
+
+    /// What a key counts besides its bytes and those of its value, and what a lease counts.
+    static let overhead = 100
+
+    init(hash: UInt64 = 0, byteCount: Int = 0) {
+        self.hash = hash
+        self.byteCount = byteCount
+    }
+
+    init(key: Bytes, at location: Location) {
+        hash = Self.mixed(UInt64(key.checksum()) << 32 | UInt64(location.checksum))
+        byteCount = Int(location.count) - ChangeRecord.overhead + Self.overhead
+    }
+
+    init(lease id: UInt64) { self.init(hash: Self.mixed(~id), byteCount: Self.overhead) }
+
+    init(_ quota: MemberQuota) { self.init(hash: Self.mixed(Self.mixed(quota.member) &+ quota.byteCount)) }
+
+    static func += (sum: inout StateSum, part: StateSum) {
+        sum = StateSum(hash: sum.hash &+ part.hash, byteCount: sum.byteCount + part.byteCount)
+    }
+
+    static func -= (sum: inout StateSum, part: StateSum) {
+        sum = StateSum(hash: sum.hash &- part.hash, byteCount: sum.byteCount - part.byteCount)
+    }
+
+    /// The finaliser of SplitMix64. CRCs are linear, so a sum of plain CRCs would miss many differences.
+    static func mixed(_ number: UInt64) -> UInt64 {
+        var mixed = number &+ 0x9E37_79B9_7F4A_7C15
+        mixed = (mixed ^ (mixed >> 30)) &* 0xBF58_476D_1CE4_E5B9
+        mixed = (mixed ^ (mixed >> 27)) &* 0x94D0_49BB_1331_11EB
+        return mixed ^ (mixed >> 31)
+    }
+}

@@ -1,0 +1,42 @@
+internal import Raft
+
+/// Divides the disk of a node among the state, its snapshots and the log.
+///
+/// With keys and values of size *Q*, the state takes up to 1.5 *Q*, and another *Q* while they are deleted. Two snapshots
+/// take 2 *Q*, and the log grows to 1.5 *Q* between them, plus *Q* for a member that catches up. So an eighth of the disk
+/// always leaves room to delete, compact and make a snapshot. On a small disk, the fixed sizes shrink to fit.
+struct DiskBudget: Hashable, Sendable {
+    /// The default quota.
+    let quota: Int
+
+    /// - Parameter diskBytes: nil if the size is not known.
+    init(diskBytes: UInt64?) {
+        let disk = Int(clamping: diskBytes.flatMap { $0 > 0 ? $0 : nil } ?? 1 << 43)
+        quota = (max((disk - (128 << 20)) / 8, disk / 32, 1 << 20) >> 20) << 20
+    }
+
+    init(of path: String) { self.init(diskBytes: DiskSpace(of: path)?.byteCount) }
+
+    var segmentBytes: Int { part(8, atMost: 32 << 20) }
+    var initialMapBytes: Int { part(8, atMost: 16 << 20) }
+    /// A state that shrinks by this much is worth a snapshot.
+    var shrinkageBytes: Int { part(4, atMost: 32 << 20) }
+
+    /// Lowers the limits of the log.
+    func fit(_ settings: inout Configuration) {
+        // Snapshots can be rare: the key-value state has its own files, so a start seldom replays the log after a
+        // snapshot. And they are expensive: each one writes the whole state again.
+        settings.snapshotPolicy = SnapshotPolicy(logBytes: part(2, atMost: ServerConfiguration.snapshotLogBytes))
+        settings.maximumKeptBytes = part(8, atMost: 16 << 20)
+        settings.maximumHeldBytes = part(1, atMost: settings.maximumHeldBytes)
+    }
+
+    /// Lowers the limit for the size of the history, unless an operator has chosen another one.
+    func fit(_ history: inout HistoryLimits) {
+        guard history.maximumBytes == HistoryLimits().maximumBytes else { return }
+        history.maximumBytes = part(2, atMost: history.maximumBytes)
+    }
+
+    /// A part of the quota, in whole mebibytes.
+    private func part(_ divisor: Int, atMost limit: Int) -> Int { min(max((quota / divisor) >> 20, 1) << 20, limit) }
+}
