@@ -150,7 +150,8 @@ let package = Package(
         .target(
             name: "RaftKeyValue",
             dependencies: [
-                "CChecksum", "Raft", "RaftKeyValueModel", "CFileSteps", "CLMDB", "CRaftProtos", "CProtobufC",
+                "CChecksum", "CThreads", "Raft", "RaftKeyValueModel", "CFileSteps", "CLMDB", "CRaftProtos",
+                "CProtobufC",
                 .product(name: "DequeModule", package: "swift-collections"),
             ],
             swiftSettings: settings),

@@ -65,13 +65,13 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The keys and values of {{ $labels.job }} take more than 80 % of the quota"
-          description: "At the quota, writes that enlarge them are refused. Delete keys, or give every member a larger disk or --quota."
+          description: "At the quota, puts and new leases are refused. Delete keys, or give every member a larger disk or --quota."
 
       - alert: RaftQuotaReached
         expr: max by (job) (raft_state_bytes / raft_quota_bytes) >= 1
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.job }} refuses writes that enlarge its keys and values"
+          summary: "{{ $labels.job }} has reached its quota, and refuses puts"
           description: "Delete keys, or give every member a larger disk or --quota. Writes work again at once."
 
       - alert: RaftDiskSlow

@@ -16,7 +16,7 @@ package struct StateUsage: Hashable, Sendable {
 
     /// The quota that applies; nil if there is none.
     package var quota: Int? { quotas.map { Int(clamping: $0.byteCount) }.min() }
-    /// Whether commands that enlarge the state are refused.
+    /// Whether writes are refused, unless they shrink the state.
     package var isFull: Bool { quota.map { byteCount >= $0 } ?? false }
 }
 

@@ -34,6 +34,7 @@ public final class KeyValueMachine: StateMachine {
     let background: (any Loop)?
     private var alarm = DamageAlarm()
     var upkeep = Upkeep()
+    private var prefetcher = Prefetcher()
     /// Whether the directory has the state of a released version. It stays until this one is built.
     private var hasOlderState: Bool
     /// Called for the first damage that is found, on any thread.
@@ -238,6 +239,7 @@ public final class KeyValueMachine: StateMachine {
         _ batch: CommandBatch<KeyValueCommand>, into outputs: inout [KeyValueOutput],
         keeping changes: ([KeyValueOutput]) -> [SessionRecord]
     ) throws {
+        try prefetch(batch)
         let start = outputs.count
         try write(through: batch.through) { writer, refusals in
             outputs.removeSubrange(start...)
@@ -248,6 +250,18 @@ public final class KeyValueMachine: StateMachine {
                 outputs.append(try refusals[run.revision] ?? run.apply(command))
             }
             try writer.keep(changes(outputs))
+        }
+    }
+
+    /// Begins to read the values that a batch replaces, if the state does not fit into memory.
+    private func prefetch(_ batch: CommandBatch<KeyValueCommand>) throws {
+        guard try opened().head.sum.byteCount >= Prefetcher.leastStateBytes, prefetcher.isNeeded() else { return }
+        let values = try reader().values
+        // swift-format-ignore: ReplaceForEachWithForLoop
+        try batch.forEachCommand { command, _ in
+            for key in command.writtenKeys where KeyValueLimits.refusal(longKey: key) == nil {
+                if let location = try values.location(of: key) { prefetcher.fetch(location, values.transaction.source) }
+            }
         }
     }
 

@@ -12,6 +12,7 @@ struct CommandRun {
     /// The leases that a transaction has granted, to revert it.
     private var granted: [UInt64] = []
     private var hasChanged = false
+    private var hasPut = false
     private var resultBytes = 0
 
     private var deletedCount = 0
@@ -81,9 +82,9 @@ struct CommandRun {
         }
     }
 
-    /// Whether a put would enlarge a state that has reached its quota.
+    /// Whether the state has reached its quota, and a put would not shrink it.
     private func exceedsQuota(_ key: [UInt8], _ value: [UInt8]) throws -> Bool {
-        try writer.head.isFull && writer.reader.get(key) { $0.value.count < value.count } ?? true
+        try writer.head.isFull && writer.reader.get(key) { $0.value.count <= value.count } ?? true
     }
 
     private var quotaRefusal: String { RefusalReason.noSpace(quota: UInt64(writer.head.quota ?? 0)).encoded }
@@ -148,7 +149,10 @@ struct CommandRun {
         let mark = changes.mark
         do {
             let result = try body(&self)
-            guard !isFull || writer.head.sum.byteCount <= byteCount else { throw Refusal(reason: quotaRefusal) }
+            let hasAdded = hasPut || !granted.isEmpty
+            guard !isFull || !hasAdded || writer.head.sum.byteCount < byteCount else {
+                throw Refusal(reason: quotaRefusal)
+            }
             return .transaction(result)
         } catch let refusal as Refusal {
             guard let undo else { throw LateRefusal(revision: revision, reason: refusal.reason) }
@@ -177,7 +181,7 @@ struct CommandRun {
             if returnsPrevious { try count(before) }
             try keep(key, before)
             try put(key, value, lease: lease)
-            hasChanged = true
+            (hasChanged, hasPut) = (true, true)
             return .put(previous: returnsPrevious ? before : nil)
         case .delete(let range, let returnsPrevious): return try delete(range, returnsPrevious: returnsPrevious)
         case .range(let range, let limit):

@@ -42,6 +42,17 @@ public enum KeyValueCommand: Hashable, Sendable {
         return transaction.isUnbounded ? Self.versionOfUnbounded : transaction.nested == nil ? 0 : 1
     }
 
+    /// The single keys that the command probably replaces.
+    var writtenKeys: [[UInt8]] {
+        switch self {
+        case .put(let key, _), .delete(let key), .compareAndSwap(let key, _, _): [key]
+        case .transaction(let transaction):
+            transaction.nested?.then.compactMap { if case .put(let put) = $0.kind { put.key } else { nil } }
+                ?? transaction.then.compactMap { if case .put(let key, _, _, _) = $0 { key } else { nil } }
+        case .compact, .grant, .revoke: []
+        }
+    }
+
     /// The condition of a compare-and-swap.
     public enum Expectation: Hashable, Sendable {
         /// The key exists and has exactly this value.

@@ -10,7 +10,7 @@ package enum RefusalReason: Hashable, Sendable {
     case keyAbsent
     /// A transaction changes a key twice.
     case duplicateKey(Duplicate)
-    /// The state has reached its quota, and the command would enlarge it.
+    /// The state has reached its quota, and the command would write without shrinking it.
     case noSpace(quota: UInt64)
 
     package enum Duplicate: String, CaseIterable, Sendable {

@@ -1,5 +1,6 @@
 internal import CChecksum
 internal import CLMDB
+internal import CThreads
 internal import Glibc
 internal import Raft
 
@@ -179,6 +180,9 @@ extension Bytes {
     func number<Number: FixedWidthInteger & BitwiseCopyable>(at offset: Int, as: Number.Type = Number.self) -> Number {
         Number(littleEndian: loadUnaligned(fromByteOffset: offset, as: Number.self))
     }
+
+    /// Lets the processor load the first bytes all at once, instead of one line after another as they are parsed.
+    func prefetch() { raft_prefetch(baseAddress, Swift.min(count, 512)) }
 
     func checksum(after earlier: UInt32 = 0) -> UInt32 { raft_crc32c(earlier, baseAddress, count) }
 

@@ -17,6 +17,9 @@ final class WriteBack: Sendable {
     /// took.
     private static let step = 1 << 20
     private static let rest = 2
+    /// The time between two passes while the file changes faster than it is written. The next change of each written page
+    /// costs a fault: with ten million keys, passes without a pause cost a third of the puts.
+    private static let pause = Duration.seconds(10)
 
     /// The system calls, which tests can replace.
     struct System: Sendable {
@@ -109,8 +112,7 @@ final class WriteBack: Sendable {
                     offset += Self.step
                 } else if state.withLock(beginsRound) {
                     // Start again for the changes made behind this pass, since no later change may trigger another one.
-                    offset = 0
-                    break
+                    return resume(at: 0, after: Self.pause)
                 } else {
                     return
                 }

@@ -80,15 +80,16 @@ struct Cleaner {
     {
         let source = writer.transaction.source
         source.mappings[file.number]?.prefetch(start, count: maximumBytes + Self.prefetchedBytes)
+        var place = Location(file: file.number, offset: 0, count: UInt32(file.contents.byteCount), checksum: 0)
+        let bytes = try source.bytes(at: place)
         var offset = start
-        while offset < file.contents.byteCount, offset - start < maximumBytes, file.contents.liveBytes > 0 {
-            var place = Location(
-                file: file.number, offset: UInt32(offset), count: UInt32(file.contents.byteCount - offset), checksum: 0)
-            guard let record = ChangeRecord(try source.bytes(at: place)),
+        while offset < bytes.count, offset - start < maximumBytes, file.contents.liveBytes > 0 {
+            Bytes(rebasing: bytes.dropFirst(offset + 1024).prefix(512)).prefetch()
+            place.offset = UInt32(offset)
+            guard let record = ChangeRecord(Bytes(rebasing: bytes[offset...])),
                 (1...KeyValueLimits.maximumLongKeyBytes).contains(record.key.count)
             else { throw source.alarm.raise("there is no record at \(place)") }
-            place.count = UInt32(record.byteCount)
-            if record.stored != nil { try writer.move(record.key, ifAt: place) }
+            if record.stored != nil, !file.isKnownToBeReplaced(at: offset) { try writer.move(record.key, ifAt: place) }
             offset += record.byteCount
         }
         return offset

@@ -28,9 +28,9 @@ final class FileMapping: @unchecked Sendable {
         offset + count <= byteCount ? Bytes(start: start + offset, count: count) : nil
     }
 
-    /// Begins to read a part from the disk, for a reader that goes through it in order.
+    /// Begins to read a part from the disk.
     func prefetch(_ offset: Int, count: Int) {
         let first = offset - offset % Int(getpagesize())
-        if first < byteCount { madvise(start + first, min(count, byteCount - first), MADV_WILLNEED) }
+        if first < byteCount { madvise(start + first, min(offset + count, byteCount) - first, MADV_WILLNEED) }
     }
 }

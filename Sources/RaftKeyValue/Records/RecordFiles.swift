@@ -34,6 +34,22 @@ final class RecordFiles {
         @exclusivity(unchecked) fileprivate var isChanged = false
         /// Open while records are appended.
         fileprivate var descriptor: Int32?
+        /// A bit for every 32 bytes, set where a replaced record begins. Only a hint, which saves looking its key up.
+        @exclusivity(unchecked) fileprivate var replaced: [UInt64] = []
+
+        func isKnownToBeReplaced(at offset: Int) -> Bool {
+            offset >> 11 < replaced.count && replaced[offset >> 11] & Self.bit(offset) != 0
+        }
+
+        fileprivate func note(isReplaced: Bool, at offset: Int) {
+            if isReplaced, replaced.count <= offset >> 11 {
+                replaced += repeatElement(0, count: (max(offset, contents.byteCount) >> 11) + 1 - replaced.count)
+            }
+            // A refused transaction gives its offsets to later records.
+            if isReplaced != isKnownToBeReplaced(at: offset) { replaced[offset >> 11] ^= Self.bit(offset) }
+        }
+
+        private static func bit(_ offset: Int) -> UInt64 { 1 &<< UInt64((offset >> 5) & 63) }
 
         fileprivate init(number: UInt32, kind: Kind) {
             self.number = number
@@ -128,6 +144,7 @@ final class RecordFiles {
         let file = try activeFile(kind)
         noteChange(file)
         file.contents.liveBytes += range.count
+        file.note(isReplaced: false, at: file.contents.byteCount + range.lowerBound)
         return Location(
             file: file.number, offset: UInt32(file.contents.byteCount + range.lowerBound), count: UInt32(range.count),
             checksum: checksum)
@@ -138,6 +155,7 @@ final class RecordFiles {
         guard let file = all[location.file] else { throw source.alarm.raise("\(location) does not exist") }
         noteChange(file)
         file.contents.liveBytes -= Int(location.count)
+        file.note(isReplaced: true, at: Int(location.offset))
     }
 
     /// Writes the buffer early if the location is in it.
@@ -250,7 +268,7 @@ final class RecordFiles {
         for case let file? in active { complete(file) }
         for file in removed { all[file.number] = file }
         for file in changed {
-            file.isChanged = false
+            (file.isChanged, file.replaced) = (false, [])
             if let committed = file.committed {
                 file.contents = committed
                 truncate(path(of: file), committed.byteCount)

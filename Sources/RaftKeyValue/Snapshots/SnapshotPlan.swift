@@ -26,6 +26,14 @@ final class SnapshotPlan: @unchecked Sendable {
     private var newLeases: [UInt64: UInt64] = [:]
     private var pastCount: UInt32 = 0
     private var isAtEnd = false
+    /// The next items, which were taken from the list together, last first.
+    private var upcoming: [Entry] = []
+    private var prefetcher = Prefetcher()
+
+    private enum Entry {
+        case records([UInt8])
+        case stored(Item, Location, keyChecksum: UInt32)
+    }
 
     init(
         _ source: Transaction.Source, _ head: StateHead, _ list: Spool, _ takeover: StateTakeover?,
@@ -101,25 +109,37 @@ final class SnapshotPlan: @unchecked Sendable {
         var bytes: [UInt8] = []
         // The last record may exceed `maximumBytes`.
         bytes.reserveCapacity(maximumBytes + maximumBytes / 8)
-        while bytes.count < maximumBytes, !isAtEnd {
+        while bytes.count < maximumBytes {
+            if upcoming.isEmpty { try takeUpcoming() }
+            switch upcoming.popLast() {
+            case nil: return bytes.isEmpty ? nil : bytes
+            case .records(let records): bytes += records
+            case .stored(.previousRow, let location, _): try appendPast(source.row(at: location), to: &bytes)
+            case .stored(.changeRow, let location, _): try appendChanges(source.row(at: location), to: &bytes)
+            case .stored(_, let location, let keyChecksum): try appendKey(at: location, keyChecksum, to: &bytes)
+            }
+        }
+        return bytes
+    }
+
+    private func takeUpcoming() throws {
+        let prefetches = sum.byteCount >= Prefetcher.leastStateBytes && prefetcher.isNeeded()
+        var byteCount = 0
+        while upcoming.count < 1024, byteCount < 4 << 20, !isAtEnd {
             let item = try list.take(1) { Item(rawValue: $0[0]) ?? .end }
             switch item {
             case .end: isAtEnd = true
-            case .records: try list.take(try list.take(1) { Int($0[0]) }) { bytes += $0 }
+            case .records: upcoming.append(try list.take(try list.take(1) { Int($0[0]) }) { .records(Array($0)) })
             case .previousRow, .changeRow, .key:
                 let (location, keyChecksum) = try list.take(Location.size + 4) {
                     (Location($0), $0.number(at: Location.size, as: UInt32.self))
                 }
-                if item == .key {
-                    try appendKey(at: location, keyChecksum, to: &bytes)
-                } else if item == .changeRow {
-                    try appendChanges(source.row(at: location), to: &bytes)
-                } else {
-                    try appendPast(source.row(at: location), to: &bytes)
-                }
+                if prefetches { prefetcher.fetch(location, source) }
+                byteCount += Int(location.count)
+                upcoming.append(.stored(item, location, keyChecksum: keyChecksum))
             }
         }
-        return bytes.isEmpty ? nil : bytes
+        upcoming.reverse()
     }
 
     private func appendPast(_ row: Bytes, to bytes: inout [UInt8]) throws {

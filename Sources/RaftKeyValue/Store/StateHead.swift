@@ -43,7 +43,7 @@ final class StateHead {
     /// What members compare. Released versions compute the same number.
     var digest: UInt64 { sum.hash &+ StateSum.mixed(compacted) }
 
-    /// Whether commands that enlarge the state are refused.
+    /// Whether writes are refused, unless they shrink the state.
     var isFull: Bool { quota.map { sum.byteCount >= $0 } ?? false }
 }
 

@@ -40,7 +40,9 @@ struct Transaction {
 
         /// The same with the key as the record has it, which the checksum does not cover.
         func record(at location: Location) throws -> (key: Bytes, stored: StoredValue) {
-            guard let record = ChangeRecord(try bytes(at: location)), let stored = record.stored,
+            let bytes = try bytes(at: location)
+            bytes.prefetch()
+            guard let record = ChangeRecord(bytes), let stored = record.stored,
                 stored.checksum == location.checksum
             else { throw alarm.raise("the value at \(location) has a wrong checksum") }
             return (record.key, stored)

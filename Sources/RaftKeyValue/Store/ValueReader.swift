@@ -58,14 +58,19 @@ struct ValueReader {
     let transaction: Transaction
     var budget: ReadBudget?
 
-    /// Calls `body` with the stored data of a key. Returns nil if the key is absent.
-    func get<Result>(_ key: [UInt8], _ body: (StoredValue) throws -> Result) throws -> Result? {
+    /// Nil if the key is absent.
+    func location(of key: [UInt8]) throws -> Location? {
         let found =
             LongKeys.isLong(key)
             ? try transaction.longKeys.place(of: key).flatMap(transaction.table(transaction.databases.longValues).get)
             : try transaction.table(transaction.databases.values).get(key)
-        guard let found else { return nil }
-        return try body(try transaction.source.value(at: Location(found)))
+        return found.map(Location.init)
+    }
+
+    /// Calls `body` with the stored data of a key. Returns nil if the key is absent.
+    func get<Result>(_ key: [UInt8], _ body: (StoredValue) throws -> Result) throws -> Result? {
+        guard let location = try location(of: key) else { return nil }
+        return try body(try transaction.source.value(at: location))
     }
 
     /// Calls `body` with each key of a range, in order, until it returns false. `body` must not write to the state.

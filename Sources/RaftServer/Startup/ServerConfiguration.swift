@@ -97,7 +97,7 @@ public struct ServerConfiguration: Sendable {
     public var maximumWatchCount = 20_000
     /// How much of the history of changes is kept while this node leads.
     public var history = HistoryLimits()
-    /// The size of the keys and values, in bytes, at which writes that enlarge them are refused; at least 1 MiB. Nil for an
+    /// The size of the keys and values, in bytes, at which puts and new leases are refused; at least 1 MiB. Nil for an
     /// eighth of the disk. The lowest quota of all members applies.
     public var quota: Int?
     public static let largestMaximumTransactionCount = KeyValueTransaction.maximumCount

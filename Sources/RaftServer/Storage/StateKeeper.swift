@@ -90,7 +90,7 @@ final class StateKeeper: Sendable {
         if wantsSnapshot { node.triggerSnapshot { _ in } }
         if usage.isFull, !wasFull, let lowest = usage.quotas.min(by: { $0.byteCount < $1.byteCount }) {
             logger.warning(
-                "the keys and values have reached the quota of node \(lowest.member), \(lowest.byteCount) bytes: writes that enlarge them are refused"
+                "the keys and values have reached the quota of node \(lowest.member), \(lowest.byteCount) bytes: puts and new leases are refused"
             )
         } else if wasFull, !usage.isFull {
             logger.notice("the keys and values are below the quota again")

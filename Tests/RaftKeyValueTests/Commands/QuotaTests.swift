@@ -22,12 +22,12 @@ struct QuotaTests {
         .transaction(KeyValueTransaction(NestedTransaction(then: steps)))
     }
 
-    @Test("Every command that enlarges a full state is refused, and changes nothing")
+    @Test("Every command that writes to a full state without shrinking it is refused, and changes nothing")
     func growth() throws {
         #expect(try machine.usage().byteCount == 330 && machine.usage().isFull)
         let (before, digest) = (try machine.dump(), machine.stateDigest)
         let commands: [KeyValueCommand] = [
-            .put("d", ""), .put("a", "1234567890"), .swap("d", .absent, ""), .grant(milliseconds: 5000),
+            .put("d", ""), .put("a", "987654321"), .swap("d", .absent, ""), .grant(milliseconds: 5000),
             .transaction(KeyValueTransaction(then: [.put(key: [1], value: [])])),
             transaction(.delete(KeyRange(key: [97])), .put([1], []), .put([2], [])),
             transaction(.grant(lease: 7, milliseconds: 5000)),
@@ -38,14 +38,15 @@ struct QuotaTests {
         try machine.verify()
     }
 
-    @Test("Commands that do not enlarge a full state work, and a deletion makes room at once")
+    @Test("Commands that shrink a full state work, and a deletion makes room at once")
     func noGrowth() throws {
         let commands: [KeyValueCommand] = [
-            .put("a", "987654321"), transaction(.delete(KeyRange(key: [98])), .put([1], [1])), .compact(through: 5),
+            .put("a", "87654321"), transaction(.delete(KeyRange(key: [99, 99]))),
+            transaction(.delete(KeyRange(key: [98])), .put([1], [1])), .compact(through: 5),
             .delete("c"), .put("e", "1"),
         ]
         #expect(try !machine.run(from: 6, commands).contains(refused))
-        #expect(try machine.run(from: 11, [.put("f", "1")]) == [refused])
+        #expect(try machine.run(from: 12, [.put("f", "1")]) == [refused])
     }
 
     @Test("A member that starts from a snapshot or from its files decides the same")

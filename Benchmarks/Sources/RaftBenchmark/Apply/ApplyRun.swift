@@ -18,7 +18,7 @@ final class ApplyRun {
         drawn = FixedKeys(count: command.keys, seed: 1)
         // Room for all keys and the history of a pass, and more, because freed space may not fit later values.
         let mapBytes = (64 << 20) + 4 * (command.keys + 2 * command.commands) * (command.valueSize + 128)
-        machine = try KeyValueMachine(directory: directory + "/machine", initialMapBytes: mapBytes)
+        machine = try KeyValueMachine(directory: directory + "/machine")
         bare = try BareMap(directory + "/bare", mapBytes: mapBytes)
         let keys = (0..<command.keys).map { FixedKeys.key($0) }
         for batch in batches(keys, run: 1024) { try apply(batch) }
