@@ -22,12 +22,20 @@ public final class KeyValueMachine: StateMachine {
 
     /// The last log entry included in the state; nil if the state is empty and the log must be applied from its first
     /// entry.
-    public private(set) var lastApplied: LogID?
+    public private(set) var lastApplied: LogID? {
+        didSet { appliedIndex.withLock { [lastApplied] in $0 = lastApplied?.index.rawValue ?? $0 } }
+    }
     /// The reason why an existing state was discarded, for the log; nil if it was kept or there was none.
     public private(set) var discardReason: String?
 
     /// Whether the state was discarded because it was damaged.
     package private(set) var wasDamaged = false
+    /// The last entry that the damaged state had applied.
+    private var rebuildsThrough: UInt64 = 0
+    /// Whether this state is older than the damaged one that it replaces, which clients may have read.
+    package var isRebuilding: Bool { lastApplied?.index.rawValue ?? 0 < rebuildsThrough }
+    /// The index of ``lastApplied``, for other threads.
+    private let appliedIndex = Locked<UInt64>(0)
 
     let directory: String
     let sizes: Environment.Sizes
@@ -101,7 +109,8 @@ public final class KeyValueMachine: StateMachine {
             discardReason = "the key-value state has the layout of an older version"
         } else if StateFiles(directory: directory).hasState {
             discardReason = marker.refusal()
-            wasDamaged = marker.isDamaged
+            wasDamaged = marker.damagedAt != nil
+            rebuildsThrough = marker.damagedAt ?? 0
         }
         if discardReason != nil { try files.remove() }
         do { try openEnvironment() } catch let damage as DamagedState {
@@ -118,8 +127,8 @@ public final class KeyValueMachine: StateMachine {
     private var files: StateFiles { StateFiles(directory: directory) }
 
     private func watchAlarm() {
-        alarm.onFirst { [marker, onDamage] damage in
-            marker.writeDamaged()
+        alarm.onFirst { [marker, onDamage, appliedIndex, rebuildsThrough] damage in
+            marker.writeDamaged(applied: max(appliedIndex.withLock { $0 }, rebuildsThrough))
             onDamage?(damage)
         }
     }

@@ -29,18 +29,19 @@ struct StorageTests {
         let cluster = try await ServedCluster(3)
         try await cluster.bootstrap([1, 2, 3])
         try await cluster.putUntilDone("balance", "AMOUNT-100")
-        func read() async throws -> String {
-            try await cluster.run("get", "balance", "--local", "--context", "only-3.json", "--timeout", "2s").text
+        func read() async throws -> RaftProgram.Ending {
+            try await cluster.run("get", "balance", "--local", "--context", "only-3.json", "--timeout", "2s")
         }
-        try await eventually("node 3 has the value") { try await read().contains("AMOUNT-100") }
+        try await eventually("node 3 has the value") { try await read().text.contains("AMOUNT-100") }
         try await cluster.stop(3)
         let url = URL(fileURLWithPath: cluster.file("data-3/state/1.records"))
         try Data(Data(contentsOf: url).replacing(Data("AMOUNT-100".utf8), with: Data("AMOUNT-900".utf8))).write(to: url)
         try await cluster.start(3, data: "data-3")
         try await eventually("node 3 has the value again") {
-            let text = try await read()
-            #expect(!text.contains("AMOUNT-900"))
-            return text.contains("AMOUNT-100")
+            let ending = try await read()
+            // Exit code 3 would say that the key does not exist.
+            #expect(!ending.text.contains("AMOUNT-900") && ending.code != 3)
+            return ending.text.contains("AMOUNT-100")
         }
         #expect(cluster.log(of: 3).contains("rebuilding the key-value state: the key-value state was damaged"))
     }

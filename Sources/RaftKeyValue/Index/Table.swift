@@ -60,7 +60,7 @@ struct Table {
     }
 
     /// Calls `body` with each row from a key on, in order, until it returns false.
-    func forEach(from first: [UInt8] = [], _ body: (Row) throws -> Bool) throws {
+    func scan(from first: [UInt8] = [], _ body: (Row) throws -> Bool) throws {
         try withCursor { cursor in
             var next = try cursor.seek(first)
             while let row = next, try body(row) { next = try cursor.move(MDB_NEXT) }

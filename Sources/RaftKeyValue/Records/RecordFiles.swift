@@ -91,7 +91,7 @@ final class RecordFiles {
         self.reserve = reserve
         self.background = background
         writeBack = background.map(RecordWriteBack.init)
-        try transaction.table(transaction.databases.files).forEach { key, value in
+        try transaction.table(transaction.databases.files).scan { key, value in
             let number = UInt32(bigEndian: key.loadUnaligned(as: UInt32.self))
             let file = File(number: number, kind: Kind(rawValue: value[0]) ?? .moved)
             file.contents = Contents(

@@ -59,7 +59,7 @@ final class SnapshotPlan: @unchecked Sendable {
             if takeover == nil { try addRecords { KeyValueRecord.append(quota, to: &$0) } }
         }
         let leases = LeaseReader(transaction: transaction)
-        try leases.forEach { lease in
+        try leases.scan { lease in
             found += StateSum(lease: lease.id)
             if let id = takeover?.renumber(lease.id), id != lease.id, !lease.isChosen {
                 newLeases[lease.id] = try leases.free(id)
@@ -74,7 +74,7 @@ final class SnapshotPlan: @unchecked Sendable {
         try addRecords { KeyValueRecord.append(remembered: takeover?.compacted ?? remembered, to: &$0) }
         let history = [(Item.previousRow, transaction.databases.previous), (.changeRow, transaction.databases.history)]
         for (item, database) in history where takeover == nil {
-            try transaction.table(database).forEach { _, value in
+            try transaction.table(database).scan { _, value in
                 try add(item, Location(value))
                 return true
             }

@@ -13,7 +13,7 @@ internal import Raft
 ///
 ///     raft-key-value LAYOUT clean MOUNT
 ///     raft-key-value LAYOUT open MOUNT STARTS
-///     raft-key-value LAYOUT damaged MOUNT
+///     raft-key-value LAYOUT damaged MOUNT APPLIED
 struct CleanShutdownMarker {
     private enum State: Equatable {
         /// The state is in use, or was when the process ended. `starts` counts the starts in a row without a clean
@@ -21,8 +21,8 @@ struct CleanShutdownMarker {
         case open(starts: Int)
         /// The state was synced, and not written afterwards.
         case clean
-        /// A checksum has failed.
-        case damaged
+        /// A checksum has failed, when the state had applied this entry.
+        case damaged(applied: UInt64)
     }
 
     /// The layout of the state's database. A state of another layout is rebuilt.
@@ -46,7 +46,7 @@ struct CleanShutdownMarker {
         guard let (state, mount) = read() else {
             return "the key-value state was incomplete, or was left open by another version"
         }
-        if state == .damaged { return "the key-value state was damaged" }
+        if case .damaged = state { return "the key-value state was damaged" }
         guard case .open(let starts) = state else { return nil }
         guard let mountID, mount == mountID else {
             return "the machine restarted, or the file system was unmounted, before the key-value state was synced"
@@ -57,7 +57,8 @@ struct CleanShutdownMarker {
         return hasLostWrites() ? "some of the key-value state could not be written to the disk" : nil
     }
 
-    var isDamaged: Bool { read()?.0 == .damaged }
+    /// The last entry that a damaged state had applied; nil if it is not known to be damaged.
+    var damagedAt: UInt64? { if case .damaged(let applied)? = read()?.0 { applied } else { nil } }
 
     private func read() -> (State, mount: Substring)? {
         guard let bytes = try? Self.read(path, maximumBytes: 4096) else { return nil }
@@ -65,7 +66,7 @@ struct CleanShutdownMarker {
         guard words.count >= 4, words[0] == "raft-key-value", words[1] == Self.layout else { return nil }
         switch (words[2], words.count) {
         case ("clean", 4): return (.clean, words[3])
-        case ("damaged", 4): return (.damaged, words[3])
+        case ("damaged", 5): return UInt64(words[4]).map { (.damaged(applied: $0), words[3]) }
         case ("open", 5): return Int(words[4]).map { (.open(starts: $0), words[3]) }
         default: return nil
         }
@@ -91,8 +92,8 @@ struct CleanShutdownMarker {
     func writeClean() throws(RaftError) { try write("clean \(mountID ?? "unknown")") }
 
     /// Makes the next start rebuild the state, and tells it why.
-    func writeDamaged() {
-        do { try write("damaged \(mountID ?? "unknown")") } catch { remove() }
+    func writeDamaged(applied: UInt64) {
+        do { try write("damaged \(mountID ?? "unknown") \(applied)") } catch { remove() }
     }
 
     private func write(_ text: String) throws(RaftError) {

@@ -4,7 +4,7 @@ internal import Raft
 package struct DamagedState: Error, CustomStringConvertible {
     let reason: String
     package var description: String {
-        "the key-value state of this node is damaged: \(reason); its next start rebuilds it from the snapshot and the log"
+        "the key-value state of this node is damaged: \(reason); it is rebuilt from the snapshot and the log when the node restarts, which `raft serve` does by itself"
     }
 }
 

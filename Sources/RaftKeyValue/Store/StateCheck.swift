@@ -19,7 +19,7 @@ struct StateCheck: Sendable {
             let database = databases.tables[table]
             var last: Bytes?
             var rest: [UInt8]?
-            try transaction.table(database).forEach(from: next) { key, value in
+            try transaction.table(database).scan(from: next) { key, value in
                 guard count < Self.stepCount, byteCount < Self.stepBytes else {
                     rest = Array(key)
                     return false

@@ -151,8 +151,8 @@ struct LeaseReader {
     }
 
     /// Calls `body` with each lease from an id on, in order, until it returns false.
-    func forEach(from first: UInt64 = 0, _ body: (Lease) throws -> Bool) throws {
-        try table.forEach(from: first.bigEndianBytes) { key, value in
+    func scan(from first: UInt64 = 0, _ body: (Lease) throws -> Bool) throws {
+        try table.scan(from: first.bigEndianBytes) { key, value in
             try budget?.charge(ReadBudget.visitBytes)
             return try body(Lease(UInt64(bigEndian: key.loadUnaligned(as: UInt64.self)), value))
         }
@@ -161,7 +161,7 @@ struct LeaseReader {
     /// Returns the leases from an id on, sorted by id.
     func all(from first: UInt64 = 0, limit: Int = .max) throws -> [(id: UInt64, milliseconds: UInt64)] {
         var found: [(UInt64, UInt64)] = []
-        try forEach(from: first) { lease in
+        try scan(from: first) { lease in
             if found.count < limit { found.append((lease.id, lease.milliseconds)) }
             return found.count < limit
         }

@@ -153,7 +153,7 @@ extension Transaction {
     /// The recorded quotas, sorted by member.
     func quotas() throws -> [MemberQuota] {
         var quotas: [MemberQuota] = []
-        try table(databases.quotas).forEach { key, value in
+        try table(databases.quotas).scan { key, value in
             quotas.append(
                 MemberQuota(
                     member: UInt64(bigEndian: key.loadUnaligned(as: UInt64.self)),
@@ -166,7 +166,7 @@ extension Transaction {
     /// All records of the sessions, sorted by key.
     func sessionRecords() throws -> [SessionRecord] {
         var records: [SessionRecord] = []
-        try table(databases.sessions).forEach { key, value in
+        try table(databases.sessions).scan { key, value in
             records.append(SessionRecord(key: Array(key), value: Array(value)))
             return true
         }

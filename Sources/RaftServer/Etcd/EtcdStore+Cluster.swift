@@ -123,7 +123,8 @@ extension EtcdStore {
                 .failure(
                     RPCStatus(
                         .unimplemented,
-                        "nobody switches an alarm: it begins and ends with its cause; `raft status` shows both")))
+                        "nobody switches an alarm: it begins and ends with its cause; for NOSPACE, delete keys or free the disk"
+                    )))
         }
         look(.local, caller, answer) { [node] machine in
             let (status, usage) = (node.status, try machine.usage())

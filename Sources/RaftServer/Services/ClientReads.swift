@@ -63,6 +63,7 @@ final class ClientReads: Sendable {
     func run(_ read: some ClientRead, on machine: borrowing KeyValueMachine, turn: MemoryTurn? = nil) {
         defer { turn?.end() }
         do {
+            guard !machine.isRebuilding else { throw Self.rebuilding }
             // This is done in parts, so that commands and other reads do not wait for all of it.
             if let revision = read.revision, try !machine.prepare(revision) { return runAgain(read) }
             let room = AnswerRoom(read.memory?.share, isAdmitted: turn != nil)
@@ -79,6 +80,9 @@ final class ClientReads: Sendable {
             fail(read, error)
         }
     }
+
+    private static let rebuilding = RaftError(
+        .stopped, "this node is rebuilding its state after damage; ask another one")
 
     private func runAgain(_ read: some ClientRead, turn: MemoryTurn? = nil) {
         node.look(.local, timeout: read.timeout ?? Self.longestRead) { [self] machine in

@@ -7,7 +7,7 @@ internal import RaftKeyValueModel
 final class StateKeeper: Sendable {
     static let tick = Duration.milliseconds(500)
     /// What a member names as the caller when it forwards its quota to the leader.
-    static let caller = ForwardedCaller(identity: "member", method: "quota")
+    static let caller = ForwardedCaller(identity: "its quota", method: "quota")
 
     private struct State {
         var rules: SpaceRules
