@@ -199,7 +199,9 @@ final class RecordFiles {
         nextNumber &+= 1
         let path = path(of: file)
         let descriptor = Int32(
-            try reserve.retrying("create", path) { Int(open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0o600)) })
+            try reserve.retrying("create", path) {
+                Int(SpareFiles.shared.opening { open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0o600) })
+            })
         file.descriptor = descriptor
         all[file.number] = file
         noteChange(file)
