@@ -89,8 +89,12 @@ struct ClusterOptions: ParsableArguments {
     }
 
     /// Runs `body` with a new cluster, and closes the cluster afterwards, even if `body` throws.
-    func withCluster<Result: Sendable>(_ body: (ServerCluster) async throws -> Result) async throws -> Result {
-        let cluster = try cluster()
+    ///
+    /// - Parameter hasDefaultTimers: whether the nodes derive their timers, instead of taking ``electionTimeout``.
+    func withCluster<Result: Sendable>(hasDefaultTimers: Bool = false, _ body: (ServerCluster) async throws -> Result)
+        async throws -> Result
+    {
+        let cluster = try hasDefaultTimers ? ServerCluster(raft: raft, in: data, keeps: keep) : cluster()
         do {
             let result = try await body(cluster)
             await cluster.close()

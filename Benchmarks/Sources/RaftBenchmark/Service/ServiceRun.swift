@@ -78,15 +78,6 @@ struct ServiceRun {
     private func calls(_ place: Place) -> Int { min(options.operations, 2000 * place.clients) }
 
     private func measureOurs(_ place: Place, _ environment: [String: String]) throws -> ServiceReport.Figures {
-        struct Result: Decodable {
-            struct Calls: Decodable {
-                var done: Int
-                var p50Nanoseconds: Double
-                var p99Nanoseconds: Double
-            }
-            var donePerSecond: Double
-            var all: Calls
-        }
         let before = try cluster.usage().processorTime
         let run = try Program.run(
             cluster.raft,
@@ -98,7 +89,7 @@ struct ServiceRun {
                 "json",
             ], environment: environment)
         let spent = try cluster.usage().processorTime - before + run.processorTime
-        let result = try JSONDecoder().decode(Result.self, from: Data(run.output.utf8))
+        let result = try JSONDecoder().decode(BenchResult.self, from: Data(run.output.utf8))
         guard result.all.done == calls(place) else {
             throw BenchmarkError("\(result.all.done) of \(calls(place)) calls were answered: \(run.output)")
         }

@@ -31,24 +31,18 @@ struct SteadyRun {
         return report
     }
 
-    private func withCluster<Result>(of members: [NodeID], _ body: (ServerCluster) async throws -> Result) async throws
+    private func withCluster<Result: Sendable>(of members: [NodeID], _ body: (ServerCluster) async throws -> Result)
+        async throws
         -> Result
     {
         // No cluster must wait for the data of an earlier one.
         sync()
-        let cluster = try ServerCluster(
-            raft: options.cluster.raft, in: options.cluster.data, keeps: options.cluster.keep)
-        do {
+        return try await options.cluster.withCluster(hasDefaultTimers: true) { cluster in
             if !members.isEmpty {
                 try await cluster.bootstrap(members)
                 _ = try await term(cluster)
             }
-            let result = try await body(cluster)
-            await cluster.close()
-            return result
-        } catch {
-            await cluster.close()
-            throw error
+            return try await body(cluster)
         }
     }
 
@@ -111,15 +105,6 @@ struct SteadyRun {
     // MARK: Loads
 
     private func bench(_ cluster: ServerCluster, _ workload: String, clients: Int, _ end: String...) throws -> Load {
-        struct Result: Decodable {
-            struct Calls: Decodable {
-                var done: Int
-                var p50Nanoseconds: Double
-                var p99Nanoseconds: Double
-            }
-            var donePerSecond: Double
-            var all: Calls
-        }
         let run = try Program.run(
             cluster.raft,
             [
@@ -127,7 +112,7 @@ struct SteadyRun {
                 "\(options.valueSize)", "-o", "json",
             ] + end,
             environment: try cluster.environment())
-        let result = try JSONDecoder().decode(Result.self, from: Data(run.output.utf8))
+        let result = try JSONDecoder().decode(BenchResult.self, from: Data(run.output.utf8))
         return (result.all.done, result.donePerSecond, result.all.p50Nanoseconds / 1e6, result.all.p99Nanoseconds / 1e6)
     }
 
