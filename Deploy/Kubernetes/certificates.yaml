@@ -46,6 +46,10 @@ spec:
     - raft://prod/peer/1
   dnsNames:
     - raft-1.members.raft.svc
+    - raft-1.members.raft.svc.cluster.local
+    - raft.raft
+    - raft.raft.svc
+    - raft.raft.svc.cluster.local
   usages:
     - digital signature
     - server auth
@@ -69,6 +73,10 @@ spec:
     - raft://prod/peer/2
   dnsNames:
     - raft-2.members.raft.svc
+    - raft-2.members.raft.svc.cluster.local
+    - raft.raft
+    - raft.raft.svc
+    - raft.raft.svc.cluster.local
   usages:
     - digital signature
     - server auth
@@ -92,6 +100,10 @@ spec:
     - raft://prod/peer/3
   dnsNames:
     - raft-3.members.raft.svc
+    - raft-3.members.raft.svc.cluster.local
+    - raft.raft
+    - raft.raft.svc
+    - raft.raft.svc.cluster.local
   usages:
     - digital signature
     - server auth

@@ -55,6 +55,9 @@ spec:
     start: 1
   # A member is ready only with a leader, and a leader needs a majority: so no pod may wait for the one before it.
   podManagementPolicy: Parallel
+  # A rolling update would stop a member while another one is down. restart.sh replaces them within the budget.
+  updateStrategy:
+    type: OnDelete
   selector:
     matchLabels:
       app.kubernetes.io/name: raft

@@ -144,8 +144,10 @@ struct KubernetesTests {
             ] {
                 let certificate = try certificate(at: path, key: key, in: pod)
                 #expect(certificate["spec"]["uris"].strings == ["raft://\(configuration.cluster)/peer/\(member)"])
-                // Prometheus checks the name.
-                #expect(certificate["spec"]["dnsNames"].strings == ["raft-\(member).members.raft.svc"])
+                // Prometheus and clients of etcd check the name.
+                let names = Set(certificate["spec"]["dnsNames"].strings)
+                #expect(names.isSuperset(of: ["raft-\(member).members.raft.svc", "raft.raft.svc"]))
+                #expect(names.allSatisfy { !$0.hasPrefix("raft-") || $0.hasPrefix("raft-\(member).") })
                 #expect(Set(certificate["spec"]["usages"].strings).isSuperset(of: ["server auth", "client auth"]))
             }
         }
