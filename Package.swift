@@ -168,7 +168,7 @@ let package = Package(
         .target(
             name: "RaftEtcd",
             dependencies: [
-                "Raft", "RaftTransport", "CRaftProtos", "CProtobufC",
+                "Raft", "RaftKeyValueModel", "RaftTransport", "CRaftProtos", "CProtobufC",
                 .product(name: "DequeModule", package: "swift-collections"),
                 nioCore, nioHTTP1, nioHTTP2, nioHPACK,
             ],
@@ -346,7 +346,7 @@ let package = Package(
         .testTarget(
             name: "RaftEtcdTests",
             dependencies: [
-                "CProtobufC", "CRaftProtos", "Raft", "RaftEtcd", "RaftTransport", "TestSupport",
+                "CProtobufC", "CRaftProtos", "Raft", "RaftEtcd", "RaftKeyValueModel", "RaftTransport", "TestSupport",
                 nioCore, nioEmbedded, nioHPACK, nioHTTP2, nioPosix,
             ],
             swiftSettings: settings),

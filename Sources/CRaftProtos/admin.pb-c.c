@@ -1132,6 +1132,96 @@ void   raft__admin__v1__read_snapshot_response__free_unpacked
   assert(message->base.descriptor == &raft__admin__v1__read_snapshot_response__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
+void   raft__admin__v1__read_access_response__init
+                     (Raft__Admin__V1__ReadAccessResponse         *message)
+{
+  static const Raft__Admin__V1__ReadAccessResponse init_value = RAFT__ADMIN__V1__READ_ACCESS_RESPONSE__INIT;
+  *message = init_value;
+}
+size_t raft__admin__v1__read_access_response__get_packed_size
+                     (const Raft__Admin__V1__ReadAccessResponse *message)
+{
+  assert(message->base.descriptor == &raft__admin__v1__read_access_response__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t raft__admin__v1__read_access_response__pack
+                     (const Raft__Admin__V1__ReadAccessResponse *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &raft__admin__v1__read_access_response__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t raft__admin__v1__read_access_response__pack_to_buffer
+                     (const Raft__Admin__V1__ReadAccessResponse *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &raft__admin__v1__read_access_response__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Raft__Admin__V1__ReadAccessResponse *
+       raft__admin__v1__read_access_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Raft__Admin__V1__ReadAccessResponse *)
+     protobuf_c_message_unpack (&raft__admin__v1__read_access_response__descriptor,
+                                allocator, len, data);
+}
+void   raft__admin__v1__read_access_response__free_unpacked
+                     (Raft__Admin__V1__ReadAccessResponse *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &raft__admin__v1__read_access_response__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   raft__admin__v1__change_access_request__init
+                     (Raft__Admin__V1__ChangeAccessRequest         *message)
+{
+  static const Raft__Admin__V1__ChangeAccessRequest init_value = RAFT__ADMIN__V1__CHANGE_ACCESS_REQUEST__INIT;
+  *message = init_value;
+}
+size_t raft__admin__v1__change_access_request__get_packed_size
+                     (const Raft__Admin__V1__ChangeAccessRequest *message)
+{
+  assert(message->base.descriptor == &raft__admin__v1__change_access_request__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t raft__admin__v1__change_access_request__pack
+                     (const Raft__Admin__V1__ChangeAccessRequest *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &raft__admin__v1__change_access_request__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t raft__admin__v1__change_access_request__pack_to_buffer
+                     (const Raft__Admin__V1__ChangeAccessRequest *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &raft__admin__v1__change_access_request__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Raft__Admin__V1__ChangeAccessRequest *
+       raft__admin__v1__change_access_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Raft__Admin__V1__ChangeAccessRequest *)
+     protobuf_c_message_unpack (&raft__admin__v1__change_access_request__descriptor,
+                                allocator, len, data);
+}
+void   raft__admin__v1__change_access_request__free_unpacked
+                     (Raft__Admin__V1__ChangeAccessRequest *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &raft__admin__v1__change_access_request__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
 void   raft__admin__v1__list_sessions_request__init
                      (Raft__Admin__V1__ListSessionsRequest         *message)
 {
@@ -3884,6 +3974,82 @@ const ProtobufCMessageDescriptor raft__admin__v1__read_snapshot_response__descri
   raft__admin__v1__read_snapshot_response__field_indices_by_name,
   1,  raft__admin__v1__read_snapshot_response__number_ranges,
   (ProtobufCMessageInit) raft__admin__v1__read_snapshot_response__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor raft__admin__v1__read_access_response__field_descriptors[1] =
+{
+  {
+    "rules",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BYTES,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__ReadAccessResponse, rules),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned raft__admin__v1__read_access_response__field_indices_by_name[] = {
+  0,   /* field[0] = rules */
+};
+static const ProtobufCIntRange raft__admin__v1__read_access_response__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 1 }
+};
+const ProtobufCMessageDescriptor raft__admin__v1__read_access_response__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "raft.admin.v1.ReadAccessResponse",
+  "ReadAccessResponse",
+  "Raft__Admin__V1__ReadAccessResponse",
+  "raft.admin.v1",
+  sizeof(Raft__Admin__V1__ReadAccessResponse),
+  1,
+  raft__admin__v1__read_access_response__field_descriptors,
+  raft__admin__v1__read_access_response__field_indices_by_name,
+  1,  raft__admin__v1__read_access_response__number_ranges,
+  (ProtobufCMessageInit) raft__admin__v1__read_access_response__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor raft__admin__v1__change_access_request__field_descriptors[1] =
+{
+  {
+    "change",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BYTES,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__ChangeAccessRequest, change),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned raft__admin__v1__change_access_request__field_indices_by_name[] = {
+  0,   /* field[0] = change */
+};
+static const ProtobufCIntRange raft__admin__v1__change_access_request__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 1 }
+};
+const ProtobufCMessageDescriptor raft__admin__v1__change_access_request__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "raft.admin.v1.ChangeAccessRequest",
+  "ChangeAccessRequest",
+  "Raft__Admin__V1__ChangeAccessRequest",
+  "raft.admin.v1",
+  sizeof(Raft__Admin__V1__ChangeAccessRequest),
+  1,
+  raft__admin__v1__change_access_request__field_descriptors,
+  raft__admin__v1__change_access_request__field_indices_by_name,
+  1,  raft__admin__v1__change_access_request__number_ranges,
+  (ProtobufCMessageInit) raft__admin__v1__change_access_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
 #define raft__admin__v1__list_sessions_request__field_descriptors NULL

@@ -2437,6 +2437,552 @@ void   etcd__move_leader_request__free_unpacked
   assert(message->base.descriptor == &etcd__move_leader_request__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
+void   etcd__snapshot_response__init
+                     (Etcd__SnapshotResponse         *message)
+{
+  static const Etcd__SnapshotResponse init_value = ETCD__SNAPSHOT_RESPONSE__INIT;
+  *message = init_value;
+}
+size_t etcd__snapshot_response__get_packed_size
+                     (const Etcd__SnapshotResponse *message)
+{
+  assert(message->base.descriptor == &etcd__snapshot_response__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t etcd__snapshot_response__pack
+                     (const Etcd__SnapshotResponse *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &etcd__snapshot_response__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t etcd__snapshot_response__pack_to_buffer
+                     (const Etcd__SnapshotResponse *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &etcd__snapshot_response__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Etcd__SnapshotResponse *
+       etcd__snapshot_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Etcd__SnapshotResponse *)
+     protobuf_c_message_unpack (&etcd__snapshot_response__descriptor,
+                                allocator, len, data);
+}
+void   etcd__snapshot_response__free_unpacked
+                     (Etcd__SnapshotResponse *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &etcd__snapshot_response__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   etcd__auth_user_request__options__init
+                     (Etcd__AuthUserRequest__Options         *message)
+{
+  static const Etcd__AuthUserRequest__Options init_value = ETCD__AUTH_USER_REQUEST__OPTIONS__INIT;
+  *message = init_value;
+}
+void   etcd__auth_user_request__init
+                     (Etcd__AuthUserRequest         *message)
+{
+  static const Etcd__AuthUserRequest init_value = ETCD__AUTH_USER_REQUEST__INIT;
+  *message = init_value;
+}
+size_t etcd__auth_user_request__get_packed_size
+                     (const Etcd__AuthUserRequest *message)
+{
+  assert(message->base.descriptor == &etcd__auth_user_request__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t etcd__auth_user_request__pack
+                     (const Etcd__AuthUserRequest *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &etcd__auth_user_request__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t etcd__auth_user_request__pack_to_buffer
+                     (const Etcd__AuthUserRequest *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &etcd__auth_user_request__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Etcd__AuthUserRequest *
+       etcd__auth_user_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Etcd__AuthUserRequest *)
+     protobuf_c_message_unpack (&etcd__auth_user_request__descriptor,
+                                allocator, len, data);
+}
+void   etcd__auth_user_request__free_unpacked
+                     (Etcd__AuthUserRequest *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &etcd__auth_user_request__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   etcd__auth_user_grant_role_request__init
+                     (Etcd__AuthUserGrantRoleRequest         *message)
+{
+  static const Etcd__AuthUserGrantRoleRequest init_value = ETCD__AUTH_USER_GRANT_ROLE_REQUEST__INIT;
+  *message = init_value;
+}
+size_t etcd__auth_user_grant_role_request__get_packed_size
+                     (const Etcd__AuthUserGrantRoleRequest *message)
+{
+  assert(message->base.descriptor == &etcd__auth_user_grant_role_request__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t etcd__auth_user_grant_role_request__pack
+                     (const Etcd__AuthUserGrantRoleRequest *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &etcd__auth_user_grant_role_request__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t etcd__auth_user_grant_role_request__pack_to_buffer
+                     (const Etcd__AuthUserGrantRoleRequest *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &etcd__auth_user_grant_role_request__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Etcd__AuthUserGrantRoleRequest *
+       etcd__auth_user_grant_role_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Etcd__AuthUserGrantRoleRequest *)
+     protobuf_c_message_unpack (&etcd__auth_user_grant_role_request__descriptor,
+                                allocator, len, data);
+}
+void   etcd__auth_user_grant_role_request__free_unpacked
+                     (Etcd__AuthUserGrantRoleRequest *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &etcd__auth_user_grant_role_request__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   etcd__auth_user_revoke_role_request__init
+                     (Etcd__AuthUserRevokeRoleRequest         *message)
+{
+  static const Etcd__AuthUserRevokeRoleRequest init_value = ETCD__AUTH_USER_REVOKE_ROLE_REQUEST__INIT;
+  *message = init_value;
+}
+size_t etcd__auth_user_revoke_role_request__get_packed_size
+                     (const Etcd__AuthUserRevokeRoleRequest *message)
+{
+  assert(message->base.descriptor == &etcd__auth_user_revoke_role_request__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t etcd__auth_user_revoke_role_request__pack
+                     (const Etcd__AuthUserRevokeRoleRequest *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &etcd__auth_user_revoke_role_request__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t etcd__auth_user_revoke_role_request__pack_to_buffer
+                     (const Etcd__AuthUserRevokeRoleRequest *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &etcd__auth_user_revoke_role_request__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Etcd__AuthUserRevokeRoleRequest *
+       etcd__auth_user_revoke_role_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Etcd__AuthUserRevokeRoleRequest *)
+     protobuf_c_message_unpack (&etcd__auth_user_revoke_role_request__descriptor,
+                                allocator, len, data);
+}
+void   etcd__auth_user_revoke_role_request__free_unpacked
+                     (Etcd__AuthUserRevokeRoleRequest *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &etcd__auth_user_revoke_role_request__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   etcd__auth_role_add_request__init
+                     (Etcd__AuthRoleAddRequest         *message)
+{
+  static const Etcd__AuthRoleAddRequest init_value = ETCD__AUTH_ROLE_ADD_REQUEST__INIT;
+  *message = init_value;
+}
+size_t etcd__auth_role_add_request__get_packed_size
+                     (const Etcd__AuthRoleAddRequest *message)
+{
+  assert(message->base.descriptor == &etcd__auth_role_add_request__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t etcd__auth_role_add_request__pack
+                     (const Etcd__AuthRoleAddRequest *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &etcd__auth_role_add_request__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t etcd__auth_role_add_request__pack_to_buffer
+                     (const Etcd__AuthRoleAddRequest *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &etcd__auth_role_add_request__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Etcd__AuthRoleAddRequest *
+       etcd__auth_role_add_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Etcd__AuthRoleAddRequest *)
+     protobuf_c_message_unpack (&etcd__auth_role_add_request__descriptor,
+                                allocator, len, data);
+}
+void   etcd__auth_role_add_request__free_unpacked
+                     (Etcd__AuthRoleAddRequest *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &etcd__auth_role_add_request__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   etcd__auth_role_request__init
+                     (Etcd__AuthRoleRequest         *message)
+{
+  static const Etcd__AuthRoleRequest init_value = ETCD__AUTH_ROLE_REQUEST__INIT;
+  *message = init_value;
+}
+size_t etcd__auth_role_request__get_packed_size
+                     (const Etcd__AuthRoleRequest *message)
+{
+  assert(message->base.descriptor == &etcd__auth_role_request__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t etcd__auth_role_request__pack
+                     (const Etcd__AuthRoleRequest *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &etcd__auth_role_request__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t etcd__auth_role_request__pack_to_buffer
+                     (const Etcd__AuthRoleRequest *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &etcd__auth_role_request__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Etcd__AuthRoleRequest *
+       etcd__auth_role_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Etcd__AuthRoleRequest *)
+     protobuf_c_message_unpack (&etcd__auth_role_request__descriptor,
+                                allocator, len, data);
+}
+void   etcd__auth_role_request__free_unpacked
+                     (Etcd__AuthRoleRequest *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &etcd__auth_role_request__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   etcd__permission__init
+                     (Etcd__Permission         *message)
+{
+  static const Etcd__Permission init_value = ETCD__PERMISSION__INIT;
+  *message = init_value;
+}
+size_t etcd__permission__get_packed_size
+                     (const Etcd__Permission *message)
+{
+  assert(message->base.descriptor == &etcd__permission__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t etcd__permission__pack
+                     (const Etcd__Permission *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &etcd__permission__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t etcd__permission__pack_to_buffer
+                     (const Etcd__Permission *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &etcd__permission__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Etcd__Permission *
+       etcd__permission__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Etcd__Permission *)
+     protobuf_c_message_unpack (&etcd__permission__descriptor,
+                                allocator, len, data);
+}
+void   etcd__permission__free_unpacked
+                     (Etcd__Permission *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &etcd__permission__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   etcd__auth_role_grant_permission_request__init
+                     (Etcd__AuthRoleGrantPermissionRequest         *message)
+{
+  static const Etcd__AuthRoleGrantPermissionRequest init_value = ETCD__AUTH_ROLE_GRANT_PERMISSION_REQUEST__INIT;
+  *message = init_value;
+}
+size_t etcd__auth_role_grant_permission_request__get_packed_size
+                     (const Etcd__AuthRoleGrantPermissionRequest *message)
+{
+  assert(message->base.descriptor == &etcd__auth_role_grant_permission_request__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t etcd__auth_role_grant_permission_request__pack
+                     (const Etcd__AuthRoleGrantPermissionRequest *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &etcd__auth_role_grant_permission_request__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t etcd__auth_role_grant_permission_request__pack_to_buffer
+                     (const Etcd__AuthRoleGrantPermissionRequest *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &etcd__auth_role_grant_permission_request__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Etcd__AuthRoleGrantPermissionRequest *
+       etcd__auth_role_grant_permission_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Etcd__AuthRoleGrantPermissionRequest *)
+     protobuf_c_message_unpack (&etcd__auth_role_grant_permission_request__descriptor,
+                                allocator, len, data);
+}
+void   etcd__auth_role_grant_permission_request__free_unpacked
+                     (Etcd__AuthRoleGrantPermissionRequest *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &etcd__auth_role_grant_permission_request__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   etcd__auth_role_revoke_permission_request__init
+                     (Etcd__AuthRoleRevokePermissionRequest         *message)
+{
+  static const Etcd__AuthRoleRevokePermissionRequest init_value = ETCD__AUTH_ROLE_REVOKE_PERMISSION_REQUEST__INIT;
+  *message = init_value;
+}
+size_t etcd__auth_role_revoke_permission_request__get_packed_size
+                     (const Etcd__AuthRoleRevokePermissionRequest *message)
+{
+  assert(message->base.descriptor == &etcd__auth_role_revoke_permission_request__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t etcd__auth_role_revoke_permission_request__pack
+                     (const Etcd__AuthRoleRevokePermissionRequest *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &etcd__auth_role_revoke_permission_request__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t etcd__auth_role_revoke_permission_request__pack_to_buffer
+                     (const Etcd__AuthRoleRevokePermissionRequest *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &etcd__auth_role_revoke_permission_request__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Etcd__AuthRoleRevokePermissionRequest *
+       etcd__auth_role_revoke_permission_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Etcd__AuthRoleRevokePermissionRequest *)
+     protobuf_c_message_unpack (&etcd__auth_role_revoke_permission_request__descriptor,
+                                allocator, len, data);
+}
+void   etcd__auth_role_revoke_permission_request__free_unpacked
+                     (Etcd__AuthRoleRevokePermissionRequest *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &etcd__auth_role_revoke_permission_request__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   etcd__auth_roles_response__init
+                     (Etcd__AuthRolesResponse         *message)
+{
+  static const Etcd__AuthRolesResponse init_value = ETCD__AUTH_ROLES_RESPONSE__INIT;
+  *message = init_value;
+}
+size_t etcd__auth_roles_response__get_packed_size
+                     (const Etcd__AuthRolesResponse *message)
+{
+  assert(message->base.descriptor == &etcd__auth_roles_response__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t etcd__auth_roles_response__pack
+                     (const Etcd__AuthRolesResponse *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &etcd__auth_roles_response__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t etcd__auth_roles_response__pack_to_buffer
+                     (const Etcd__AuthRolesResponse *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &etcd__auth_roles_response__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Etcd__AuthRolesResponse *
+       etcd__auth_roles_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Etcd__AuthRolesResponse *)
+     protobuf_c_message_unpack (&etcd__auth_roles_response__descriptor,
+                                allocator, len, data);
+}
+void   etcd__auth_roles_response__free_unpacked
+                     (Etcd__AuthRolesResponse *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &etcd__auth_roles_response__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   etcd__auth_user_list_response__init
+                     (Etcd__AuthUserListResponse         *message)
+{
+  static const Etcd__AuthUserListResponse init_value = ETCD__AUTH_USER_LIST_RESPONSE__INIT;
+  *message = init_value;
+}
+size_t etcd__auth_user_list_response__get_packed_size
+                     (const Etcd__AuthUserListResponse *message)
+{
+  assert(message->base.descriptor == &etcd__auth_user_list_response__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t etcd__auth_user_list_response__pack
+                     (const Etcd__AuthUserListResponse *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &etcd__auth_user_list_response__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t etcd__auth_user_list_response__pack_to_buffer
+                     (const Etcd__AuthUserListResponse *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &etcd__auth_user_list_response__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Etcd__AuthUserListResponse *
+       etcd__auth_user_list_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Etcd__AuthUserListResponse *)
+     protobuf_c_message_unpack (&etcd__auth_user_list_response__descriptor,
+                                allocator, len, data);
+}
+void   etcd__auth_user_list_response__free_unpacked
+                     (Etcd__AuthUserListResponse *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &etcd__auth_user_list_response__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   etcd__auth_role_get_response__init
+                     (Etcd__AuthRoleGetResponse         *message)
+{
+  static const Etcd__AuthRoleGetResponse init_value = ETCD__AUTH_ROLE_GET_RESPONSE__INIT;
+  *message = init_value;
+}
+size_t etcd__auth_role_get_response__get_packed_size
+                     (const Etcd__AuthRoleGetResponse *message)
+{
+  assert(message->base.descriptor == &etcd__auth_role_get_response__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t etcd__auth_role_get_response__pack
+                     (const Etcd__AuthRoleGetResponse *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &etcd__auth_role_get_response__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t etcd__auth_role_get_response__pack_to_buffer
+                     (const Etcd__AuthRoleGetResponse *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &etcd__auth_role_get_response__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Etcd__AuthRoleGetResponse *
+       etcd__auth_role_get_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Etcd__AuthRoleGetResponse *)
+     protobuf_c_message_unpack (&etcd__auth_role_get_response__descriptor,
+                                allocator, len, data);
+}
+void   etcd__auth_role_get_response__free_unpacked
+                     (Etcd__AuthRoleGetResponse *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &etcd__auth_role_get_response__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
 void   etcd__auth_status_response__init
                      (Etcd__AuthStatusResponse         *message)
 {
@@ -6231,6 +6777,725 @@ const ProtobufCMessageDescriptor etcd__move_leader_request__descriptor =
   etcd__move_leader_request__field_indices_by_name,
   1,  etcd__move_leader_request__number_ranges,
   (ProtobufCMessageInit) etcd__move_leader_request__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor etcd__snapshot_response__field_descriptors[3] =
+{
+  {
+    "header",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Etcd__SnapshotResponse, header),
+    &etcd__response_header__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "remaining_bytes",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Etcd__SnapshotResponse, remaining_bytes),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "blob",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BYTES,
+    0,   /* quantifier_offset */
+    offsetof(Etcd__SnapshotResponse, blob),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned etcd__snapshot_response__field_indices_by_name[] = {
+  2,   /* field[2] = blob */
+  0,   /* field[0] = header */
+  1,   /* field[1] = remaining_bytes */
+};
+static const ProtobufCIntRange etcd__snapshot_response__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 3 }
+};
+const ProtobufCMessageDescriptor etcd__snapshot_response__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "etcd.SnapshotResponse",
+  "SnapshotResponse",
+  "Etcd__SnapshotResponse",
+  "etcd",
+  sizeof(Etcd__SnapshotResponse),
+  3,
+  etcd__snapshot_response__field_descriptors,
+  etcd__snapshot_response__field_indices_by_name,
+  1,  etcd__snapshot_response__number_ranges,
+  (ProtobufCMessageInit) etcd__snapshot_response__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor etcd__auth_user_request__options__field_descriptors[1] =
+{
+  {
+    "no_password",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Etcd__AuthUserRequest__Options, no_password),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned etcd__auth_user_request__options__field_indices_by_name[] = {
+  0,   /* field[0] = no_password */
+};
+static const ProtobufCIntRange etcd__auth_user_request__options__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 1 }
+};
+const ProtobufCMessageDescriptor etcd__auth_user_request__options__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "etcd.AuthUserRequest.Options",
+  "Options",
+  "Etcd__AuthUserRequest__Options",
+  "etcd",
+  sizeof(Etcd__AuthUserRequest__Options),
+  1,
+  etcd__auth_user_request__options__field_descriptors,
+  etcd__auth_user_request__options__field_indices_by_name,
+  1,  etcd__auth_user_request__options__number_ranges,
+  (ProtobufCMessageInit) etcd__auth_user_request__options__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor etcd__auth_user_request__field_descriptors[4] =
+{
+  {
+    "name",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Etcd__AuthUserRequest, name),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "password",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Etcd__AuthUserRequest, password),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "options",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Etcd__AuthUserRequest, options),
+    &etcd__auth_user_request__options__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "hashedPassword",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Etcd__AuthUserRequest, hashedpassword),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned etcd__auth_user_request__field_indices_by_name[] = {
+  3,   /* field[3] = hashedPassword */
+  0,   /* field[0] = name */
+  2,   /* field[2] = options */
+  1,   /* field[1] = password */
+};
+static const ProtobufCIntRange etcd__auth_user_request__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 4 }
+};
+const ProtobufCMessageDescriptor etcd__auth_user_request__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "etcd.AuthUserRequest",
+  "AuthUserRequest",
+  "Etcd__AuthUserRequest",
+  "etcd",
+  sizeof(Etcd__AuthUserRequest),
+  4,
+  etcd__auth_user_request__field_descriptors,
+  etcd__auth_user_request__field_indices_by_name,
+  1,  etcd__auth_user_request__number_ranges,
+  (ProtobufCMessageInit) etcd__auth_user_request__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor etcd__auth_user_grant_role_request__field_descriptors[2] =
+{
+  {
+    "user",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Etcd__AuthUserGrantRoleRequest, user),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "role",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Etcd__AuthUserGrantRoleRequest, role),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned etcd__auth_user_grant_role_request__field_indices_by_name[] = {
+  1,   /* field[1] = role */
+  0,   /* field[0] = user */
+};
+static const ProtobufCIntRange etcd__auth_user_grant_role_request__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 2 }
+};
+const ProtobufCMessageDescriptor etcd__auth_user_grant_role_request__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "etcd.AuthUserGrantRoleRequest",
+  "AuthUserGrantRoleRequest",
+  "Etcd__AuthUserGrantRoleRequest",
+  "etcd",
+  sizeof(Etcd__AuthUserGrantRoleRequest),
+  2,
+  etcd__auth_user_grant_role_request__field_descriptors,
+  etcd__auth_user_grant_role_request__field_indices_by_name,
+  1,  etcd__auth_user_grant_role_request__number_ranges,
+  (ProtobufCMessageInit) etcd__auth_user_grant_role_request__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor etcd__auth_user_revoke_role_request__field_descriptors[2] =
+{
+  {
+    "name",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Etcd__AuthUserRevokeRoleRequest, name),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "role",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Etcd__AuthUserRevokeRoleRequest, role),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned etcd__auth_user_revoke_role_request__field_indices_by_name[] = {
+  0,   /* field[0] = name */
+  1,   /* field[1] = role */
+};
+static const ProtobufCIntRange etcd__auth_user_revoke_role_request__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 2 }
+};
+const ProtobufCMessageDescriptor etcd__auth_user_revoke_role_request__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "etcd.AuthUserRevokeRoleRequest",
+  "AuthUserRevokeRoleRequest",
+  "Etcd__AuthUserRevokeRoleRequest",
+  "etcd",
+  sizeof(Etcd__AuthUserRevokeRoleRequest),
+  2,
+  etcd__auth_user_revoke_role_request__field_descriptors,
+  etcd__auth_user_revoke_role_request__field_indices_by_name,
+  1,  etcd__auth_user_revoke_role_request__number_ranges,
+  (ProtobufCMessageInit) etcd__auth_user_revoke_role_request__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor etcd__auth_role_add_request__field_descriptors[1] =
+{
+  {
+    "name",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Etcd__AuthRoleAddRequest, name),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned etcd__auth_role_add_request__field_indices_by_name[] = {
+  0,   /* field[0] = name */
+};
+static const ProtobufCIntRange etcd__auth_role_add_request__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 1 }
+};
+const ProtobufCMessageDescriptor etcd__auth_role_add_request__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "etcd.AuthRoleAddRequest",
+  "AuthRoleAddRequest",
+  "Etcd__AuthRoleAddRequest",
+  "etcd",
+  sizeof(Etcd__AuthRoleAddRequest),
+  1,
+  etcd__auth_role_add_request__field_descriptors,
+  etcd__auth_role_add_request__field_indices_by_name,
+  1,  etcd__auth_role_add_request__number_ranges,
+  (ProtobufCMessageInit) etcd__auth_role_add_request__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor etcd__auth_role_request__field_descriptors[1] =
+{
+  {
+    "role",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Etcd__AuthRoleRequest, role),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned etcd__auth_role_request__field_indices_by_name[] = {
+  0,   /* field[0] = role */
+};
+static const ProtobufCIntRange etcd__auth_role_request__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 1 }
+};
+const ProtobufCMessageDescriptor etcd__auth_role_request__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "etcd.AuthRoleRequest",
+  "AuthRoleRequest",
+  "Etcd__AuthRoleRequest",
+  "etcd",
+  sizeof(Etcd__AuthRoleRequest),
+  1,
+  etcd__auth_role_request__field_descriptors,
+  etcd__auth_role_request__field_indices_by_name,
+  1,  etcd__auth_role_request__number_ranges,
+  (ProtobufCMessageInit) etcd__auth_role_request__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCEnumValue etcd__permission__type__enum_values_by_number[3] =
+{
+  { "READ", "ETCD__PERMISSION__TYPE__READ", 0 },
+  { "WRITE", "ETCD__PERMISSION__TYPE__WRITE", 1 },
+  { "READWRITE", "ETCD__PERMISSION__TYPE__READWRITE", 2 },
+};
+static const ProtobufCIntRange etcd__permission__type__value_ranges[] = {
+{0, 0},{0, 3}
+};
+static const ProtobufCEnumValueIndex etcd__permission__type__enum_values_by_name[3] =
+{
+  { "READ", 0 },
+  { "READWRITE", 2 },
+  { "WRITE", 1 },
+};
+const ProtobufCEnumDescriptor etcd__permission__type__descriptor =
+{
+  PROTOBUF_C__ENUM_DESCRIPTOR_MAGIC,
+  "etcd.Permission.Type",
+  "Type",
+  "Etcd__Permission__Type",
+  "etcd",
+  3,
+  etcd__permission__type__enum_values_by_number,
+  3,
+  etcd__permission__type__enum_values_by_name,
+  1,
+  etcd__permission__type__value_ranges,
+  NULL,NULL,NULL,NULL   /* reserved[1234] */
+};
+static const ProtobufCFieldDescriptor etcd__permission__field_descriptors[3] =
+{
+  {
+    "permType",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_ENUM,
+    0,   /* quantifier_offset */
+    offsetof(Etcd__Permission, permtype),
+    &etcd__permission__type__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "key",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BYTES,
+    0,   /* quantifier_offset */
+    offsetof(Etcd__Permission, key),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "range_end",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BYTES,
+    0,   /* quantifier_offset */
+    offsetof(Etcd__Permission, range_end),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned etcd__permission__field_indices_by_name[] = {
+  1,   /* field[1] = key */
+  0,   /* field[0] = permType */
+  2,   /* field[2] = range_end */
+};
+static const ProtobufCIntRange etcd__permission__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 3 }
+};
+const ProtobufCMessageDescriptor etcd__permission__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "etcd.Permission",
+  "Permission",
+  "Etcd__Permission",
+  "etcd",
+  sizeof(Etcd__Permission),
+  3,
+  etcd__permission__field_descriptors,
+  etcd__permission__field_indices_by_name,
+  1,  etcd__permission__number_ranges,
+  (ProtobufCMessageInit) etcd__permission__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor etcd__auth_role_grant_permission_request__field_descriptors[2] =
+{
+  {
+    "name",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Etcd__AuthRoleGrantPermissionRequest, name),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "perm",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Etcd__AuthRoleGrantPermissionRequest, perm),
+    &etcd__permission__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned etcd__auth_role_grant_permission_request__field_indices_by_name[] = {
+  0,   /* field[0] = name */
+  1,   /* field[1] = perm */
+};
+static const ProtobufCIntRange etcd__auth_role_grant_permission_request__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 2 }
+};
+const ProtobufCMessageDescriptor etcd__auth_role_grant_permission_request__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "etcd.AuthRoleGrantPermissionRequest",
+  "AuthRoleGrantPermissionRequest",
+  "Etcd__AuthRoleGrantPermissionRequest",
+  "etcd",
+  sizeof(Etcd__AuthRoleGrantPermissionRequest),
+  2,
+  etcd__auth_role_grant_permission_request__field_descriptors,
+  etcd__auth_role_grant_permission_request__field_indices_by_name,
+  1,  etcd__auth_role_grant_permission_request__number_ranges,
+  (ProtobufCMessageInit) etcd__auth_role_grant_permission_request__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor etcd__auth_role_revoke_permission_request__field_descriptors[3] =
+{
+  {
+    "role",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Etcd__AuthRoleRevokePermissionRequest, role),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "key",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BYTES,
+    0,   /* quantifier_offset */
+    offsetof(Etcd__AuthRoleRevokePermissionRequest, key),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "range_end",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BYTES,
+    0,   /* quantifier_offset */
+    offsetof(Etcd__AuthRoleRevokePermissionRequest, range_end),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned etcd__auth_role_revoke_permission_request__field_indices_by_name[] = {
+  1,   /* field[1] = key */
+  2,   /* field[2] = range_end */
+  0,   /* field[0] = role */
+};
+static const ProtobufCIntRange etcd__auth_role_revoke_permission_request__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 3 }
+};
+const ProtobufCMessageDescriptor etcd__auth_role_revoke_permission_request__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "etcd.AuthRoleRevokePermissionRequest",
+  "AuthRoleRevokePermissionRequest",
+  "Etcd__AuthRoleRevokePermissionRequest",
+  "etcd",
+  sizeof(Etcd__AuthRoleRevokePermissionRequest),
+  3,
+  etcd__auth_role_revoke_permission_request__field_descriptors,
+  etcd__auth_role_revoke_permission_request__field_indices_by_name,
+  1,  etcd__auth_role_revoke_permission_request__number_ranges,
+  (ProtobufCMessageInit) etcd__auth_role_revoke_permission_request__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor etcd__auth_roles_response__field_descriptors[2] =
+{
+  {
+    "header",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Etcd__AuthRolesResponse, header),
+    &etcd__response_header__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "roles",
+    2,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_STRING,
+    offsetof(Etcd__AuthRolesResponse, n_roles),
+    offsetof(Etcd__AuthRolesResponse, roles),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned etcd__auth_roles_response__field_indices_by_name[] = {
+  0,   /* field[0] = header */
+  1,   /* field[1] = roles */
+};
+static const ProtobufCIntRange etcd__auth_roles_response__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 2 }
+};
+const ProtobufCMessageDescriptor etcd__auth_roles_response__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "etcd.AuthRolesResponse",
+  "AuthRolesResponse",
+  "Etcd__AuthRolesResponse",
+  "etcd",
+  sizeof(Etcd__AuthRolesResponse),
+  2,
+  etcd__auth_roles_response__field_descriptors,
+  etcd__auth_roles_response__field_indices_by_name,
+  1,  etcd__auth_roles_response__number_ranges,
+  (ProtobufCMessageInit) etcd__auth_roles_response__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor etcd__auth_user_list_response__field_descriptors[2] =
+{
+  {
+    "header",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Etcd__AuthUserListResponse, header),
+    &etcd__response_header__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "users",
+    2,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_STRING,
+    offsetof(Etcd__AuthUserListResponse, n_users),
+    offsetof(Etcd__AuthUserListResponse, users),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned etcd__auth_user_list_response__field_indices_by_name[] = {
+  0,   /* field[0] = header */
+  1,   /* field[1] = users */
+};
+static const ProtobufCIntRange etcd__auth_user_list_response__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 2 }
+};
+const ProtobufCMessageDescriptor etcd__auth_user_list_response__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "etcd.AuthUserListResponse",
+  "AuthUserListResponse",
+  "Etcd__AuthUserListResponse",
+  "etcd",
+  sizeof(Etcd__AuthUserListResponse),
+  2,
+  etcd__auth_user_list_response__field_descriptors,
+  etcd__auth_user_list_response__field_indices_by_name,
+  1,  etcd__auth_user_list_response__number_ranges,
+  (ProtobufCMessageInit) etcd__auth_user_list_response__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor etcd__auth_role_get_response__field_descriptors[2] =
+{
+  {
+    "header",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Etcd__AuthRoleGetResponse, header),
+    &etcd__response_header__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "perm",
+    2,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_MESSAGE,
+    offsetof(Etcd__AuthRoleGetResponse, n_perm),
+    offsetof(Etcd__AuthRoleGetResponse, perm),
+    &etcd__permission__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned etcd__auth_role_get_response__field_indices_by_name[] = {
+  0,   /* field[0] = header */
+  1,   /* field[1] = perm */
+};
+static const ProtobufCIntRange etcd__auth_role_get_response__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 2 }
+};
+const ProtobufCMessageDescriptor etcd__auth_role_get_response__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "etcd.AuthRoleGetResponse",
+  "AuthRoleGetResponse",
+  "Etcd__AuthRoleGetResponse",
+  "etcd",
+  sizeof(Etcd__AuthRoleGetResponse),
+  2,
+  etcd__auth_role_get_response__field_descriptors,
+  etcd__auth_role_get_response__field_indices_by_name,
+  1,  etcd__auth_role_get_response__number_ranges,
+  (ProtobufCMessageInit) etcd__auth_role_get_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
 static const ProtobufCFieldDescriptor etcd__auth_status_response__field_descriptors[3] =

@@ -25,7 +25,7 @@ struct RaftCommand: AsyncParsableCommand {
                 ]),
             CommandGroup(
                 name: "Cluster",
-                subcommands: [Status.self, Top.self, Health.self, Member.self, Leader.self, Cluster.self]),
+                subcommands: [Status.self, Top.self, Health.self, Member.self, Leader.self, Cluster.self, Auth.self]),
             CommandGroup(name: "Backup and repair", subcommands: [Snapshot.self, Recover.self, Log.self]),
             CommandGroup(name: "Testing", subcommands: [Check.self, Bench.self, Chaos.self]),
         ])

@@ -63,6 +63,7 @@ public final class KeyValueMachine: StateMachine {
     /// Called after every batch that changed something, and after the state was replaced by a snapshot. Runs on the
     /// thread that applies commands.
     package var observer: (@Sendable (StateEvent) -> Void)?
+    package let published = PublishedState()
     /// Set if a new cluster will begin with the snapshots of this state.
     package var takeover: StateTakeover?
     /// Whether this is the state of a witness, which accepts a snapshot without state. Until the cluster has recorded the
@@ -159,6 +160,7 @@ public final class KeyValueMachine: StateMachine {
         compacted = environment.head.compacted
         renewals = LeaseRenewals(after: lastApplied)
         self.environment = environment
+        published.update(environment.head)
     }
 
     private func makeEnvironment() throws -> Environment {
@@ -200,41 +202,43 @@ public final class KeyValueMachine: StateMachine {
 
     public func apply(_ command: KeyValueCommand, at id: LogID) throws -> KeyValueOutput {
         try write(through: id) { writer, refusals in
-            var run = CommandRun(writer, revision: id.index.rawValue)
-            return try refusals[run.revision] ?? run.apply(command)
+            var run = CommandRun(writer, at: id.index)
+            run.knownRefusal = refusals[run.revision]
+            return try run.apply(command)
         }
     }
 
     /// Runs `body` in a write transaction. If a command is refused too late to revert it, `body` runs again, and gets the
-    /// outputs of such commands by their revision.
+    /// reasons of such commands by their revision.
     private func write<Result>(
-        through id: LogID, _ body: (StateWriter, [UInt64: KeyValueOutput]) throws -> Result
+        through id: LogID, _ body: (StateWriter, [UInt64: String]) throws -> Result
     ) throws -> Result {
         if let damage = alarm.damage { throw damage }
         let environment = try opened()
-        var refusals: [UInt64: KeyValueOutput] = [:]
+        var refusals: [UInt64: String] = [:]
         while true {
             do {
                 let result = try environment.write { writer in
                     writer.head.applied = id
                     return try body(writer, refusals)
                 }
-                applied(through: id, compacted: environment.head.compacted)
+                applied(through: id, environment.head)
                 return result
             } catch let refusal as CommandRun.LateRefusal {
-                refusals[refusal.revision] = .refused(refusal.reason)
+                refusals[refusal.revision] = refusal.reason
             }
         }
     }
 
-    private func applied(through id: LogID, compacted: UInt64) {
+    private func applied(through id: LogID, _ head: StateHead) {
         lastApplied = id
-        self.compacted = compacted
+        compacted = head.compacted
+        published.update(head)
         if hasOlderState { removeOlderState() }
         if !changes.leases.isEmpty { renewals.note(changes.leases, through: id.term) }
         let replacedCount = changes.previous.count + changes.spilledPreviousCount
         unindexedCount = unindexedCount > .max - replacedCount ? .max : unindexedCount + replacedCount
-        if let observer, let event = changes.event(through: id.index.rawValue) { observer(event) }
+        if let observer, let event = changes.event(through: head.current) { observer(event) }
     }
 
     /// Applies the whole batch in one transaction, which also stores the position of its last entry.
@@ -255,8 +259,9 @@ public final class KeyValueMachine: StateMachine {
             // Not a for loop: the commands of a batch are decoded one by one.
             // swift-format-ignore: ReplaceForEachWithForLoop
             try batch.forEachCommand { command, id in
-                var run = CommandRun(writer, revision: id.index.rawValue)
-                outputs.append(try refusals[run.revision] ?? run.apply(command))
+                var run = CommandRun(writer, at: id.index)
+                if !refusals.isEmpty { run.knownRefusal = refusals[run.revision] }
+                outputs.append(try run.apply(command))
             }
             try writer.keep(changes(outputs))
         }
@@ -363,7 +368,7 @@ public final class KeyValueMachine: StateMachine {
         try fresh.write { writer in
             writer.head.compacted = compacted
             try writer.keep(sessions)
-            writer.head.remembered = restored.remembered ?? last.index.rawValue
+            writer.head.remembered = restored.remembered ?? last.index.rawValue + writer.head.offset
             writer.head.applied = last
         }
         try marker.writeOpen()
@@ -374,7 +379,8 @@ public final class KeyValueMachine: StateMachine {
         renewals = LeaseRenewals(after: last)
         lastApplied = last
         self.compacted = compacted
-        observer?(.replaced(through: last.index.rawValue))
+        published.update(fresh.head)
+        observer?(.replaced(through: fresh.head.current))
     }
 
     /// Closes the state like a crash of the process: nothing is synced, and the marker is not updated.

@@ -9,6 +9,26 @@ import Testing
 /// Real processes over real mTLS, used as a person would use `raft` in a terminal.
 @Suite("A cluster of processes", .processes, .serialized, .timeLimit(.minutes(10)))
 struct ClusterTests {
+    @Test("raft auth limits a client to its prefixes, until the rules are disabled")
+    func permissions() async throws {
+        let cluster = try await DevCluster()
+        #expect(try await cluster.run("put", "other/a", "1").code == 0)
+        // The members agree on their version first.
+        for _ in 1...100 where try await cluster.run("auth", "grant", "dev", "own/", "write").code != 0 {
+            try await Task.sleep(for: .milliseconds(200))
+        }
+        #expect(try await cluster.run("auth", "grant", "dev", "own/fixed/", "read").code == 0)
+        #expect(try await cluster.run("auth", "enable").code == 0)
+        #expect(try await cluster.run("auth", "list").text.contains("own/fixed/"))
+        #expect(try await cluster.run("put", "own/a", "1").code == 0)
+        #expect(try await cluster.run("get", "own/fixed/a").code == 3)
+        for refused in [("put", "own/fixed/a", "1"), ("range", "o", "--count"), ("delete", "o", "--prefix")] {
+            #expect(try await cluster.run(refused.0, refused.1, refused.2).code == 6, "\(refused)")
+        }
+        #expect(try await cluster.run("auth", "disable").code == 0)
+        #expect(try await cluster.run("get", "other/a").text == "1")
+    }
+
     @Test("Every command works and exits with its own code")
     func commands() async throws {
         let cluster = try await DevCluster()
@@ -85,7 +105,7 @@ struct ClusterTests {
         #expect(try await cluster.run("get", "large").output == largest)
 
         #expect(try await cluster.run("put", String(repeating: "k", count: 511), "v").code == 0)
-        #expect(try await cluster.run("put", String(repeating: "k", count: 1001), "v").code == 1)
+        #expect(try await cluster.run("put", String(repeating: "k", count: 8193), "v").code == 1)
         #expect(try await cluster.run("put", "", "v").code == 1)
     }
 

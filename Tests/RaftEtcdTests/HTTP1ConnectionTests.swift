@@ -190,4 +190,42 @@ struct HTTP1ConnectionTests {
         #expect(try lab.send("GET /health HTTP/1.1\r\n\r\n").hasPrefix("HTTP/1.1 503 Service Unavailable\r\n"))
         #expect(try lab.send("GET /health?serializable=true HTTP/1.1\r\n\r\n").hasPrefix("HTTP/1.1 200 OK\r\n"))
     }
+
+    @Test("A node tells whether it is alive and ready, and the answer to HEAD has no body")
+    func probes() throws {
+        let lab = try Lab()
+        func get(_ path: String) throws -> String { try lab.send("GET \(path) HTTP/1.1\r\n\r\n") }
+        #expect(try get("/readyz").hasSuffix("\r\n\r\nok\n") && get("/readyz/other").hasPrefix("HTTP/1.1 404"))
+        #expect(try lab.send("HEAD /version HTTP/1.1\r\n\r\n").hasSuffix("\r\n\r\n"))
+        lab.backend.loseLeader()
+        #expect(try get("/livez?verbose").hasSuffix("[+]serializable_read ok\nok\n"))
+        #expect(
+            try get("/readyz").hasPrefix("HTTP/1.1 503")
+                && get("/readyz/linearizable_read").contains("[-]linearizable_read"))
+        #expect(try get("/readyz?exclude=linearizable_read").hasPrefix("HTTP/1.1 200"))
+    }
+
+    @Test("A watch whose request stays open is answered message by message")
+    func openRequest() throws {
+        let lab = try Lab()
+        func chunk(_ text: String) throws -> String {
+            try lab.send("\(String(text.utf8.count, radix: 16))\r\n\(text)\r\n")
+        }
+        #expect(try lab.send("POST /v3/watch HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n").isEmpty)
+        #expect(try chunk(#"{"x":"}\"}","create_request":{"key":"#).isEmpty)
+        #expect(try chunk(#""YQ=="}} "#).contains(#""created":true"#))
+        #expect(try chunk(#"{"cancel_request":{}}"#).contains(#""canceled":true"#))
+        #expect(try chunk("]").contains("not valid JSON"))
+    }
+
+    @Test(
+        "Whole numbers may be written with a point or an exponent",
+        arguments: [
+            ("30.0", "30"), ("1e2", "100"), ("1.50E+1", "15"), ("\"1200e-2\"", "12"), ("1.5", nil), ("5e-2", nil),
+            ("1e99", nil), ("1.", nil),
+        ])
+    func numbers(text: String, seconds: String?) throws {
+        let answer = try Lab().post("/v3/lease/grant", #"{"TTL":\#(text)}"#)
+        #expect(answer.contains(seconds.map { #""TTL":"\#($0)""# } ?? "not an integer"), "\(answer)")
+    }
 }

@@ -196,7 +196,7 @@ struct RaftNodeTests {
         try await leader.leadership.transfer(to: target)
         #expect(try await cluster.propose(1) == 2)
         // On a busy machine, another election may follow at once.
-        #expect(leader.status.currentTerm > term)
+        try await leader.until(within: .seconds(60)) { $0.currentTerm > term }
         await cluster.stop()
     }
 

@@ -40,6 +40,8 @@ typedef struct Raft__Admin__V1__PushSnapshotRequest Raft__Admin__V1__PushSnapsho
 typedef struct Raft__Admin__V1__SnapshotResponse Raft__Admin__V1__SnapshotResponse;
 typedef struct Raft__Admin__V1__ReadSnapshotRequest Raft__Admin__V1__ReadSnapshotRequest;
 typedef struct Raft__Admin__V1__ReadSnapshotResponse Raft__Admin__V1__ReadSnapshotResponse;
+typedef struct Raft__Admin__V1__ReadAccessResponse Raft__Admin__V1__ReadAccessResponse;
+typedef struct Raft__Admin__V1__ChangeAccessRequest Raft__Admin__V1__ChangeAccessRequest;
 typedef struct Raft__Admin__V1__ListSessionsRequest Raft__Admin__V1__ListSessionsRequest;
 typedef struct Raft__Admin__V1__Session Raft__Admin__V1__Session;
 typedef struct Raft__Admin__V1__ListSessionsResponse Raft__Admin__V1__ListSessionsResponse;
@@ -724,6 +726,35 @@ struct  Raft__Admin__V1__ReadSnapshotResponse
 
 
 /*
+ * The permissions of clients, after every change that was acknowledged before the request.
+ */
+struct  Raft__Admin__V1__ReadAccessResponse
+{
+  ProtobufCMessage base;
+  /*
+   * Encoded as described in AccessRules+Coding.swift.
+   */
+  ProtobufCBinaryData rules;
+};
+#define RAFT__ADMIN__V1__READ_ACCESS_RESPONSE__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__read_access_response__descriptor) \
+    , {0,NULL} }
+
+
+struct  Raft__Admin__V1__ChangeAccessRequest
+{
+  ProtobufCMessage base;
+  /*
+   * Encoded as described in AccessRules+Coding.swift.
+   */
+  ProtobufCBinaryData change;
+};
+#define RAFT__ADMIN__V1__CHANGE_ACCESS_REQUEST__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__change_access_request__descriptor) \
+    , {0,NULL} }
+
+
+/*
  * Lists the sessions in one node's applied state. Every node answers, with or without a leader.
  */
 struct  Raft__Admin__V1__ListSessionsRequest
@@ -1315,6 +1346,44 @@ Raft__Admin__V1__ReadSnapshotResponse *
 void   raft__admin__v1__read_snapshot_response__free_unpacked
                      (Raft__Admin__V1__ReadSnapshotResponse *message,
                       ProtobufCAllocator *allocator);
+/* Raft__Admin__V1__ReadAccessResponse methods */
+void   raft__admin__v1__read_access_response__init
+                     (Raft__Admin__V1__ReadAccessResponse         *message);
+size_t raft__admin__v1__read_access_response__get_packed_size
+                     (const Raft__Admin__V1__ReadAccessResponse   *message);
+size_t raft__admin__v1__read_access_response__pack
+                     (const Raft__Admin__V1__ReadAccessResponse   *message,
+                      uint8_t             *out);
+size_t raft__admin__v1__read_access_response__pack_to_buffer
+                     (const Raft__Admin__V1__ReadAccessResponse   *message,
+                      ProtobufCBuffer     *buffer);
+Raft__Admin__V1__ReadAccessResponse *
+       raft__admin__v1__read_access_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   raft__admin__v1__read_access_response__free_unpacked
+                     (Raft__Admin__V1__ReadAccessResponse *message,
+                      ProtobufCAllocator *allocator);
+/* Raft__Admin__V1__ChangeAccessRequest methods */
+void   raft__admin__v1__change_access_request__init
+                     (Raft__Admin__V1__ChangeAccessRequest         *message);
+size_t raft__admin__v1__change_access_request__get_packed_size
+                     (const Raft__Admin__V1__ChangeAccessRequest   *message);
+size_t raft__admin__v1__change_access_request__pack
+                     (const Raft__Admin__V1__ChangeAccessRequest   *message,
+                      uint8_t             *out);
+size_t raft__admin__v1__change_access_request__pack_to_buffer
+                     (const Raft__Admin__V1__ChangeAccessRequest   *message,
+                      ProtobufCBuffer     *buffer);
+Raft__Admin__V1__ChangeAccessRequest *
+       raft__admin__v1__change_access_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   raft__admin__v1__change_access_request__free_unpacked
+                     (Raft__Admin__V1__ChangeAccessRequest *message,
+                      ProtobufCAllocator *allocator);
 /* Raft__Admin__V1__ListSessionsRequest methods */
 void   raft__admin__v1__list_sessions_request__init
                      (Raft__Admin__V1__ListSessionsRequest         *message);
@@ -1525,6 +1594,12 @@ typedef void (*Raft__Admin__V1__ReadSnapshotRequest_Closure)
 typedef void (*Raft__Admin__V1__ReadSnapshotResponse_Closure)
                  (const Raft__Admin__V1__ReadSnapshotResponse *message,
                   void *closure_data);
+typedef void (*Raft__Admin__V1__ReadAccessResponse_Closure)
+                 (const Raft__Admin__V1__ReadAccessResponse *message,
+                  void *closure_data);
+typedef void (*Raft__Admin__V1__ChangeAccessRequest_Closure)
+                 (const Raft__Admin__V1__ChangeAccessRequest *message,
+                  void *closure_data);
 typedef void (*Raft__Admin__V1__ListSessionsRequest_Closure)
                  (const Raft__Admin__V1__ListSessionsRequest *message,
                   void *closure_data);
@@ -1578,6 +1653,8 @@ extern const ProtobufCMessageDescriptor raft__admin__v1__push_snapshot_request__
 extern const ProtobufCMessageDescriptor raft__admin__v1__snapshot_response__descriptor;
 extern const ProtobufCMessageDescriptor raft__admin__v1__read_snapshot_request__descriptor;
 extern const ProtobufCMessageDescriptor raft__admin__v1__read_snapshot_response__descriptor;
+extern const ProtobufCMessageDescriptor raft__admin__v1__read_access_response__descriptor;
+extern const ProtobufCMessageDescriptor raft__admin__v1__change_access_request__descriptor;
 extern const ProtobufCMessageDescriptor raft__admin__v1__list_sessions_request__descriptor;
 extern const ProtobufCMessageDescriptor raft__admin__v1__session__descriptor;
 extern const ProtobufCMessageDescriptor raft__admin__v1__list_sessions_response__descriptor;

@@ -464,6 +464,7 @@ struct  Raft__Client__V1__WatchResponse
 
 /*
  * Discards the history through this revision, but never that of this command's own revision or later ones.
+ * For RaiseRevision: continues with this revision unless the cluster is there already, and discards the history before it.
  */
 struct  Raft__Client__V1__CompactRequest
 {

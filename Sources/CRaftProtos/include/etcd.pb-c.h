@@ -69,6 +69,19 @@ typedef struct Etcd__StatusResponse Etcd__StatusResponse;
 typedef struct Etcd__HashKVRequest Etcd__HashKVRequest;
 typedef struct Etcd__HashResponse Etcd__HashResponse;
 typedef struct Etcd__MoveLeaderRequest Etcd__MoveLeaderRequest;
+typedef struct Etcd__SnapshotResponse Etcd__SnapshotResponse;
+typedef struct Etcd__AuthUserRequest Etcd__AuthUserRequest;
+typedef struct Etcd__AuthUserRequest__Options Etcd__AuthUserRequest__Options;
+typedef struct Etcd__AuthUserGrantRoleRequest Etcd__AuthUserGrantRoleRequest;
+typedef struct Etcd__AuthUserRevokeRoleRequest Etcd__AuthUserRevokeRoleRequest;
+typedef struct Etcd__AuthRoleAddRequest Etcd__AuthRoleAddRequest;
+typedef struct Etcd__AuthRoleRequest Etcd__AuthRoleRequest;
+typedef struct Etcd__Permission Etcd__Permission;
+typedef struct Etcd__AuthRoleGrantPermissionRequest Etcd__AuthRoleGrantPermissionRequest;
+typedef struct Etcd__AuthRoleRevokePermissionRequest Etcd__AuthRoleRevokePermissionRequest;
+typedef struct Etcd__AuthRolesResponse Etcd__AuthRolesResponse;
+typedef struct Etcd__AuthUserListResponse Etcd__AuthUserListResponse;
+typedef struct Etcd__AuthRoleGetResponse Etcd__AuthRoleGetResponse;
 typedef struct Etcd__AuthStatusResponse Etcd__AuthStatusResponse;
 
 
@@ -119,6 +132,12 @@ typedef enum _Etcd__AlarmRequest__AlarmAction {
   ETCD__ALARM_REQUEST__ALARM_ACTION__DEACTIVATE = 2
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(ETCD__ALARM_REQUEST__ALARM_ACTION)
 } Etcd__AlarmRequest__AlarmAction;
+typedef enum _Etcd__Permission__Type {
+  ETCD__PERMISSION__TYPE__READ = 0,
+  ETCD__PERMISSION__TYPE__WRITE = 1,
+  ETCD__PERMISSION__TYPE__READWRITE = 2
+    PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(ETCD__PERMISSION__TYPE)
+} Etcd__Permission__Type;
 typedef enum _Etcd__AlarmType {
   ETCD__ALARM_TYPE__NONE = 0,
   ETCD__ALARM_TYPE__NOSPACE = 1,
@@ -868,6 +887,163 @@ struct  Etcd__MoveLeaderRequest
 #define ETCD__MOVE_LEADER_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&etcd__move_leader_request__descriptor) \
     , 0 }
+
+
+struct  Etcd__SnapshotResponse
+{
+  ProtobufCMessage base;
+  Etcd__ResponseHeader *header;
+  uint64_t remaining_bytes;
+  ProtobufCBinaryData blob;
+};
+#define ETCD__SNAPSHOT_RESPONSE__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&etcd__snapshot_response__descriptor) \
+    , NULL, 0, {0,NULL} }
+
+
+struct  Etcd__AuthUserRequest__Options
+{
+  ProtobufCMessage base;
+  protobuf_c_boolean no_password;
+};
+#define ETCD__AUTH_USER_REQUEST__OPTIONS__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&etcd__auth_user_request__options__descriptor) \
+    , 0 }
+
+
+/*
+ * For UserAdd, and for the methods that take only the name of a user.
+ */
+struct  Etcd__AuthUserRequest
+{
+  ProtobufCMessage base;
+  char *name;
+  char *password;
+  Etcd__AuthUserRequest__Options *options;
+  char *hashedpassword;
+};
+#define ETCD__AUTH_USER_REQUEST__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&etcd__auth_user_request__descriptor) \
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, NULL, (char *)protobuf_c_empty_string }
+
+
+struct  Etcd__AuthUserGrantRoleRequest
+{
+  ProtobufCMessage base;
+  char *user;
+  char *role;
+};
+#define ETCD__AUTH_USER_GRANT_ROLE_REQUEST__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&etcd__auth_user_grant_role_request__descriptor) \
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string }
+
+
+struct  Etcd__AuthUserRevokeRoleRequest
+{
+  ProtobufCMessage base;
+  char *name;
+  char *role;
+};
+#define ETCD__AUTH_USER_REVOKE_ROLE_REQUEST__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&etcd__auth_user_revoke_role_request__descriptor) \
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string }
+
+
+struct  Etcd__AuthRoleAddRequest
+{
+  ProtobufCMessage base;
+  char *name;
+};
+#define ETCD__AUTH_ROLE_ADD_REQUEST__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&etcd__auth_role_add_request__descriptor) \
+    , (char *)protobuf_c_empty_string }
+
+
+/*
+ * For RoleGet and RoleDelete.
+ */
+struct  Etcd__AuthRoleRequest
+{
+  ProtobufCMessage base;
+  char *role;
+};
+#define ETCD__AUTH_ROLE_REQUEST__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&etcd__auth_role_request__descriptor) \
+    , (char *)protobuf_c_empty_string }
+
+
+struct  Etcd__Permission
+{
+  ProtobufCMessage base;
+  Etcd__Permission__Type permtype;
+  ProtobufCBinaryData key;
+  ProtobufCBinaryData range_end;
+};
+#define ETCD__PERMISSION__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&etcd__permission__descriptor) \
+    , ETCD__PERMISSION__TYPE__READ, {0,NULL}, {0,NULL} }
+
+
+struct  Etcd__AuthRoleGrantPermissionRequest
+{
+  ProtobufCMessage base;
+  char *name;
+  Etcd__Permission *perm;
+};
+#define ETCD__AUTH_ROLE_GRANT_PERMISSION_REQUEST__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&etcd__auth_role_grant_permission_request__descriptor) \
+    , (char *)protobuf_c_empty_string, NULL }
+
+
+struct  Etcd__AuthRoleRevokePermissionRequest
+{
+  ProtobufCMessage base;
+  char *role;
+  ProtobufCBinaryData key;
+  ProtobufCBinaryData range_end;
+};
+#define ETCD__AUTH_ROLE_REVOKE_PERMISSION_REQUEST__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&etcd__auth_role_revoke_permission_request__descriptor) \
+    , (char *)protobuf_c_empty_string, {0,NULL}, {0,NULL} }
+
+
+/*
+ * For UserGet and RoleList.
+ */
+struct  Etcd__AuthRolesResponse
+{
+  ProtobufCMessage base;
+  Etcd__ResponseHeader *header;
+  size_t n_roles;
+  char **roles;
+};
+#define ETCD__AUTH_ROLES_RESPONSE__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&etcd__auth_roles_response__descriptor) \
+    , NULL, 0,NULL }
+
+
+struct  Etcd__AuthUserListResponse
+{
+  ProtobufCMessage base;
+  Etcd__ResponseHeader *header;
+  size_t n_users;
+  char **users;
+};
+#define ETCD__AUTH_USER_LIST_RESPONSE__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&etcd__auth_user_list_response__descriptor) \
+    , NULL, 0,NULL }
+
+
+struct  Etcd__AuthRoleGetResponse
+{
+  ProtobufCMessage base;
+  Etcd__ResponseHeader *header;
+  size_t n_perm;
+  Etcd__Permission **perm;
+};
+#define ETCD__AUTH_ROLE_GET_RESPONSE__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&etcd__auth_role_get_response__descriptor) \
+    , NULL, 0,NULL }
 
 
 struct  Etcd__AuthStatusResponse
@@ -1908,6 +2084,237 @@ Etcd__MoveLeaderRequest *
 void   etcd__move_leader_request__free_unpacked
                      (Etcd__MoveLeaderRequest *message,
                       ProtobufCAllocator *allocator);
+/* Etcd__SnapshotResponse methods */
+void   etcd__snapshot_response__init
+                     (Etcd__SnapshotResponse         *message);
+size_t etcd__snapshot_response__get_packed_size
+                     (const Etcd__SnapshotResponse   *message);
+size_t etcd__snapshot_response__pack
+                     (const Etcd__SnapshotResponse   *message,
+                      uint8_t             *out);
+size_t etcd__snapshot_response__pack_to_buffer
+                     (const Etcd__SnapshotResponse   *message,
+                      ProtobufCBuffer     *buffer);
+Etcd__SnapshotResponse *
+       etcd__snapshot_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   etcd__snapshot_response__free_unpacked
+                     (Etcd__SnapshotResponse *message,
+                      ProtobufCAllocator *allocator);
+/* Etcd__AuthUserRequest__Options methods */
+void   etcd__auth_user_request__options__init
+                     (Etcd__AuthUserRequest__Options         *message);
+/* Etcd__AuthUserRequest methods */
+void   etcd__auth_user_request__init
+                     (Etcd__AuthUserRequest         *message);
+size_t etcd__auth_user_request__get_packed_size
+                     (const Etcd__AuthUserRequest   *message);
+size_t etcd__auth_user_request__pack
+                     (const Etcd__AuthUserRequest   *message,
+                      uint8_t             *out);
+size_t etcd__auth_user_request__pack_to_buffer
+                     (const Etcd__AuthUserRequest   *message,
+                      ProtobufCBuffer     *buffer);
+Etcd__AuthUserRequest *
+       etcd__auth_user_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   etcd__auth_user_request__free_unpacked
+                     (Etcd__AuthUserRequest *message,
+                      ProtobufCAllocator *allocator);
+/* Etcd__AuthUserGrantRoleRequest methods */
+void   etcd__auth_user_grant_role_request__init
+                     (Etcd__AuthUserGrantRoleRequest         *message);
+size_t etcd__auth_user_grant_role_request__get_packed_size
+                     (const Etcd__AuthUserGrantRoleRequest   *message);
+size_t etcd__auth_user_grant_role_request__pack
+                     (const Etcd__AuthUserGrantRoleRequest   *message,
+                      uint8_t             *out);
+size_t etcd__auth_user_grant_role_request__pack_to_buffer
+                     (const Etcd__AuthUserGrantRoleRequest   *message,
+                      ProtobufCBuffer     *buffer);
+Etcd__AuthUserGrantRoleRequest *
+       etcd__auth_user_grant_role_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   etcd__auth_user_grant_role_request__free_unpacked
+                     (Etcd__AuthUserGrantRoleRequest *message,
+                      ProtobufCAllocator *allocator);
+/* Etcd__AuthUserRevokeRoleRequest methods */
+void   etcd__auth_user_revoke_role_request__init
+                     (Etcd__AuthUserRevokeRoleRequest         *message);
+size_t etcd__auth_user_revoke_role_request__get_packed_size
+                     (const Etcd__AuthUserRevokeRoleRequest   *message);
+size_t etcd__auth_user_revoke_role_request__pack
+                     (const Etcd__AuthUserRevokeRoleRequest   *message,
+                      uint8_t             *out);
+size_t etcd__auth_user_revoke_role_request__pack_to_buffer
+                     (const Etcd__AuthUserRevokeRoleRequest   *message,
+                      ProtobufCBuffer     *buffer);
+Etcd__AuthUserRevokeRoleRequest *
+       etcd__auth_user_revoke_role_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   etcd__auth_user_revoke_role_request__free_unpacked
+                     (Etcd__AuthUserRevokeRoleRequest *message,
+                      ProtobufCAllocator *allocator);
+/* Etcd__AuthRoleAddRequest methods */
+void   etcd__auth_role_add_request__init
+                     (Etcd__AuthRoleAddRequest         *message);
+size_t etcd__auth_role_add_request__get_packed_size
+                     (const Etcd__AuthRoleAddRequest   *message);
+size_t etcd__auth_role_add_request__pack
+                     (const Etcd__AuthRoleAddRequest   *message,
+                      uint8_t             *out);
+size_t etcd__auth_role_add_request__pack_to_buffer
+                     (const Etcd__AuthRoleAddRequest   *message,
+                      ProtobufCBuffer     *buffer);
+Etcd__AuthRoleAddRequest *
+       etcd__auth_role_add_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   etcd__auth_role_add_request__free_unpacked
+                     (Etcd__AuthRoleAddRequest *message,
+                      ProtobufCAllocator *allocator);
+/* Etcd__AuthRoleRequest methods */
+void   etcd__auth_role_request__init
+                     (Etcd__AuthRoleRequest         *message);
+size_t etcd__auth_role_request__get_packed_size
+                     (const Etcd__AuthRoleRequest   *message);
+size_t etcd__auth_role_request__pack
+                     (const Etcd__AuthRoleRequest   *message,
+                      uint8_t             *out);
+size_t etcd__auth_role_request__pack_to_buffer
+                     (const Etcd__AuthRoleRequest   *message,
+                      ProtobufCBuffer     *buffer);
+Etcd__AuthRoleRequest *
+       etcd__auth_role_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   etcd__auth_role_request__free_unpacked
+                     (Etcd__AuthRoleRequest *message,
+                      ProtobufCAllocator *allocator);
+/* Etcd__Permission methods */
+void   etcd__permission__init
+                     (Etcd__Permission         *message);
+size_t etcd__permission__get_packed_size
+                     (const Etcd__Permission   *message);
+size_t etcd__permission__pack
+                     (const Etcd__Permission   *message,
+                      uint8_t             *out);
+size_t etcd__permission__pack_to_buffer
+                     (const Etcd__Permission   *message,
+                      ProtobufCBuffer     *buffer);
+Etcd__Permission *
+       etcd__permission__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   etcd__permission__free_unpacked
+                     (Etcd__Permission *message,
+                      ProtobufCAllocator *allocator);
+/* Etcd__AuthRoleGrantPermissionRequest methods */
+void   etcd__auth_role_grant_permission_request__init
+                     (Etcd__AuthRoleGrantPermissionRequest         *message);
+size_t etcd__auth_role_grant_permission_request__get_packed_size
+                     (const Etcd__AuthRoleGrantPermissionRequest   *message);
+size_t etcd__auth_role_grant_permission_request__pack
+                     (const Etcd__AuthRoleGrantPermissionRequest   *message,
+                      uint8_t             *out);
+size_t etcd__auth_role_grant_permission_request__pack_to_buffer
+                     (const Etcd__AuthRoleGrantPermissionRequest   *message,
+                      ProtobufCBuffer     *buffer);
+Etcd__AuthRoleGrantPermissionRequest *
+       etcd__auth_role_grant_permission_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   etcd__auth_role_grant_permission_request__free_unpacked
+                     (Etcd__AuthRoleGrantPermissionRequest *message,
+                      ProtobufCAllocator *allocator);
+/* Etcd__AuthRoleRevokePermissionRequest methods */
+void   etcd__auth_role_revoke_permission_request__init
+                     (Etcd__AuthRoleRevokePermissionRequest         *message);
+size_t etcd__auth_role_revoke_permission_request__get_packed_size
+                     (const Etcd__AuthRoleRevokePermissionRequest   *message);
+size_t etcd__auth_role_revoke_permission_request__pack
+                     (const Etcd__AuthRoleRevokePermissionRequest   *message,
+                      uint8_t             *out);
+size_t etcd__auth_role_revoke_permission_request__pack_to_buffer
+                     (const Etcd__AuthRoleRevokePermissionRequest   *message,
+                      ProtobufCBuffer     *buffer);
+Etcd__AuthRoleRevokePermissionRequest *
+       etcd__auth_role_revoke_permission_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   etcd__auth_role_revoke_permission_request__free_unpacked
+                     (Etcd__AuthRoleRevokePermissionRequest *message,
+                      ProtobufCAllocator *allocator);
+/* Etcd__AuthRolesResponse methods */
+void   etcd__auth_roles_response__init
+                     (Etcd__AuthRolesResponse         *message);
+size_t etcd__auth_roles_response__get_packed_size
+                     (const Etcd__AuthRolesResponse   *message);
+size_t etcd__auth_roles_response__pack
+                     (const Etcd__AuthRolesResponse   *message,
+                      uint8_t             *out);
+size_t etcd__auth_roles_response__pack_to_buffer
+                     (const Etcd__AuthRolesResponse   *message,
+                      ProtobufCBuffer     *buffer);
+Etcd__AuthRolesResponse *
+       etcd__auth_roles_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   etcd__auth_roles_response__free_unpacked
+                     (Etcd__AuthRolesResponse *message,
+                      ProtobufCAllocator *allocator);
+/* Etcd__AuthUserListResponse methods */
+void   etcd__auth_user_list_response__init
+                     (Etcd__AuthUserListResponse         *message);
+size_t etcd__auth_user_list_response__get_packed_size
+                     (const Etcd__AuthUserListResponse   *message);
+size_t etcd__auth_user_list_response__pack
+                     (const Etcd__AuthUserListResponse   *message,
+                      uint8_t             *out);
+size_t etcd__auth_user_list_response__pack_to_buffer
+                     (const Etcd__AuthUserListResponse   *message,
+                      ProtobufCBuffer     *buffer);
+Etcd__AuthUserListResponse *
+       etcd__auth_user_list_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   etcd__auth_user_list_response__free_unpacked
+                     (Etcd__AuthUserListResponse *message,
+                      ProtobufCAllocator *allocator);
+/* Etcd__AuthRoleGetResponse methods */
+void   etcd__auth_role_get_response__init
+                     (Etcd__AuthRoleGetResponse         *message);
+size_t etcd__auth_role_get_response__get_packed_size
+                     (const Etcd__AuthRoleGetResponse   *message);
+size_t etcd__auth_role_get_response__pack
+                     (const Etcd__AuthRoleGetResponse   *message,
+                      uint8_t             *out);
+size_t etcd__auth_role_get_response__pack_to_buffer
+                     (const Etcd__AuthRoleGetResponse   *message,
+                      ProtobufCBuffer     *buffer);
+Etcd__AuthRoleGetResponse *
+       etcd__auth_role_get_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   etcd__auth_role_get_response__free_unpacked
+                     (Etcd__AuthRoleGetResponse *message,
+                      ProtobufCAllocator *allocator);
 /* Etcd__AuthStatusResponse methods */
 void   etcd__auth_status_response__init
                      (Etcd__AuthStatusResponse         *message);
@@ -2091,6 +2498,45 @@ typedef void (*Etcd__HashResponse_Closure)
 typedef void (*Etcd__MoveLeaderRequest_Closure)
                  (const Etcd__MoveLeaderRequest *message,
                   void *closure_data);
+typedef void (*Etcd__SnapshotResponse_Closure)
+                 (const Etcd__SnapshotResponse *message,
+                  void *closure_data);
+typedef void (*Etcd__AuthUserRequest__Options_Closure)
+                 (const Etcd__AuthUserRequest__Options *message,
+                  void *closure_data);
+typedef void (*Etcd__AuthUserRequest_Closure)
+                 (const Etcd__AuthUserRequest *message,
+                  void *closure_data);
+typedef void (*Etcd__AuthUserGrantRoleRequest_Closure)
+                 (const Etcd__AuthUserGrantRoleRequest *message,
+                  void *closure_data);
+typedef void (*Etcd__AuthUserRevokeRoleRequest_Closure)
+                 (const Etcd__AuthUserRevokeRoleRequest *message,
+                  void *closure_data);
+typedef void (*Etcd__AuthRoleAddRequest_Closure)
+                 (const Etcd__AuthRoleAddRequest *message,
+                  void *closure_data);
+typedef void (*Etcd__AuthRoleRequest_Closure)
+                 (const Etcd__AuthRoleRequest *message,
+                  void *closure_data);
+typedef void (*Etcd__Permission_Closure)
+                 (const Etcd__Permission *message,
+                  void *closure_data);
+typedef void (*Etcd__AuthRoleGrantPermissionRequest_Closure)
+                 (const Etcd__AuthRoleGrantPermissionRequest *message,
+                  void *closure_data);
+typedef void (*Etcd__AuthRoleRevokePermissionRequest_Closure)
+                 (const Etcd__AuthRoleRevokePermissionRequest *message,
+                  void *closure_data);
+typedef void (*Etcd__AuthRolesResponse_Closure)
+                 (const Etcd__AuthRolesResponse *message,
+                  void *closure_data);
+typedef void (*Etcd__AuthUserListResponse_Closure)
+                 (const Etcd__AuthUserListResponse *message,
+                  void *closure_data);
+typedef void (*Etcd__AuthRoleGetResponse_Closure)
+                 (const Etcd__AuthRoleGetResponse *message,
+                  void *closure_data);
 typedef void (*Etcd__AuthStatusResponse_Closure)
                  (const Etcd__AuthStatusResponse *message,
                   void *closure_data);
@@ -2162,6 +2608,20 @@ extern const ProtobufCMessageDescriptor etcd__status_response__descriptor;
 extern const ProtobufCMessageDescriptor etcd__hash_kvrequest__descriptor;
 extern const ProtobufCMessageDescriptor etcd__hash_response__descriptor;
 extern const ProtobufCMessageDescriptor etcd__move_leader_request__descriptor;
+extern const ProtobufCMessageDescriptor etcd__snapshot_response__descriptor;
+extern const ProtobufCMessageDescriptor etcd__auth_user_request__descriptor;
+extern const ProtobufCMessageDescriptor etcd__auth_user_request__options__descriptor;
+extern const ProtobufCMessageDescriptor etcd__auth_user_grant_role_request__descriptor;
+extern const ProtobufCMessageDescriptor etcd__auth_user_revoke_role_request__descriptor;
+extern const ProtobufCMessageDescriptor etcd__auth_role_add_request__descriptor;
+extern const ProtobufCMessageDescriptor etcd__auth_role_request__descriptor;
+extern const ProtobufCMessageDescriptor etcd__permission__descriptor;
+extern const ProtobufCEnumDescriptor    etcd__permission__type__descriptor;
+extern const ProtobufCMessageDescriptor etcd__auth_role_grant_permission_request__descriptor;
+extern const ProtobufCMessageDescriptor etcd__auth_role_revoke_permission_request__descriptor;
+extern const ProtobufCMessageDescriptor etcd__auth_roles_response__descriptor;
+extern const ProtobufCMessageDescriptor etcd__auth_user_list_response__descriptor;
+extern const ProtobufCMessageDescriptor etcd__auth_role_get_response__descriptor;
 extern const ProtobufCMessageDescriptor etcd__auth_status_response__descriptor;
 
 PROTOBUF_C__END_DECLS

@@ -29,7 +29,20 @@ typedef enum _Raft__Storage__V1__KeyValueCommand__Kind {
   RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_COMPACT = 5,
   RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_GRANT = 6,
   RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_REVOKE = 7,
-  RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_QUOTA = 8
+  RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_QUOTA = 8,
+  /*
+   * The next three have their fields in the order of their numbers, and no others: see ServerCommand.swift.
+   * Another command in `value`, with its caller in `key`.
+   */
+  RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_REQUEST = 9,
+  /*
+   * A change of the permissions in `value`.
+   */
+  RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_CHANGE_ACCESS = 10,
+  /*
+   * The revision with which to continue, in `compact_through`.
+   */
+  RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_RAISE_REVISION = 11
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND)
 } Raft__Storage__V1__KeyValueCommand__Kind;
 

@@ -25,6 +25,12 @@ package enum ClientMethods {
     package static let closeSession = client(18, "CloseSession")
     package static let readTrace = client(20, "ReadTrace", roles: readers)
     package static let reportWrites = client(21, "ReportWrites")
+    package static let raiseRevision = client(22, "RaiseRevision")
+    package static let readAccess = Method(
+        id: 18, name: "raft.admin.v1.Node/ReadAccess", purpose: .admin, roles: [.admin])
+    /// Members forward its command for administrators who use etcd's protocol.
+    package static let changeAccess = Method(
+        id: 19, name: "raft.admin.v1.Node/ChangeAccess", purpose: .admin, roles: [.admin])
     package static let listSessions = Method(
         id: 16, name: "raft.admin.v1.Node/ListSessions", purpose: .admin, roles: [.admin])
     package static let status = Method(

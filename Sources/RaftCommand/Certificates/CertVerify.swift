@@ -12,6 +12,7 @@ struct CertVerify: ParsableCommand {
 
               raft cert verify peer-2.pem --cluster prod --node 2 --key peer-2-key.pem
               raft cert verify client-app.pem --cluster prod --crl crl.pem
+              raft cert verify apiserver.crt --cluster prod --identities identities.txt
 
             \(Failure.exitCodeHelp)
             """)
@@ -21,6 +22,8 @@ struct CertVerify: ParsableCommand {
     @Option(help: "The cluster's name.") var cluster: String
     @Option(help: ArgumentHelp("The node's CA file.", valueName: "file")) var ca = "ca.pem"
     @Option(help: ArgumentHelp("The node's revocation lists.", valueName: "file")) var crl: String?
+    @Option(help: ArgumentHelp("The node's rules for certificates without a raft:// URI.", valueName: "file"))
+    var identities: String?
     @Option(
         help: "The intended use: peer, client, client-read, admin or metrics. Default: the role in the certificate."
     )
@@ -35,9 +38,11 @@ struct CertVerify: ParsableCommand {
     func run() throws {
         let findings: [CertificateCheck.Finding]
         do throws(RaftError) {
-            let use = try purpose()
-            let check = CertificateCheck(
-                ca: ca, crl: crl, cluster: cluster, purpose: use.purpose, roles: [use.role], node: node?.id)
+            var check = CertificateCheck(
+                ca: ca, crl: crl, cluster: cluster, purpose: .client, roles: [], node: node?.id)
+            check.identities = identities
+            let use = purpose(named: check.role(of: file))
+            (check.purpose, check.roles) = (use.purpose, [use.role])
             findings = try check.findings(file, key: key)
         } catch {
             throw Failure(error)
@@ -49,8 +54,7 @@ struct CertVerify: ParsableCommand {
         if findings.contains(where: { $0.problem != nil }) { throw Failure(.refused, "") }
     }
 
-    private func purpose() throws(RaftError) -> (purpose: Purpose, role: Role) {
-        let named = (try? CertificateInfo.inspect(file))?.uris.lazy.compactMap { try? Principal(uri: $0).role }.first
+    private func purpose(named: Role?) -> (purpose: Purpose, role: Role) {
         switch node != nil ? .peer : self.for?.role ?? named ?? .client {
         case .peer: return (.peer, .peer)
         case .client: return (.client, .client)

@@ -1,5 +1,6 @@
 internal import Raft
 internal import RaftKeyValue
+internal import RaftKeyValueModel
 
 /// Shows one log entry as text or JSON.
 struct EntryView {
@@ -36,8 +37,18 @@ struct EntryView {
 
     /// A command as text. Commands of another state machine are shown as bytes.
     private static func text(_ bytes: ArraySlice<UInt8>) -> String {
-        switch try? KeyValueCommand(decoding: bytes) {
-        case nil: ByteText.shown(Array(bytes))
+        (try? KeyValueCommand(decoding: bytes)).map(text) ?? ByteText.shown(Array(bytes))
+    }
+
+    private static func text(_ command: KeyValueCommand) -> String {
+        switch command.serverCommand {
+        case .request(.user(let name), let inner): return "\(text(inner)) (user \(name))"
+        case .request(_, let inner): return text(inner)
+        case .changeAccess(let change): return "\(change)"
+        case .raiseRevision(let revision): return "continue with revision \(revision)"
+        case nil: break
+        }
+        return switch command {
         case .put(let key, let value): "put \(ByteText.shown(key)) \(ByteText.shown(value))"
         case .delete(let key): "delete \(ByteText.shown(key))"
         case .compareAndSwap(let key, let expectation, let value):
@@ -78,8 +89,20 @@ struct EntryView {
     }
 
     private static func fields(_ bytes: ArraySlice<UInt8>) -> [JSON.Field] {
-        switch try? KeyValueCommand(decoding: bytes) {
-        case nil: [JSON.bytes("payload", Array(bytes))]
+        (try? KeyValueCommand(decoding: bytes)).map(fields) ?? [JSON.bytes("payload", Array(bytes))]
+    }
+
+    private static func fields(_ command: KeyValueCommand) -> [JSON.Field] {
+        switch command.serverCommand {
+        case .request(.user(let name), let inner): return fields(inner) + [.init("user", .string(name))]
+        case .request(_, let inner): return fields(inner)
+        case .changeAccess(let change):
+            return [.init("operation", .string("auth")), .init("text", .string("\(change)"))]
+        case .raiseRevision(let revision):
+            return [.init("operation", .string("raise")), .init("revision", .number(revision))]
+        case nil: break
+        }
+        return switch command {
         case .put(let key, let value):
             [.init("operation", .string("put")), JSON.bytes("key", key), JSON.bytes("value", value)]
         case .delete(let key): [.init("operation", .string("delete")), JSON.bytes("key", key)]

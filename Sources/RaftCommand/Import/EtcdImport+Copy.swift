@@ -67,7 +67,10 @@ extension EtcdImport {
             if let start = comparison.sourceStart {
                 let page = try await pages.read(from: start, connection, timeout: settings.pageTimeout)
                 // A proxy may keep the connection while etcd behind it changes.
-                if start == settings.range.from { _ = try await newestRevision(connection) }
+                if start == settings.range.from {
+                    _ = try await newestRevision(connection)
+                    try await raiseRevision(above: pages.revision)
+                }
                 state.withLock { $0.history.note(page.entries, at: pages.revision) }
                 let entries = try page.entries.filter(accepts)
                 summary.keyCount += entries.count

@@ -8,6 +8,8 @@ protocol ImportTarget: Sendable {
     func leases() async throws(RaftClientError) -> [LeaseSummary]
     /// Returns false if the lease has ended.
     func keepAlive(_ lease: UInt64) async throws(RaftClientError) -> Bool
+    /// Continues with a revision unless the cluster is there already, and deletes the history before it.
+    func raiseRevision(to revision: UInt64) async throws(RaftClientError)
 }
 
 struct ClusterTarget: ImportTarget {
@@ -18,5 +20,8 @@ struct ClusterTarget: ImportTarget {
     func leases() async throws(RaftClientError) -> [LeaseSummary] { try await client.leases() }
     func keepAlive(_ lease: UInt64) async throws(RaftClientError) -> Bool {
         try await client.keepLeaseAlive(lease) != nil
+    }
+    func raiseRevision(to revision: UInt64) async throws(RaftClientError) {
+        try await client.raiseRevision(to: revision)
     }
 }

@@ -14,7 +14,7 @@ struct ClientOptions: ParsableArguments {
                 Default: $RAFT_CONTEXT, else ./raft-dev/context.json, which `raft dev` writes. For any other cluster, write \
                 the file yourself:
                 \(ClusterContext.example)
-                Paths are relative to the file. "client" is the certificate for commands that read and write keys; "admin" the one for status, member, leader, snapshot and session.
+                Paths are relative to the file. "client" is the certificate for commands that read and write keys; "admin" the one for status, member, leader, snapshot, auth and session. Add "identities" with the file of `raft serve --identities` if these or the nodes' certificates need its rules.
                 """, valueName: "file"))
     var context: String?
 
@@ -100,7 +100,9 @@ struct ClientOptions: ParsableArguments {
         }
         let tls: TLSContext
         do {
-            tls = try TLSContext(certificate: credentials.certificate, key: credentials.key, ca: context.ca)
+            var files = TLSFiles(certificate: credentials.certificate, key: credentials.key, ca: context.ca)
+            files.identities = context.identities.map { IdentityFile($0, cluster: context.cluster) }
+            tls = try TLSContext(files)
         } catch {
             throw Failure(.usage, error.message)
         }

@@ -17,6 +17,8 @@ struct ClusterContext: Codable, Hashable {
     var client: Credentials?
     /// The certificate for administration, such as status and member.
     var admin: Credentials?
+    /// The rules for certificates without a `raft://` URI: those of the nodes, and the two above.
+    var identities: String?
 
     /// A complete context file, as an example in help and errors.
     static let example = """
@@ -54,6 +56,7 @@ struct ClusterContext: Codable, Hashable {
             Credentials(certificate: absolute(credentials.certificate), key: absolute(credentials.key))
         }
         context.ca = absolute(context.ca)
+        context.identities = context.identities.map(absolute)
         context.client = context.client.map(absolute)
         context.admin = context.admin.map(absolute)
         return context

@@ -13,7 +13,7 @@ struct CompareAndSwap: AsyncParsableCommand, TakesBytes {
             \(Failure.exitCodeHelp)
             """)
 
-    @Argument(help: "The key, 1 to 1000 bytes.") var key: String
+    @Argument(help: "The key, 1 to 8192 bytes.") var key: String
     @Argument(help: "The new value; - reads it from standard input, byte for byte.") var value: String
     @Option(help: ArgumentHelp("The key must have this value.", valueName: "value")) var expect: String?
     @Option(help: ArgumentHelp("The key must have been last changed at this revision.", valueName: "revision"))

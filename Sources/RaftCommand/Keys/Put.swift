@@ -7,7 +7,7 @@ struct Put: AsyncParsableCommand, TakesBytes {
     static let configuration = CommandConfiguration(
         abstract: "Set a key.", discussion: Failure.exitCodeHelp)
 
-    @Argument(help: "The key, 1 to 1000 bytes.") var key: String
+    @Argument(help: "The key, 1 to 8192 bytes.") var key: String
     @Argument(help: "The value; - reads it from standard input, byte for byte.") var value: String
     @Flag(help: "Print the previous value.") var previous = false
     @Option(

@@ -40,6 +40,7 @@ struct Serve: AsyncParsableCommand {
                 guard signal != .hangUp else {
                     service?.reloadCertificates("SIGHUP")
                     service?.reopenTraces()
+                    service?.reopenAuditLog()
                     continue
                 }
                 logger.notice("stopping: \(signal)")

@@ -75,6 +75,11 @@ extension ServeOptions {
                 "The oldest TLS version accepted from clients and administrators: 1.3, or 1.2 with ECDHE and AEAD suites. Default: 1.3. Members always use 1.3.  [RAFT_TLS_MIN]",
                 valueName: "version"))
         var tlsMin: String?
+        @Option(
+            help: ArgumentHelp(
+                "Rules that give a role and a name to SPIFFE ids, common names and DNS names, one in each line: cn=NAME authority=NAME role=client name=app. Default: only certificates with a raft:// URI are accepted.  [RAFT_IDENTITIES]",
+                valueName: "file"))
+        var identities: String?
     }
 
     struct Timers: ParsableArguments {
@@ -163,7 +168,7 @@ extension ServeOptions {
         var maxSnapshotBytes: String?
         @Option(
             help: ArgumentHelp(
-                "Keep the changes of about this many revisions for watches. Default: 100000.  [RAFT_HISTORY_REVISIONS]",
+                "Keep the changes of about this many revisions for watches. Default: 100000. Without any --history option, more is kept while a client of etcd compacts the history itself.  [RAFT_HISTORY_REVISIONS]",
                 valueName: "n"))
         var historyRevisions: String?
         @Option(
@@ -246,6 +251,11 @@ extension ServeOptions {
                 "Write the spans of traced calls to this file, as JSON lines of OpenTelemetry, and trace one call a second in any case. Default: spans are only kept in memory, for `raft put --trace`.  [RAFT_TRACE]",
                 valueName: "file"))
         var trace: String?
+        @Option(
+            help: ArgumentHelp(
+                "Record changes of members and permissions, backups and refusals in this file, as JSON lines. Default: in the node's log.  [RAFT_AUDIT]",
+                valueName: "file"))
+        var audit: String?
         @Option(
             help: ArgumentHelp(
                 "Answer `raft health` on this machine at this Unix socket, which needs no certificate. Default: no answers.  [RAFT_HEALTH]",

@@ -60,6 +60,8 @@ struct ServeOptions: ParsableArguments {
         configuration.metrics = values.optional(monitoring.metrics, "--metrics")
         if let metrics = configuration.metrics { try MembersArgument.checkAddress(metrics, "--metrics", anyPort: true) }
         configuration.traces = values.optional(monitoring.trace, "--trace")
+        configuration.audit = values.optional(monitoring.audit, "--audit")
+        configuration.identities = values.optional(tls.identities, "--identities")
         configuration.crl = values.optional(tls.crl, "--crl")
         if let text = values.optional(tls.crlPolicy, "--crl-policy") {
             guard let policy = RevocationPolicy(rawValue: text) else {

@@ -1,4 +1,7 @@
+package import RaftKeyValueModel
 package import RaftTransport
+
+package typealias EtcdAnswer<Value> = @Sendable (Result<Value, RPCStatus>) -> Void
 
 /// The store behind etcd's client interface.
 ///
@@ -8,18 +11,22 @@ package import RaftTransport
 ///
 /// Each answer is given once, on any thread.
 package protocol EtcdBackend: Sendable {
-    typealias Answer<Value> = @Sendable (Result<Value, RPCStatus>) -> Void
+    typealias Answer<Value> = EtcdAnswer<Value>
 
-    /// Who answers, and the newest revision that this node has applied.
+    /// Who answers, and the revision of the last change that this node has applied.
     var header: EtcdHeader { get }
     /// Whether this node knows a leader.
     var hasLeader: Bool { get }
+    /// Whether it has known none for longer than an election takes. Streams that require a leader end then.
+    var hasLostLeader: Bool { get }
     /// Whether this node was removed from the cluster, so that clients must use another one.
     var isRemoved: Bool { get }
 
     func range(_ request: EtcdRangeRequest, for caller: EtcdCaller, answer: @escaping Answer<EtcdRangeResponse>)
     /// The same, with the encoded response as the answer.
     func encodedRange(_ request: EtcdRangeRequest, for caller: EtcdCaller, answer: @escaping Answer<[UInt8]>)
+    /// Succeeds if the node can read: with a quorum, or from its own state. Needs no permission.
+    func probe(isSerializable: Bool, for caller: EtcdCaller, answer: @escaping Answer<Void>)
     func put(_ request: EtcdPutRequest, for caller: EtcdCaller, answer: @escaping Answer<EtcdPutResponse>)
     func deleteRange(_ request: EtcdDeleteRequest, for caller: EtcdCaller, answer: @escaping Answer<EtcdDeleteResponse>)
     func transact(
@@ -54,9 +61,28 @@ package protocol EtcdBackend: Sendable {
     func hash(atRevision revision: Int64, for caller: EtcdCaller, answer: @escaping Answer<EtcdHash>)
     func defragment(for caller: EtcdCaller, answer: @escaping Answer<Void>)
     func moveLeader(to member: UInt64, for caller: EtcdCaller, answer: @escaping Answer<Void>)
+    /// Begins a backup of this node's state.
+    func backup(for caller: EtcdCaller) -> any EtcdBackup
+
+    func accessRules(for caller: EtcdCaller, answer: @escaping Answer<AccessRules>)
+    func changeAccess(_ change: AccessChange, for caller: EtcdCaller, answer: @escaping Answer<Void>)
+    /// Told of each call that the services refuse for its caller's role.
+    func noteRefusal(of principal: Principal, _ reason: String)
+}
+
+/// The bytes of a backup, piece by piece.
+package protocol EtcdBackup: Sendable {
+    /// Answers with the next bytes and about how many follow; nil at the end. Called again only after the answer.
+    func next(answer: @escaping EtcdAnswer<(bytes: [UInt8], remainingCount: UInt64)?>)
 }
 
 extension EtcdBackend {
+    /// Returns the error for a call that the caller's role may not make.
+    func refusal(of principal: Principal, _ call: String) -> RPCStatus {
+        noteRefusal(of: principal, "\(call) is not for \(principal)")
+        return EtcdError.permissionDenied
+    }
+
     package func encodedRange(_ request: EtcdRangeRequest, for caller: EtcdCaller, answer: @escaping Answer<[UInt8]>) {
         range(request, for: caller) { result in answer(result.map { header.response($0) }) }
     }

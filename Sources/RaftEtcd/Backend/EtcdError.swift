@@ -50,6 +50,15 @@ package enum EtcdError {
     package static let authenticationOff = RPCStatus(
         .failedPrecondition, "etcdserver: authentication is not enabled")
 
+    package static let userExists = RPCStatus(.failedPrecondition, "etcdserver: user name already exists")
+    package static let userNotFound = RPCStatus(.failedPrecondition, "etcdserver: user name not found")
+    package static let roleExists = RPCStatus(.failedPrecondition, "etcdserver: role name already exists")
+    package static let roleNotFound = RPCStatus(.failedPrecondition, "etcdserver: role name not found")
+    package static let roleNotGranted = RPCStatus(.failedPrecondition, "etcdserver: role is not granted to the user")
+    package static let permissionNotGranted = RPCStatus(
+        .failedPrecondition, "etcdserver: permission is not granted to the role")
+    static let permissionNotGiven = RPCStatus(.invalidArgument, "etcdserver: permission not given")
+
     // MARK: Locks and elections
     static let sessionExpired = RPCStatus(.unknown, "mutex: session is expired")
     static let notElected = RPCStatus(.unknown, "election: not leader")

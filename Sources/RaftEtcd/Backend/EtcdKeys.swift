@@ -70,13 +70,6 @@ package struct EtcdRangeRequest: Hashable, Sendable {
     package var maximumCreateRevision: Int64 = 0
     package init(_ keys: EtcdKeys) { self.keys = keys }
 
-    /// The cheapest read, for what follows from its success: the node has caught up with the leader, or is healthy.
-    static var probe: EtcdRangeRequest {
-        var read = EtcdRangeRequest(.single([0]))
-        read.limit = 1
-        read.wantsKeysOnly = true
-        return read
-    }
 }
 
 package struct EtcdRangeResponse: Hashable, Sendable {

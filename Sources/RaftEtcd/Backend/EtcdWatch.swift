@@ -55,11 +55,14 @@ package protocol EtcdWatchObserver: AnyObject, Sendable {
     func hasRoom() -> Bool
     /// The memory in which the next batch must find room; nil if it need not wait. Called on any thread.
     var memory: MemoryShare? { get }
+    /// Whether the watch gets an empty batch at regular times, even if nothing has changed.
+    var wantsProgress: Bool { get }
 }
 
 extension EtcdWatchObserver {
     package func hasRoom() -> Bool { true }
     package var memory: MemoryShare? { nil }
+    package var wantsProgress: Bool { false }
 }
 
 package enum EtcdWatchEnd: Hashable, Sendable {

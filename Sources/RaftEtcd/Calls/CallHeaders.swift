@@ -22,7 +22,7 @@ struct CallHeaders: Equatable {
         case "content-type": contentType = value
         case "grpc-encoding": encoding = value
         case "grpc-timeout": timeoutText = value
-        case "hasleader": requiresLeader = value == "true"
+        case "hasleader", "grpc-metadata-hasleader": requiresLeader = value == "true"
         default: break
         }
     }

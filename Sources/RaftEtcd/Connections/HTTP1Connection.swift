@@ -46,6 +46,8 @@ final class HTTP1Connection: ChannelInboundHandler, @unchecked Sendable {
     private var isWaitingForMemory = false
     /// When the socket became full; nil if it is not.
     private var fullSince: NIODeadline?
+    /// What the current request has asked for, and who takes the rest of its body if it is being answered already.
+    private var current: (isHead: Bool, requiresLeader: Bool, feed: GatewayFeed?) = (false, false, nil)
     private var timer: RepeatedTask?
 
     /// The time limit for one request to arrive.
@@ -85,6 +87,7 @@ final class HTTP1Connection: ChannelInboundHandler, @unchecked Sendable {
         answers.close()
         if case .answering(let handler, _, _) = phase { handler?.ended() }
         phase = .idle
+        current.feed = nil
         queue = []
         connection.memory.close()
     }
@@ -102,6 +105,9 @@ final class HTTP1Connection: ChannelInboundHandler, @unchecked Sendable {
         if gateway.services.backend.isRemoved, isLasting {
             context?.close(promise: nil)
             return
+        }
+        if current.requiresLeader, case .answering(.some, _, _) = phase, gateway.services.backend.hasLostLeader {
+            answers.post(.end(EtcdError.noLeader))
         }
         let isLate =
             switch phase {
@@ -156,7 +162,14 @@ final class HTTP1Connection: ChannelInboundHandler, @unchecked Sendable {
                 write(.head(HTTPResponseHead(version: head.version, status: .continue)))
                 context.flush()
             }
+            // A client that sends chunks may wait for an answer before it sends more.
+            guard head.headers.contains(name: "transfer-encoding") else { return }
+            var request = request(head, body: [])
+            guard gateway.services.hasStreams(request) else { return }
+            request.feed = GatewayFeed()
+            answer(request, head)
         case .body(var bytes):
+            if let feed = current.feed { return feed.append(bytes.readableBytesView) }
             guard case .receiving(let head, var body) = phase else { return }
             // What is too much is read, but not kept: the client would not see an answer before it has sent everything.
             guard body.readableBytes <= limits.maximumMessageBytes else { return }
@@ -165,6 +178,7 @@ final class HTTP1Connection: ChannelInboundHandler, @unchecked Sendable {
             phase = .receiving(head, body)
             if body.readableBytes > MemoryShare.smallBytes { reserveMemory(for: head, context) }
         case .end:
+            if let feed = current.feed { return feed.finish() }
             guard case .receiving(let head, let body) = phase else { return }
             answer(head, body)
         }
@@ -196,17 +210,26 @@ final class HTTP1Connection: ChannelInboundHandler, @unchecked Sendable {
     }
 
     private func answer(_ head: HTTPRequestHead, _ body: ByteBuffer) {
-        enter(.answering(nil, hasBegun: false, isKeptAlive: head.isKeepAlive))
         guard body.readableBytes <= limits.maximumMessageBytes else {
+            enter(.answering(nil, hasBegun: false, isKeptAlive: head.isKeepAlive))
             return answers.post(.page(.tooLarge(limits.maximumMessageBytes)))
         }
+        answer(request(head, body: Array(body.readableBytesView)), head)
+    }
+
+    private func request(_ head: HTTPRequestHead, body: [UInt8]) -> GatewayRequest {
         var headers = CallHeaders()
         headers.method = head.method.rawValue
         headers.path = head.uri
         headers.timeoutText = head.headers.first(name: "grpc-timeout")
-        let handler = gateway.begin(GatewayRequest(headers, body: Array(body.readableBytesView)), on: connection) {
-            [answers] answer in answers.post(answer)
-        }
+        headers.requiresLeader = head.headers.first(name: "grpc-metadata-hasleader") == "true"
+        return GatewayRequest(headers, body: body)
+    }
+
+    private func answer(_ request: GatewayRequest, _ head: HTTPRequestHead) {
+        current = (head.method == .HEAD, request.requiresLeader, request.feed)
+        enter(.answering(nil, hasBegun: false, isKeptAlive: head.isKeepAlive))
+        let handler = gateway.begin(request, on: connection) { [answers] answer in answers.post(answer) }
         phase = .answering(handler, hasBegun: false, isKeptAlive: head.isKeepAlive)
     }
 
@@ -252,7 +275,8 @@ final class HTTP1Connection: ChannelInboundHandler, @unchecked Sendable {
 
     private func finish(_ body: [UInt8], _ handler: (any MessageStreamHandler)?, _ isKeptAlive: Bool) {
         handler?.ended()
-        enqueue(body, for: nil)
+        if !current.isHead { enqueue(body, for: nil) }
+        current = (false, false, nil)
         queue.append(.end)
         enter(isKeptAlive ? .idle : .closing)
     }

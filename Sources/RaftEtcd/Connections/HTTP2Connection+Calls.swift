@@ -2,15 +2,21 @@ internal import RaftTransport
 
 /// gRPC over HTTP/2: a response consists of header fields, messages, and trailers with the status.
 extension HTTP2Connection {
+    private static let encodings = Gzip.shared == nil ? "identity" : "identity,gzip"
+
     func beginCall(_ headers: CallHeaders, _ stream: HTTP2Stream) {
         guard let entry = services.calls[headers.path] else {
             return refuse(stream, RPCStatus(.unimplemented, EtcdServices.missing(headers.path)), nil)
         }
         do throws(RPCStatus) {
             guard !isQuiescing else { throw EtcdError.stopped }
-            guard headers.encoding == "identity" else {
-                throw RPCStatus(
-                    .unimplemented, "grpc-encoding \(headers.encoding) is not supported; send uncompressed messages")
+            if headers.encoding != "identity" {
+                guard headers.encoding == "gzip", let gzip = Gzip.shared else {
+                    throw RPCStatus(
+                        .unimplemented,
+                        "grpc-encoding \(headers.encoding) is not supported; use one of \(Self.encodings)")
+                }
+                stream.reader.gzip = gzip
             }
             var timeout: Duration?
             if let text = headers.timeoutText {
@@ -40,7 +46,7 @@ extension HTTP2Connection {
         do throws(RPCStatus) {
             switch stream.use {
             case .call(let method, let caller, let slot, let handler):
-                guard let request = try stream.reader.next() else { return }
+                guard mayExpand(stream), let request = try stream.reader.next() else { return }
                 stream.use = .answering(method, since: lastRead)
                 unansweredCount += 1
                 handler(
@@ -48,7 +54,7 @@ extension HTTP2Connection {
                         answers.post(.response(stream, result))
                     })
             case .messages(_, let messages, let handler):
-                while !messages.isEnded, let message = try stream.reader.next() {
+                while !messages.isEnded, mayExpand(stream), let message = try stream.reader.next() {
                     handler.received(message)
                     releaseRequest(of: stream)
                 }
@@ -115,7 +121,7 @@ extension HTTP2Connection {
         trailers.append(.init("grpc-status", "\(status.code.rawValue)"))
         trailers.append(.init("grpc-message", PercentEncoding.encode(status.message)))
         // The standard asks for it beside this status, if compression may be the reason.
-        if status.code == .unimplemented { trailers.append(.init("grpc-accept-encoding", "identity")) }
+        if status.code == .unimplemented { trailers.append(.init("grpc-accept-encoding", Self.encodings)) }
         stream.hasResponseHead = true
         codec.write(.list(trailers), on: stream.id, isLast: true)
     }

@@ -22,6 +22,7 @@ extension HTTP2Connection {
             let most = limits.maximumMessageBytes + 1
             let isSmall = body.readableBytes < Self.initialStreamWindow / 2
             size = rest.map { min(body.readableBytes + min($0, most), most) } ?? (isSmall ? 0 : most)
+        case .answeringPage where stream.feed != nil && !isBacklogged: size = 0
         case .answering, .answeringPage, .finished: return
         }
         if size > Self.initialStreamWindow, stream.reservedBytes == 0 {
@@ -31,6 +32,22 @@ extension HTTP2Connection {
         let missing = max(0, size - stream.heldBytes)
         guard window < max(missing, Self.initialStreamWindow / 2) else { return }
         codec.widen(stream.id, by: missing + Self.initialStreamWindow - window)
+    }
+
+    /// Whether the stream's next message may be read. A compressed one needs memory for all that it holds.
+    func mayExpand(_ stream: HTTP2Stream) -> Bool {
+        guard let size = stream.reader.expandedBytes, size > Self.initialStreamWindow,
+            size <= limits.maximumMessageBytes,
+            stream.reservedBytes < ConnectionMemory.cost(ofRequest: size)
+        else { return true }
+        guard !stream.isWaitingForMemory else { return false }
+        releaseRequest(of: stream)
+        guard connection.memory.requests.hasRoom else {
+            waitForMemory(size, for: stream)
+            return false
+        }
+        reserve(size, for: stream)
+        return true
     }
 
     private func reserve(_ size: Int, for stream: HTTP2Stream) {
@@ -46,6 +63,12 @@ extension HTTP2Connection {
             eventLoop.execute { [self] in
                 defer { turn.end() }
                 stream.isWaitingForMemory = false
+                if context != nil, streams[stream.id] != nil, stream.reader.expandedBytes != nil {
+                    reserve(size, for: stream)
+                    readMessages(stream)
+                    if stream.isInputComplete { inputCompleted(stream) } else { offerWindow(to: stream) }
+                    return drain()
+                }
                 guard context != nil, stream.isReceiving else { return }
                 // The message may have arrived meanwhile, within the window that the client had before our settings.
                 if stream.heldBytes > 0 { reserve(size, for: stream) }

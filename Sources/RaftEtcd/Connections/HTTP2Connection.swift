@@ -126,6 +126,7 @@ final class HTTP2Connection: ChannelInboundHandler, @unchecked Sendable {
         }
         connection.memory.answers.expire(at: now)
         if services.backend.isRemoved { quiesce() }
+        if !streams.isEmpty, services.backend.hasLostLeader { endStreams(EtcdError.noLeader) { $0.requiresLeader } }
         if streams.isEmpty, unansweredCount == 0, isOlder(idleSince, limits.idleTimeout) { quiesce() }
         if !stalls.hasPinged, isOlder(lastRead, limits.keepaliveInterval) {
             stalls.hasPinged = true
@@ -140,15 +141,19 @@ final class HTTP2Connection: ChannelInboundHandler, @unchecked Sendable {
         isQuiescing = true
         codec.goAway(.none)
         flush()
-        // Calls end by themselves, but these would not.
-        for stream in streams.values.sorted(by: { $0.id < $1.id }) {
+        endStreams(EtcdError.stopped) { _ in true }
+        closeIfDone()
+    }
+
+    /// Calls end by themselves, but streams would not.
+    private func endStreams(_ status: RPCStatus, where isEnded: (HTTP2Stream) -> Bool) {
+        for stream in streams.values.filter(isEnded).sorted(by: { $0.id < $1.id }) {
             switch stream.use {
-            case .messages(_, let messages, _): messages.end(EtcdError.stopped)
-            case .answeringPage(.some): answers.post(.page(stream, .end(EtcdError.stopped)))
+            case .messages(_, let messages, _): messages.end(status)
+            case .answeringPage(.some): answers.post(.page(stream, .end(status)))
             default: break
             }
         }
-        closeIfDone()
     }
 
     private func closeIfDone() {
@@ -210,7 +215,8 @@ final class HTTP2Connection: ChannelInboundHandler, @unchecked Sendable {
     private func begin(_ id: HTTP2Codec.StreamID, _ headers: CallHeaders, isLast: Bool) {
         let stream = HTTP2Stream(id, maximumBytes: limits.maximumMessageBytes)
         streams[id] = stream
-        if headers.isCall { beginCall(headers, stream) } else { stream.use = .page(headers, ByteBuffer()) }
+        stream.requiresLeader = headers.requiresLeader
+        if headers.isCall { beginCall(headers, stream) } else { beginPage(headers, stream, isLast: isLast) }
         if isLast { inputCompleted(stream) }
     }
 
@@ -227,25 +233,23 @@ final class HTTP2Connection: ChannelInboundHandler, @unchecked Sendable {
         case .call, .messages:
             stream.reader.append(&bytes)
             readMessages(stream)
-        case .answering, .answeringPage, .finished: break
+        case .answeringPage: stream.feed?.append(bytes.readableBytesView)
+        case .answering, .finished: break
         }
     }
 
-    private func inputCompleted(_ stream: HTTP2Stream) {
+    func inputCompleted(_ stream: HTTP2Stream) {
         stream.isInputComplete = true
+        // Called again when the message is expanded.
+        if stream.isWaitingForMemory, stream.reader.expandedBytes != nil { return }
         switch stream.use {
         case .call(let method, _, _, _):
             refuse(stream, RPCStatus(.internal, "the call of \(method.name) has no complete request"), method)
         case .messages(_, _, let handler): handler.receivedAll()
         case .page(let headers, let body):
-            stream.use = .answeringPage(nil)
-            let request = GatewayRequest(headers, body: Array(body.readableBytesView))
-            let handler = Gateway(services: services, eventLoop: eventLoop).begin(request, on: connection) {
-                [answers] answer in
-                answers.post(.page(stream, answer))
-            }
-            stream.use = .answeringPage(handler)
-        case .answering, .answeringPage, .finished: break
+            answerPage(GatewayRequest(headers, body: Array(body.readableBytesView)), on: stream)
+        case .answeringPage: stream.feed?.finish()
+        case .answering, .finished: break
         }
     }
 
@@ -270,7 +274,9 @@ final class HTTP2Connection: ChannelInboundHandler, @unchecked Sendable {
             messages.abandon()
             handler.ended()
             connection.ended(method, code)
-        case .answeringPage(let handler): handler?.ended()
+        case .answeringPage(let handler):
+            stream.feed = nil
+            handler?.ended()
         case .page, .finished: break
         }
     }

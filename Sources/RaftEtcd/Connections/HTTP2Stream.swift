@@ -29,6 +29,11 @@ final class HTTP2Stream: @unchecked Sendable {
     /// The bytes that the memory account has for the stream's large request.
     var reservedBytes = 0
     var isWaitingForMemory = false
+    var requiresLeader = false
+    /// Whether the response must have no body.
+    var isHeadRequest = false
+    /// Takes the rest of the body of a page that is being answered already.
+    var feed: GatewayFeed?
 
     init(_ id: HTTP2Codec.StreamID, maximumBytes: Int) {
         self.id = id

@@ -11,6 +11,14 @@ struct GatewayRequest: Sendable {
     var timeout: Duration?
     /// Whether the node must know a leader.
     var requiresLeader = false
+    /// Set instead of the body, if that comes later.
+    var feed: GatewayFeed?
+
+    /// The path of a method without the prefix for the version; nil for other pages.
+    var page: String? {
+        // The second prefix is that of etcd 3.3, which later versions accept too.
+        ["/v3/", "/v3beta/"].first(where: path.hasPrefix).map { String(path.dropFirst($0.count)) }
+    }
 
     init(_ headers: CallHeaders, body: [UInt8]) {
         method = headers.method
@@ -26,7 +34,7 @@ struct GatewayRequest: Sendable {
 /// Serves the methods of gRPC as pages with JSON, and the pages that tell a node's health and version.
 ///
 /// A method has the path `/v3/kv/range`, for example. Its messages are the JSON form of its protobuf messages. A method
-/// with streams reads all messages in the body, and answers with one line for each of its own.
+/// with streams reads the messages in the body, and answers with one line for each of its own.
 struct Gateway: Sendable {
     let services: EtcdServices
     let eventLoop: any EventLoop
@@ -41,22 +49,11 @@ struct Gateway: Sendable {
         _ request: GatewayRequest, on connection: AcceptedConnection,
         deliver: @escaping @Sendable (GatewayAnswer) -> Void
     ) -> (any MessageStreamHandler)? {
-        switch request.path {
-        case "/health", "/version":
-            guard request.method == "GET" else {
-                deliver(.page(GatewayPage(405, "Method Not Allowed\n", allow: "GET")))
-                return nil
-            }
-            if request.path == "/health" { tellHealth(request, connection, deliver) } else { tellVersion(deliver) }
-            return nil
-        default: break
-        }
-        // The second prefix is that of etcd 3.3, which later versions accept too.
-        guard let prefix = ["/v3/", "/v3beta/"].first(where: { request.path.hasPrefix($0) }) else {
-            deliver(.page(GatewayPage(404, "404 page not found\n")))
+        guard let page = request.page else {
+            NodePages(backend: services.backend).answer(request, for: connection.principal) { deliver(.page($0)) }
             return nil
         }
-        guard let entry = services.calls.entry(page: String(request.path.dropFirst(prefix.count))) else {
+        guard let entry = services.calls.entry(page: page) else {
             deliver(.failure(RPCStatus(.notFound, EtcdServices.missing(request.path))))
             return nil
         }
@@ -135,7 +132,11 @@ struct Gateway: Sendable {
                 }
             }
             let handler = open(stream)
-            parse { feed($0[...], to: handler, of: stream) }
+            if let feed = request.feed {
+                feed.begin(entry.request, stream, handler)
+            } else {
+                parse { feed($0[...], to: handler, of: stream) }
+            }
             return handler
         }
     }
@@ -171,56 +172,21 @@ struct Gateway: Sendable {
             feed(messages.dropFirst(Self.fedCount), to: handler, of: stream)
         }
     }
-
-    // MARK: Pages of the node
-
-    private func tellVersion(_ deliver: (GatewayAnswer) -> Void) {
-        deliver(
-            .page(
-                GatewayPage(
-                    200,
-                    "{\"etcdserver\":\"\(EtcdServices.version)\",\"etcdcluster\":\"\(EtcdServices.clusterVersion)\"}",
-                    type: GatewayPage.json)))
-    }
-
-    /// A node is healthy if it can read: with a quorum, or from its own state for `?serializable=true`.
-    private func tellHealth(
-        _ request: GatewayRequest, _ connection: AcceptedConnection,
-        _ deliver: @escaping @Sendable (GatewayAnswer) -> Void
-    ) {
-        var read = EtcdRangeRequest.probe
-        read.isSerializable = request.query.split(separator: "&").contains("serializable=true")
-        guard read.isSerializable || services.backend.hasLeader else {
-            return deliver(.page(Self.health("RAFT NO LEADER")))
-        }
-        let caller = EtcdCaller(connection.principal, timeout: request.timeout ?? .seconds(5))
-        services.backend.range(read, for: caller) { result in
-            switch result {
-            case .success: deliver(.page(Self.health(nil)))
-            case .failure(let error): deliver(.page(Self.health("RANGE ERROR:\(error.message)")))
-            }
-        }
-    }
-
-    private static func health(_ problem: String?) -> GatewayPage {
-        var text = JSONPrinter()
-        if let problem {
-            text.put("{\"health\":\"false\",\"reason\":")
-            text.put(string: problem.utf8)
-            text.put("}")
-        } else {
-            text.put("{\"health\":\"true\",\"reason\":\"\"}")
-        }
-        return GatewayPage(problem == nil ? 200 : 503, text.bytes, type: GatewayPage.json)
-    }
 }
 
 extension EtcdServices {
+    /// Whether a request is for a method with streams of messages.
+    func hasStreams(_ request: GatewayRequest) -> Bool {
+        if case .stream? = request.page.flatMap(calls.entry(page:))?.service { true } else { false }
+    }
+
     /// Checks whether a caller may call a method now, and reserves a part of its quota.
     func admit(
         _ method: Method, _ connection: AcceptedConnection, requiresLeader: Bool
     ) throws(RPCStatus) -> CallSlot {
-        guard method.roles.contains(connection.principal.role) else { throw EtcdError.permissionDenied }
+        guard method.roles.contains(connection.principal.role) else {
+            throw backend.refusal(of: connection.principal, method.name)
+        }
         guard !requiresLeader || backend.hasLeader else { throw EtcdError.noLeader }
         guard let slot = connection.beginCall() else { throw EtcdError.tooManyRequests }
         return slot

@@ -90,13 +90,13 @@ struct JSONReader {
             guard let choice = field.choice(named: name) else { throw Malformed("\(field.name) cannot be \(name)") }
             number = choice
         case .signed:
-            guard let value = Int64(try readNumber()) else { throw Malformed("\(field.name) is not an integer") }
+            guard let value = Int64(try readInteger()) else { throw Malformed("\(field.name) is not an integer") }
             number = UInt64(bitPattern: value)
         case .unsigned:
-            guard let value = UInt64(try readNumber()) else { throw Malformed("\(field.name) is not an integer") }
+            guard let value = UInt64(try readInteger()) else { throw Malformed("\(field.name) is not an integer") }
             number = value
         case .small, .choice:
-            guard let value = UInt32(try readNumber()) else { throw Malformed("\(field.name) is not an integer") }
+            guard let value = UInt32(try readInteger()) else { throw Malformed("\(field.name) is not an integer") }
             number = UInt64(value)
         }
         // Not left out if it is 0: it may be the member of a oneof, or an element of a list.
@@ -132,6 +132,22 @@ struct JSONReader {
     }
 
     /// Reads a number, which may also be a string: 64-bit numbers usually are.
+    /// Reads a number, and writes it as digits if it is whole: `30.0` and `1e2` are integers in the JSON of protobuf.
+    /// Not through a `Double`, which would round large ones.
+    private mutating func readInteger() throws(Malformed) -> String {
+        let text = try readNumber()
+        guard text.utf8.contains(where: { ".eE".utf8.contains($0) }) else { return text }
+        let parts = text.lowercased().split(separator: "e", omittingEmptySubsequences: false)
+        let number = parts[0].split(separator: ".", omittingEmptySubsequences: false)
+        guard parts.count <= 2, number.count <= 2, number.allSatisfy({ $0.last?.isNumber == true }),
+            let exponent = parts.count == 2 ? Int8(parts[1]) : 0
+        else { return text }
+        let (digits, shift) = (number.joined(), Int(exponent) - (number.count == 2 ? number[1].count : 0))
+        guard shift < 0 else { return digits + String(repeating: "0", count: shift) }
+        return digits.suffix(-shift).allSatisfy { $0 == "0" }
+            ? String(digits.dropLast(min(-shift, digits.count - 1))) : text
+    }
+
     private mutating func readNumber() throws(Malformed) -> String {
         if peek() == UInt8(ascii: "\"") { return String(decoding: try readString(), as: UTF8.self) }
         let start = position

@@ -76,7 +76,9 @@ struct HTTP2Codec {
     private var controlFrames = RateLimit(1000, in: .milliseconds(50))
     /// Each change concerns all streams. Go's clients change it a few times, as they get to know the network.
     private var windowChanges = RateLimit(100, in: .seconds(1))
-    private var hasEmptyFrame = false
+    /// The number of DATA frames in a row that had no data, and its limit.
+    private var emptyFrameCount = 0
+    static let maximumEmptyFrameCount = 1000
 
     // MARK: Sending
     var streams: [StreamID: HTTP2StreamState] = [:]
@@ -263,7 +265,7 @@ struct HTTP2Codec {
     private mutating func readFields(
         _ id: StreamID, isLast: Bool, _ block: ByteBuffer, _ now: NIODeadline
     ) throws(HTTP2Fault) -> Event? {
-        hasEmptyFrame = false
+        emptyFrameCount = 0
         let isOpen = streams[id] != nil
         let fields: Result<RequestHead, HTTP2Fault> = block.withUnsafeReadableBytes { bytes in
             do throws(HTTP2Fault) {
@@ -304,13 +306,9 @@ struct HTTP2Codec {
         guard head.length <= inboundWindow else { throw .flowControl }
         inboundWindow -= head.length
         let bytes = try withoutPadding(head, payload)
-        // One is harmless, and some clients send it.
-        if bytes.readableBytes == 0, !head.isLast {
-            guard !hasEmptyFrame else { throw .enhanceYourCalm }
-            hasEmptyFrame = true
-        } else if head.isLast {
-            hasEmptyFrame = false
-        }
+        // Some clients send empty frames between others. Only a flood of them is work without any progress.
+        emptyFrameCount = bytes.readableBytes == 0 && !head.isLast ? emptyFrameCount + 1 : 0
+        guard emptyFrameCount <= Self.maximumEmptyFrameCount else { throw .enhanceYourCalm }
         guard let place = streams.index(forKey: head.id) else { return try ignore(head.id) }
         guard streams.values[place].isInputOpen else { return try fail(head.id, .streamClosed, now) }
         guard head.length <= streams.values[place].inboundWindow + limits.toleratedBytes else {

@@ -2,8 +2,8 @@
 package struct RangeWriter {
     private var writer = WireWriter()
 
-    package init(_ header: EtcdHeader, at revision: Int64) {
-        writer.reserve(256)
+    package init(_ header: EtcdHeader, at revision: Int64, expectedBytes: Int = 256) {
+        writer.reserve(expectedBytes)
         writer.put(header.at(revision))
     }
 

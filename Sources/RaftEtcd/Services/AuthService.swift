@@ -1,41 +1,123 @@
 internal import CRaftProtos
+internal import RaftKeyValueModel
 internal import RaftTransport
 
-/// `etcdserverpb.Auth`: users with passwords, which are off. Who may do what follows from the client's certificate.
+/// `etcdserverpb.Auth`: users and roles. A user is the name in a client's certificate, and has no password.
 struct AuthService {
     let backend: any EtcdBackend
 
     func offer(_ calls: inout CallTable) {
         let nothing = MessageShape(etcd__nothing__init)
-        calls.register(
-            "etcdserverpb.Auth/AuthStatus", Callers.all, pages: ["auth/status"], nothing,
-            MessageShape(etcd__auth_status_response__init),
-            .unary { [backend] call in call.respond(backend.header.response()) })
-        // With authentication off, this succeeds in etcd too.
-        calls.register(
-            "etcdserverpb.Auth/AuthDisable", Callers.administrators, pages: ["auth/disable"], nothing,
-            MessageShape(etcd__done__init),
-            .unary { [backend] call in call.respond(backend.header.response()) })
         // Clients that have a name and a password continue without them after this error.
         calls.register(
             "etcdserverpb.Auth/Authenticate", Callers.all, pages: ["auth/authenticate"], nothing, nothing,
             .unary { call in call.fail(EtcdError.authenticationOff) })
-        for (name, page) in [
-            ("AuthEnable", "enable"), ("UserAdd", "user/add"), ("UserGet", "user/get"), ("UserList", "user/list"),
-            ("UserDelete", "user/delete"), ("UserChangePassword", "user/changepw"), ("UserGrantRole", "user/grant"),
-            ("UserRevokeRole", "user/revoke"), ("RoleAdd", "role/add"), ("RoleGet", "role/get"),
-            ("RoleList", "role/list"), ("RoleDelete", "role/delete"), ("RoleGrantPermission", "role/grant"),
-            ("RoleRevokePermission", "role/revoke"),
-        ] {
+        offerReads(&calls)
+        offerChanges(&calls)
+    }
+
+    /// A client may read its own user and roles, as in etcd.
+    private func offerReads(_ calls: inout CallTable) {
+        typealias Write = @Sendable (AccessRules, _ name: String, inout WireWriter) throws(RPCStatus) -> Void
+        func offer(
+            _ method: String, _ page: String, _ request: MessageShape, _ response: MessageShape,
+            isOwn: (@Sendable (AccessRules, _ name: String, _ caller: String) -> Bool)? = nil, _ write: @escaping Write
+        ) {
             calls.register(
-                "etcdserverpb.Auth/\(name)", Callers.all, pages: ["auth/\(page)"], nothing, nothing,
-                .unary { call in
-                    call.fail(
-                        RPCStatus(
-                            .unimplemented,
-                            "there are no users with passwords; the role in a client's certificate says what it may do (`raft cert issue`)"
-                        ))
+                "etcdserverpb.Auth/\(method)", isOwn == nil ? Callers.administrators : Callers.all,
+                pages: ["auth/\(page)"],
+                request, response,
+                .unary { [backend] call in
+                    backend.accessRules(for: call.caller) { result in
+                        call.answering { () throws(RPCStatus) in
+                            let (rules, name) = (try result.get(), try AuthRequest.names(call.request).first)
+                            let principal = call.caller.principal
+                            guard principal.role == .admin || isOwn?(rules, name, principal.name) == true else {
+                                throw backend.refusal(of: principal, "reading the permissions of others")
+                            }
+                            var fields = WireWriter()
+                            try write(rules, name, &fields)
+                            call.respond(backend.header.response() + fields.bytes)
+                        }
+                    }
                 })
         }
+        let (nothing, roles) = (MessageShape(etcd__nothing__init), MessageShape(etcd__auth_roles_response__init))
+        offer(
+            "AuthStatus", "status", nothing, MessageShape(etcd__auth_status_response__init), isOwn: { _, _, _ in true }
+        ) {
+            rules, _, writer in
+            writer.put(2, rules.isEnforced)
+            writer.put(3, rules.version)
+        }
+        offer("UserList", "user/list", nothing, MessageShape(etcd__auth_user_list_response__init)) { rules, _, writer in
+            for user in rules.users.keys.sorted() { writer.put(2, user) }
+        }
+        offer("RoleList", "role/list", nothing, roles) { rules, _, writer in
+            for role in rules.roles.keys.sorted() { writer.put(2, role) }
+        }
+        offer("UserGet", "user/get", MessageShape(etcd__auth_user_request__init), roles, isOwn: { $1 == $2 }) {
+            rules, name, writer throws(RPCStatus) in
+            guard let user = rules.users[name] else { throw EtcdError.userNotFound }
+            for role in user.roles.sorted() { writer.put(2, role) }
+        }
+        offer(
+            "RoleGet", "role/get", MessageShape(etcd__auth_role_request__init),
+            MessageShape(etcd__auth_role_get_response__init), isOwn: { $0.users[$2]?.roles.contains($1) == true }
+        ) { rules, name, writer throws(RPCStatus) in
+            let all = [AccessRules.Permission(KeyRange(), .readWrite)]
+            guard let permissions = name == AccessRules.rootRole ? all : rules.roles[name] else {
+                throw EtcdError.roleNotFound
+            }
+            for permission in permissions.sorted(by: { $0.range.from.lexicographicallyPrecedes($1.range.from) }) {
+                writer.put(2, permission)
+            }
+        }
+    }
+
+    private func offerChanges(_ calls: inout CallTable) {
+        typealias Decode = @Sendable ([UInt8]) throws(RPCStatus) -> AccessChange
+        func offer(_ method: String, _ page: String, _ request: MessageShape, decoding decode: @escaping Decode) {
+            calls.register(
+                "etcdserverpb.Auth/\(method)", Callers.administrators, pages: ["auth/\(page)"], request,
+                MessageShape(etcd__done__init),
+                .unary { [backend] call in
+                    call.answering { () throws(RPCStatus) in
+                        backend.changeAccess(try decode(call.request), for: call.caller) { result in
+                            call.answer(result.map { backend.header.response() })
+                        }
+                    }
+                })
+        }
+        func named(_ change: @escaping @Sendable (String, String) -> AccessChange) -> Decode {
+            { bytes throws(RPCStatus) in
+                let names = try AuthRequest.names(bytes)
+                return change(names.first, names.second)
+            }
+        }
+        let (nothing, user) = (MessageShape(etcd__nothing__init), MessageShape(etcd__auth_user_request__init))
+        offer("AuthEnable", "enable", nothing) { _ in .enforce(true) }
+        offer("AuthDisable", "disable", nothing) { _ in .enforce(false) }
+        offer("UserAdd", "user/add", user, decoding: AuthRequest.addUser)
+        offer("UserDelete", "user/delete", user, decoding: named { name, _ in .deleteUser(name) })
+        offer("UserChangePassword", "user/changepw", user) { _ throws(RPCStatus) in throw AuthRequest.noPasswords }
+        offer(
+            "UserGrantRole", "user/grant", MessageShape(etcd__auth_user_grant_role_request__init),
+            decoding: named { .grantRole(user: $0, $1) })
+        offer(
+            "UserRevokeRole", "user/revoke", MessageShape(etcd__auth_user_revoke_role_request__init),
+            decoding: named { .revokeRole(user: $0, $1) })
+        offer(
+            "RoleAdd", "role/add", MessageShape(etcd__auth_role_add_request__init),
+            decoding: named { name, _ in .addRole(name) })
+        offer(
+            "RoleDelete", "role/delete", MessageShape(etcd__auth_role_request__init),
+            decoding: named { name, _ in .deleteRole(name) })
+        offer(
+            "RoleGrantPermission", "role/grant", MessageShape(etcd__auth_role_grant_permission_request__init),
+            decoding: AuthRequest.grantPermission)
+        offer(
+            "RoleRevokePermission", "role/revoke", MessageShape(etcd__auth_role_revoke_permission_request__init),
+            decoding: AuthRequest.revokePermission)
     }
 }

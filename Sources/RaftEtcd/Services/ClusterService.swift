@@ -19,7 +19,7 @@ struct ClusterService {
                     guard try MemberListRequest(decoding: call.request).isLinearizable else {
                         return call.respond(list())
                     }
-                    backend.range(.probe, for: call.caller) { result in call.answer(result.map { _ in list() }) }
+                    backend.probe(isSerializable: false, for: call.caller) { result in call.answer(result.map(list)) }
                 }
             })
         calls.register(

@@ -3,7 +3,7 @@ internal import RaftTransport
 /// All methods of etcd's client interface that this server has, on top of a store.
 struct EtcdServices: Sendable {
     /// The version of etcd whose interface this is. Clients read it to find out what they can use.
-    static let version = "3.5.21"
+    static let version = "3.5.30"
     static let clusterVersion = "3.5.0"
 
     let calls: CallTable

@@ -60,7 +60,7 @@ struct KeyValueService {
         call.answering { () throws(RPCStatus) in
             let transaction = try EtcdTransaction(decoding: call.request, maximumCount: maximumTransactionCount)
             guard transaction.isReadOnly || Callers.writers.contains(call.caller.principal.role) else {
-                throw EtcdError.permissionDenied
+                throw backend.refusal(of: call.caller.principal, "a transaction that writes")
             }
             backend.transact(transaction, for: call.caller) { result in
                 call.answer(result.map { backend.header.response($0) })

@@ -110,7 +110,9 @@ final class LeaderObservation: MessageStreamHandler {
     /// Continues a watch after a time without a leader.
     private func resume(_ keys: EtcdKeys, after revision: Int64) {
         // This waits for the next leader, and fails if the node has stopped.
-        let probe = EtcdTransaction(success: [.range(.probe)])
+        var count = EtcdRangeRequest(keys)
+        count.wantsCountOnly = true
+        let probe = EtcdTransaction(success: [.range(count)])
         backend.transact(probe, for: caller, attempts: waitingAttempts) { [self] result in
             switch result {
             case .success: watch(keys, after: revision)

@@ -28,7 +28,7 @@ struct MaintenanceService {
                 call.answering { () throws(RPCStatus) in
                     let request = try EtcdAlarmRequest(decoding: call.request)
                     guard request == .list || Callers.administrators.contains(call.caller.principal.role) else {
-                        throw EtcdError.permissionDenied
+                        throw backend.refusal(of: call.caller.principal, "switching an alarm")
                     }
                     backend.alarm(request, for: call.caller) { result in
                         call.answer(result.map { alarms in backend.header.response { $0.put(alarms) } })
@@ -88,11 +88,7 @@ struct MaintenanceService {
             })
         calls.register(
             "etcdserverpb.Maintenance/Snapshot", Callers.administrators, pages: ["maintenance/snapshot"], nothing,
-            nothing,
-            .unary { call in
-                call.fail(
-                    RPCStatus(.unimplemented, "snapshots have another format here; use `raft snapshot save`"))
-            })
+            MessageShape(etcd__snapshot_response__init), .stream { [backend] in BackupStream($0, backend) })
         calls.register(
             "etcdserverpb.Maintenance/Downgrade", Callers.administrators, pages: ["maintenance/downgrade"], nothing,
             nothing,

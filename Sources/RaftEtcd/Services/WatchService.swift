@@ -51,5 +51,6 @@ final class SessionWatch: EtcdWatchObserver, @unchecked Sendable {
     func watchChanged(_ batch: EtcdEventBatch) { session.changed(self, batch) }
     func hasRoom() -> Bool { session.hasRoom(for: self) }
     var memory: MemoryShare? { session.memory(for: self) }
+    var wantsProgress: Bool { creation.wantsProgress }
     func watchEnded(_ reason: EtcdWatchEnd) { session.ended(self, reason) }
 }

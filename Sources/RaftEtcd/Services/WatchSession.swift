@@ -353,6 +353,10 @@ final class WatchSession: MessageStreamHandler {
     }
 
     private func deliver(_ batch: EtcdEventBatch, to watch: SessionWatch, _ state: inout State) -> [Order] {
+        // A client continues after the revision of a progress event, which must not be before the start of its watch.
+        guard !batch.events.isEmpty || batch.completeRevision >= watch.creation.request.startRevision - 1 else {
+            return [.consumed(watch, batch.byteCount)]
+        }
         defer { note(progressOf: watch, batch.completeRevision, &state) }
         watch.partial += batch.events
         watch.partialBytes += batch.events.reduce(0) { $0 + $1.byteCount }

@@ -124,7 +124,9 @@ extension NestedTransaction.Condition {
         case .revision(let revision): (number, expected) = (stored?.revision ?? 0, revision)
         case .created(let revision): (number, expected) = (stored?.created ?? 0, revision)
         case .version(let version): (number, expected) = (stored?.version ?? 0, version)
-        case .lease(let lease): (number, expected) = (stored?.lease ?? 0, lease)
+        case .lease(let lease):
+            let sign: UInt64 = isSigned ? 1 << 63 : 0
+            (number, expected) = ((stored?.lease ?? 0) ^ sign, lease ^ sign)
         }
         return relation.holds(number, expected)
     }

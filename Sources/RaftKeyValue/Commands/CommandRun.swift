@@ -5,6 +5,10 @@ internal import RaftKeyValueModel
 struct CommandRun {
     let writer: StateWriter
     let revision: UInt64
+    /// The owner of the leases that the command grants; nil unless permissions are enforced.
+    var user: String?
+    /// The reason to refuse the command, if an earlier attempt has ended with a ``LateRefusal``.
+    var knownRefusal: String?
     private var changeCount: UInt32 = 0
     /// The changed keys with their previous state, to revert a transaction that is refused halfway; nil if the
     /// transaction cannot be refused, or if a part of it is in the history already.
@@ -35,14 +39,25 @@ struct CommandRun {
         let reason: String
     }
 
-    init(_ writer: StateWriter, revision: UInt64) {
+    init(_ writer: StateWriter, at index: LogIndex) {
         self.writer = writer
-        self.revision = revision
+        revision = index.rawValue + writer.head.offset
     }
 
     var changes: ChangeBuffer { writer.changes }
 
     mutating func apply(_ command: KeyValueCommand) throws -> KeyValueOutput {
+        if case .transaction(let transaction) = command,
+            case .request(let caller, let inner)? = transaction.serverCommand
+        {
+            return try apply(inner, for: caller)
+        }
+        return writer.head.isEnforced ? .refused(RefusalReason.noCaller.encoded) : try execute(command)
+    }
+
+    /// Applies a command that its caller may give.
+    mutating func execute(_ command: KeyValueCommand) throws -> KeyValueOutput {
+        if let knownRefusal { return .refused(knownRefusal) }
         if let refusal = KeyValueLimits.refusal(command) { return .refused(refusal) }
         switch command {
         case .put(let key, let value):
@@ -68,7 +83,7 @@ struct CommandRun {
         case .grant(let milliseconds):
             if writer.head.isFull { return .refused(quotaRefusal) }
             let id = try writer.leaseReader.free(revision)
-            try writer.grant(id, milliseconds: milliseconds)
+            try writer.grant(id, milliseconds: milliseconds, owner: user)
             changes.leases.append((id, false))
             return .granted(lease: id)
         case .revoke(let lease):
@@ -102,6 +117,7 @@ struct CommandRun {
     /// Returns the position of the next change in the history.
     private mutating func nextPosition() -> ChangePosition {
         defer { changeCount += 1 }
+        writer.head.lastChange = revision
         return ChangePosition(revision: revision, ordinal: changeCount)
     }
 
@@ -124,6 +140,7 @@ struct CommandRun {
     // MARK: Transactions
 
     private mutating func apply(_ transaction: KeyValueTransaction) throws -> KeyValueOutput {
+        if let command = transaction.serverCommand { return try apply(command) }
         if let quota = transaction.quota { try writer.set(quota) }
         limitsDeletions = !transaction.isUnbounded
         if let nested = transaction.nested { return try apply(nested) }
@@ -146,7 +163,7 @@ struct CommandRun {
         let (isFull, byteCount) = (writer.head.isFull, writer.head.sum.byteCount)
         undo = mayBeRefused || isFull ? [] : nil
         limitsReplacedBytes = mayBeRefused && limitsDeletions
-        let mark = changes.mark
+        let (mark, lastChange) = (changes.mark, writer.head.lastChange)
         do {
             let result = try body(&self)
             let hasAdded = hasPut || !granted.isEmpty
@@ -159,6 +176,7 @@ struct CommandRun {
             for (key, before) in undo.reversed() { try restore(key, before) }
             for lease in granted { try writer.end(lease) }
             changes.cut(to: mark)
+            writer.head.lastChange = lastChange
             return .refused(refusal.reason)
         }
     }
@@ -227,7 +245,7 @@ struct CommandRun {
 
     /// Creates a lease with an id that a client has chosen.
     mutating func grant(_ lease: UInt64, milliseconds: UInt64) throws {
-        try writer.grant(lease, milliseconds: milliseconds, isChosen: true)
+        try writer.grant(lease, milliseconds: milliseconds, isChosen: true, owner: user)
         granted.append(lease)
         changes.leases.append((lease, false))
     }

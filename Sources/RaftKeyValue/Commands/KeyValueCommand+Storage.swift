@@ -23,19 +23,18 @@ extension KeyValueCommand: ReplicatedCommand {
                 Self.pack(&message, into: &bytes)
             }
         case .transaction(let transaction):
+            if let serverCommand { return serverCommand.encode(into: &bytes) }
             if let quota = transaction.quota {
                 message.kind = RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_QUOTA
                 message.quota_member = quota.member
                 message.quota_bytes = quota.byteCount
                 return Self.pack(&message, into: &bytes)
             }
-            message.kind = RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_TRANSACTION
             var packed: [UInt8] = []
             transaction.encode(into: &packed)
-            packed.withBinaryData { packed in
-                message.transaction = packed
-                Self.pack(&message, into: &bytes)
-            }
+            bytes.reserveCapacity(bytes.count + packed.count + 8)
+            bytes.put(plain: 1, Self.transactionKind)
+            bytes.put(plain: 7, packed)
         case .compact(let revision):
             message.kind = RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_COMPACT
             message.compact_through = revision
@@ -81,6 +80,7 @@ extension KeyValueCommand: ReplicatedCommand {
     /// False only for a transaction with more operations than allowed, which no replica could decode.
     public var isCertainlyDecodable: Bool {
         guard case .transaction(let transaction) = self else { return true }
+        if case .request(_, let inner)? = serverCommand { return inner.isCertainlyDecodable }
         if let nested = transaction.nested { return nested.isWithinLimits }
         return [transaction.comparisons.count, transaction.then.count, transaction.otherwise.count].allSatisfy {
             $0 <= KeyValueTransaction.maximumCount
@@ -88,6 +88,16 @@ extension KeyValueCommand: ReplicatedCommand {
     }
 
     private static let putKind = UInt64(RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_PUT.rawValue)
+    private static let transactionKind = UInt64(RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_TRANSACTION.rawValue)
+
+    /// Returns the size of the transaction at the end of a command that is encoded exactly as protobuf-c does it; nil for
+    /// anything else.
+    private static func transactionBytes(_ bytes: UnsafeRawBufferPointer) -> Int? {
+        var fields = PlainReader(bytes)
+        guard fields.number(1) == transactionKind else { return nil }
+        let count = fields.bytes(7).count
+        return fields.isComplete ? count : nil
+    }
 
     /// Decodes a put that is encoded exactly as protobuf-c does it. Returns nil for anything else.
     private static func put(_ bytes: UnsafeRawBufferPointer) -> KeyValueCommand? {
@@ -111,8 +121,21 @@ extension KeyValueCommand: ReplicatedCommand {
     /// - Throws: ``RaftError/Code/corrupt`` if the bytes are not a command, or contain anything that this version does
     ///   not know.
     public init(decoding bytes: ArraySlice<UInt8>) throws {
-        if let put = bytes.withUnsafeBytes({ Self.put($0) }) {
+        self = try bytes.withUnsafeBytes { Self.put($0) } ?? Self(decoding: bytes, isInner: false)
+    }
+
+    /// - Parameter isInner: whether the command is inside a ``ServerCommand/request(_:_:)``.
+    init(decoding bytes: ArraySlice<UInt8>, isInner: Bool) throws {
+        if isInner, let put = bytes.withUnsafeBytes({ Self.put($0) }) {
             self = put
+            return
+        }
+        if let count = bytes.withUnsafeBytes({ Self.transactionBytes($0) }) {
+            self = .transaction(try KeyValueTransaction(decoding: bytes.suffix(count)))
+            return
+        }
+        if let command = try ServerCommand(decoding: bytes, isInner: isInner) {
+            self.init(command)
             return
         }
         // Enough memory to unpack any valid command: the message and a copy of its fields, each rounded up. It is on

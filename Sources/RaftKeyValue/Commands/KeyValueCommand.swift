@@ -21,8 +21,8 @@ public enum KeyValueCommand: Hashable, Sendable {
     case revoke(lease: UInt64)
 
     /// The newest version of these commands and their state. 1 adds nested transactions, 2 adds snapshots that do not
-    /// repeat the values of their history, 3 adds transactions that delete and replace any amount of data, and
-    /// quotas.
+    /// repeat the values of their history, 3 adds transactions that delete and replace any amount of data,
+    /// quotas, keys above 1000 bytes, and every ``ServerCommand``.
     package static let newestVersion: UInt32 = 3
     /// The first version with unbounded transactions.
     package static let versionOfUnbounded: UInt32 = 3
@@ -39,7 +39,8 @@ public enum KeyValueCommand: Hashable, Sendable {
     public var requiredVersion: UInt32 {
         guard case .transaction(let transaction) = self else { return 0 }
         if transaction.quota != nil { return Self.versionOfQuotas }
-        return transaction.isUnbounded ? Self.versionOfUnbounded : transaction.nested == nil ? 0 : 1
+        if transaction.enclosure != nil { return ServerCommand.version }
+        return transaction.isUnbounded ? Self.versionOfUnbounded : transaction.nested?.requiredVersion ?? 0
     }
 
     /// The single keys that the command probably replaces.
@@ -47,8 +48,12 @@ public enum KeyValueCommand: Hashable, Sendable {
         switch self {
         case .put(let key, _), .delete(let key), .compareAndSwap(let key, _, _): [key]
         case .transaction(let transaction):
-            transaction.nested?.then.compactMap { if case .put(let put) = $0.kind { put.key } else { nil } }
-                ?? transaction.then.compactMap { if case .put(let key, _, _, _) = $0 { key } else { nil } }
+            if case .request(_, let inner)? = serverCommand {
+                inner.writtenKeys
+            } else {
+                transaction.nested?.then.compactMap { if case .put(let put) = $0.kind { put.key } else { nil } }
+                    ?? transaction.then.compactMap { if case .put(let key, _, _, _) = $0 { key } else { nil } }
+            }
         case .compact, .grant, .revoke: []
         }
     }
@@ -66,8 +71,9 @@ public enum KeyValueCommand: Hashable, Sendable {
 
 /// The result of a command.
 ///
-/// A *revision* is the log index of the command that made a change. Like etcd's revisions, it is one increasing number
-/// for the whole cluster: each command has its own, and a later change has a higher one.
+/// A *revision* is the log index of the command that made a change, plus a constant after an import from etcd. Like
+/// etcd's revisions, it is one increasing number for the whole cluster: each command has its own, and a later change has
+/// a higher one.
 public enum KeyValueOutput: Hashable, Sendable {
     /// The key was set or deleted at `revision`. `previous` is its previous revision; nil if it was absent.
     case done(revision: UInt64, previous: UInt64?)

@@ -39,6 +39,22 @@ extension KeyValueLimits {
     }
 }
 
+extension NestedTransaction {
+    /// The first version of the commands that applies this transaction as this one does.
+    var requiredVersion: UInt32 {
+        let releasedKeyBytes = 1000
+        var isNew = conditions.contains { $0.isSigned || $0.range.onlyKey?.count ?? 0 > releasedKeyBytes }
+        for step in [then, otherwise].joined() where !isNew {
+            switch step.kind {
+            case .put(let put): isNew = put.key.count > releasedKeyBytes
+            case .transaction(let inner): isNew = inner.requiredVersion > 1
+            case .delete, .read, .grant: break
+            }
+        }
+        return isNew ? 3 : 1
+    }
+}
+
 /// The keys that a list of steps can change.
 private struct StepChanges {
     private var puts: [(key: [UInt8], step: Int)] = []

@@ -8,8 +8,8 @@ public enum KeyValueLimits {
     /// The maximum size of a key in bytes in all commands but nested transactions. It is LMDB's limit.
     public static let maximumKeyBytes = KeyValueTransaction.maximumKeyBytes
     /// The maximum size of a key in bytes in nested transactions. A server turns every other request for a longer key
-    /// into one.
-    public static let maximumLongKeyBytes = 1000
+    /// into one. Keys above 1000 bytes need version 3 of the commands.
+    public static let maximumLongKeyBytes = 8192
     /// A server's default for the maximum size of a value, in bytes (1.5 MiB, as in etcd). Only the server checks it;
     /// replicas apply every committed command.
     public static let defaultMaximumValueBytes = 1_572_864

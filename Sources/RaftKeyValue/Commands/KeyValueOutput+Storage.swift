@@ -17,6 +17,7 @@ extension KeyValueOutput: ReplicatedOutput {
             bytes.append(3)
             reason.encode(into: &bytes)
         case .transaction(let result):
+            if let reply { return reply.encode(into: &bytes) }
             bytes.append(4)
             result.encode(into: &bytes)
         case .compacted(let revision):
@@ -50,6 +51,7 @@ extension KeyValueOutput: ReplicatedOutput {
             self = .revoked(
                 wasThere: try Bool(decoding: rest.prefix(1)), keyCount: try UInt64(decoding: rest.dropFirst()))
         case 5: self = .compacted(through: try UInt64(decoding: rest))
+        case CommandReply.tag: self.init(try CommandReply(decoding: rest))
         default: throw RaftError(.corrupt, "\(bytes.count) bytes are not a key-value output that this version knows")
         }
     }

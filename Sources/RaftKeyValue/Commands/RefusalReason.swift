@@ -12,6 +12,8 @@ package enum RefusalReason: Hashable, Sendable {
     case duplicateKey(Duplicate)
     /// The state has reached its quota, and the command would write without shrinking it.
     case noSpace(quota: UInt64)
+    /// Permissions are enforced, but the node that has proposed the command did not know that yet.
+    case noCaller
 
     package enum Duplicate: String, CaseIterable, Sendable {
         case puts = "two puts"
@@ -27,6 +29,7 @@ package enum RefusalReason: Hashable, Sendable {
         case .keyAbsent: "keyAbsent"
         case .duplicateKey: "duplicateKey"
         case .noSpace: "noSpace"
+        case .noCaller: "noCaller"
         }
     }
 
@@ -39,6 +42,7 @@ package enum RefusalReason: Hashable, Sendable {
         case .duplicateKey(let kind): "\(kind.rawValue) of one key in one list of a transaction; leave one of them out"
         case .noSpace(let quota):
             "the keys and values have reached the quota of \(quota) bytes; delete keys, or give every member a larger disk or --quota"
+        case .noCaller: "permissions were enabled while the request was on its way, and nothing was done; repeat it"
         }
     }
 
@@ -46,7 +50,7 @@ package enum RefusalReason: Hashable, Sendable {
     package init?(decoding text: String) {
         let id = UInt64(text.drop { !$0.isNumber }.prefix(while: \.isNumber)) ?? 0
         let all =
-            [.noLease(id), .leaseExists(id), .keyAbsent, .noSpace(quota: id)]
+            [.noLease(id), .leaseExists(id), .keyAbsent, .noSpace(quota: id), .noCaller]
             + Duplicate.allCases.map(Self.duplicateKey)
         guard let reason = all.first(where: { $0.encoded == text }) else { return nil }
         self = reason

@@ -23,7 +23,9 @@ struct Databases {
     let longValues: MDB_dbi
     /// The ids of the prefixes of long keys.
     let longPrefixes: MDB_dbi
-    /// The prefixes of long keys by id.
+    /// The ids of the further parts of long keys.
+    let longLinks: MDB_dbi
+    /// The prefixes and further parts of long keys by id.
     let longNames: MDB_dbi
     /// The long keys of each lease.
     let longLeaseKeys: MDB_dbi
@@ -32,12 +34,12 @@ struct Databases {
     /// The quota of each member that has announced one.
     let quotas: MDB_dbi
 
-    static let count: UInt32 = 15
+    static let count: UInt32 = 16
 
     var tables: [MDB_dbi] {
         [
             values, longValues, history, previous, meta, sessions, leases, leaseKeyCounts, previousRuns, longPrefixes,
-            longNames, files, quotas,
+            longLinks, longNames, files, quotas,
         ]
     }
 
@@ -61,6 +63,7 @@ struct Databases {
         previousRuns = try open("previous runs")
         longValues = try open("long values")
         longPrefixes = try open("long prefixes")
+        longLinks = try open("long links")
         longNames = try open("long names")
         longLeaseKeys = try open("long lease keys", MDB_DUPSORT)
         files = try open("files")

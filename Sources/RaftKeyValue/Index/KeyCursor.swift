@@ -2,102 +2,126 @@ internal import CLMDB
 
 /// Walks over all keys with the locations of their records, in order.
 ///
-/// Keys of up to 511 bytes and long keys are in different databases (see ``LongKeys``). All long keys with one prefix
-/// follow directly after the shorter key that is equal to the prefix, or after the place where it would be: every other
-/// key of up to 511 bytes differs from the prefix, and so is before or after all of them.
+/// Long keys form a tree (see ``LongKeys``). Each level has rows, which are keys, and links to the next level. All keys
+/// below a link follow directly after the row that is equal to the link, or after the place where it would be: every other
+/// row of that level differs from the link, and so is before or after all of them.
 final class KeyCursor {
     // Exclusivity is unchecked: a cursor belongs to one read.
-    private let short: Table.Cursor
-    /// The other cursors exist only if there are long keys.
-    private var prefixes: Table.Cursor?
-    private var long: Table.Cursor?
+    private final class Level {
+        let rows: Table.Cursor
+        /// Nil if there are no long keys.
+        let links: Table.Cursor?
+        /// What the rows and links of this level begin with; empty at the top.
+        @exclusivity(unchecked) var number: [UInt8] = []
+        /// The size of the part of a key that the levels above hold.
+        @exclusivity(unchecked) var start = 0
+        @exclusivity(unchecked) var row: Table.Row?
+        @exclusivity(unchecked) var link: Table.Row?
 
-    @exclusivity(unchecked) private var shortRow: Table.Row?
-    /// The next prefix of long keys, and its number.
-    @exclusivity(unchecked) private var prefix: Table.Row?
-    /// Whether the current key is a long one.
-    @exclusivity(unchecked) private var isLong = false
+        init(rows: Table, links: Table?) throws {
+            self.rows = try rows.openCursor()
+            self.links = try links?.openCursor()
+        }
+
+        deinit {
+            rows.close()
+            links?.close()
+        }
+
+        func own(_ row: Table.Row?) -> Table.Row? {
+            number.isEmpty || row?.key.starts(with: number) == true ? row : nil
+        }
+    }
+
+    private let transaction: Transaction
+    private let top: Level
+    /// The levels below the top. Those from `depth` on are not in use.
+    private var lower: [Level] = []
+    @exclusivity(unchecked) private var depth = 0
     /// Memory for a whole long key.
     private var room: UnsafeMutableRawBufferPointer?
 
     /// The current key, which is valid until the cursor moves; nil at the end.
     @exclusivity(unchecked) private(set) var current: (key: Bytes, location: Location)?
 
+    private var level: Level { depth == 0 ? top : lower[depth - 1] }
+
     /// Creates a cursor at the first key that is not before `from`. It must be released before the transaction changes
     /// a key.
     init(_ transaction: Transaction, from: [UInt8] = []) throws {
-        let databases = transaction.databases
-        short = try transaction.table(databases.values).openCursor()
-        if try transaction.table(databases.longPrefixes).statistics().ms_entries > 0 {
-            prefixes = try transaction.table(databases.longPrefixes).openCursor()
-            long = try transaction.table(databases.longValues).openCursor()
-            room = .allocate(byteCount: KeyValueLimits.maximumLongKeyBytes, alignment: 1)
-        }
-        try seek(from)
+        self.transaction = transaction
+        let prefixes = transaction.table(transaction.databases.longPrefixes)
+        top = try Level(
+            rows: transaction.table(transaction.databases.values),
+            links: try prefixes.statistics().ms_entries > 0 ? prefixes : nil)
+        try seek(from[...])
+        try choose()
     }
 
-    deinit {
-        short.close()
-        prefixes?.close()
-        long?.close()
-        room?.deallocate()
-    }
+    deinit { room?.deallocate() }
 
     /// Moves to the next key.
     func next() throws {
-        if isLong {
-            if try moveLong(to: nil) { return }
-            prefix = try prefixes?.move(MDB_NEXT)
-        } else {
-            shortRow = try short.move(MDB_NEXT)
-        }
+        let level = level
+        level.row = level.own(try level.rows.move(MDB_NEXT))
         try choose()
     }
 
-    private func seek(_ from: [UInt8]) throws {
-        let first = Array(from.prefix(LongKeys.prefixBytes))
-        shortRow = try short.seek(first)
-        // The bound may be longer than any short key. Then a key that is equal to its first bytes is before it.
-        if let key = shortRow?.key, key.lexicographicallyPrecedes(from) { shortRow = try short.move(MDB_NEXT) }
-        prefix = try prefixes?.seek(first)
-        if from.count > first.count, prefix?.key.elementsEqual(first) == true {
-            // The shorter keys that are left are after all long keys with this prefix.
-            if try moveLong(to: from.dropFirst(first.count)) { return }
-            prefix = try prefixes?.move(MDB_NEXT)
-        }
-        try choose()
+    /// - Parameter from: the lower bound without the part that the levels above hold.
+    private func seek(_ from: ArraySlice<UInt8>) throws {
+        let level = level
+        let part = from.prefix(LongKeys.prefixBytes - level.number.count)
+        let bound = level.number + part
+        level.row = level.own(try level.rows.seek(bound))
+        level.link = level.own(try level.links?.seek(bound))
+        guard from.count > part.count else { return }
+        // A key that is equal to the first bytes of the bound is before it.
+        if level.row?.key.elementsEqual(bound) == true { level.row = level.own(try level.rows.move(MDB_NEXT)) }
+        if let link = level.link, link.key.elementsEqual(bound) { try follow(link, from: from.dropFirst(part.count)) }
     }
 
-    /// Makes the smaller of the next short key and the next long key the current one.
+    /// Makes the smallest key that is left the current one.
     private func choose() throws {
-        while let name = prefix?.key {
-            if let key = shortRow?.key, name.compare(key) >= 0 { break }
-            if try moveLong(to: []) { return }
-            prefix = try prefixes?.move(MDB_NEXT)
+        while true {
+            let level = level
+            if let link = level.link, level.row.map({ link.key.compare($0.key) < 0 }) ?? true {
+                try follow(link, from: [])
+            } else if depth == 0 {
+                current = level.row.map { ($0.key, Location($0.value)) }
+                return
+            } else if let row = level.row {
+                current = (try key(endingWith: row.key, of: level), Location(row.value))
+                return
+            } else {
+                depth -= 1
+            }
         }
-        isLong = false
-        current = shortRow.map { ($0.key, Location($0.value)) }
     }
 
-    /// Makes a long key with the current prefix the current key.
-    ///
-    /// - Parameter rest: the lower bound for the part after the prefix; nil for the key after the current one.
-    /// - Returns: false if there is none.
-    private func moveLong(to rest: ArraySlice<UInt8>?) throws -> Bool {
-        guard let (name, number) = prefix, let room, let long else { return false }
-        // No place is as long as the longest possible bound, so a longer one can be cut.
-        let bound = rest.map { Array((Array(number) + $0).prefix(LongKeys.prefixBytes)) }
-        guard let row = try bound.map(long.seek) ?? long.move(MDB_NEXT), row.key.starts(with: number) else {
-            return false
+    /// Goes one level down.
+    private func follow(_ link: Table.Row, from: ArraySlice<UInt8>) throws {
+        let above = level
+        let (number, start) = (Array(link.value), try key(endingWith: link.key, of: above).count)
+        above.link = above.own(try above.links?.move(MDB_NEXT))
+        if depth == lower.count {
+            let databases = transaction.databases
+            lower.append(
+                try Level(rows: transaction.table(databases.longValues), links: transaction.table(databases.longLinks)))
         }
-        let tail = Bytes(rebasing: row.key.dropFirst(number.count))
-        guard name.count + tail.count <= room.count else {
-            throw long.table.alarm.raise("a key has \(name.count + tail.count) bytes")
+        depth += 1
+        (level.number, level.start) = (number, start)
+        try seek(from)
+    }
+
+    /// Writes a level's part of a key behind those of the levels above, and returns all of them.
+    private func key(endingWith name: Bytes, of level: Level) throws -> Bytes {
+        let room = room ?? .allocate(byteCount: KeyValueLimits.maximumLongKeyBytes, alignment: 1)
+        self.room = room
+        let part = Bytes(rebasing: name.dropFirst(level.number.count))
+        guard level.start + part.count <= room.count else {
+            throw transaction.source.alarm.raise("a key has \(level.start + part.count) bytes")
         }
-        room.copyMemory(from: name)
-        UnsafeMutableRawBufferPointer(rebasing: room.dropFirst(name.count)).copyMemory(from: tail)
-        isLong = true
-        current = (Bytes(rebasing: room.prefix(name.count + tail.count)), Location(row.value))
-        return true
+        UnsafeMutableRawBufferPointer(rebasing: room.dropFirst(level.start)).copyMemory(from: part)
+        return Bytes(rebasing: room.prefix(level.start + part.count))
     }
 }

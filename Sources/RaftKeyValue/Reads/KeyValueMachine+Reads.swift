@@ -12,7 +12,8 @@ extension KeyValueMachine {
         let environment = try opened()
         var reader = StateReader(
             transaction: try environment.reader(), current: current, compacted: compacted,
-            remembered: environment.head.remembered, recentCount: UInt64(indexRunCount))
+            remembered: environment.head.remembered, changeRevision: environment.head.changeRevision(at: current),
+            policy: environment.head.policy, recentCount: UInt64(indexRunCount))
         if let maximumBytes {
             budget.leftBytes = maximumBytes
             reader.budget = budget
@@ -67,7 +68,10 @@ extension KeyValueMachine {
     }
 
     /// The last revision that is applied.
-    private var current: UInt64 { lastApplied?.index.rawValue ?? 0 }
+    package var current: UInt64 { published.current }
+
+    /// The revision at which a client of etcd last compacted the history; 0 if none has.
+    package func clientCompaction() throws -> UInt64 { try opened().head.clientCompaction }
 
     /// Whether a past revision is read without the index.
     private func isRecent(_ revision: UInt64) -> Bool { current - min(revision, current) <= UInt64(indexRunCount) }

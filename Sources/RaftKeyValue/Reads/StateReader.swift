@@ -12,6 +12,11 @@ package struct StateReader {
     let compacted: UInt64
     /// The first revision whose state is known, if it is not compacted.
     let remembered: UInt64
+    /// The revision of the last change of a key, or the first one that can be read if that is later. The keys are the
+    /// same from there on. Clients of etcd get it in their headers.
+    package let changeRevision: UInt64
+    /// The permissions of this state.
+    package let policy: AccessPolicy
     /// A revision this close to the current one is read without the index of the past.
     let recentCount: UInt64
     var budget: ReadBudget?
@@ -113,6 +118,16 @@ package struct StateReader {
     }
 
     package func leaseMilliseconds(_ id: UInt64) throws -> UInt64? { try leaseReader.time(id) }
+
+    /// Whether a user may use a lease or, unless `writes`, see it and its keys. True if it does not exist.
+    package func allows(lease id: UInt64, _ rights: KeyRights?, writes: Bool) throws -> Bool {
+        try rights.map { try leaseReader.allows(id, $0, writes: writes) } ?? true
+    }
+
+    /// The same; throws ``RaftKeyValueModel/AccessDenied``.
+    package func check(lease id: UInt64, _ rights: KeyRights?, writes: Bool) throws {
+        if let rights { try leaseReader.check(id, rights, writes: writes) }
+    }
 
     /// Returns the keys of a lease, in order.
     package func keys(ofLease id: UInt64) throws -> [[UInt8]] { try leaseReader.keys(id) }

@@ -15,6 +15,8 @@ internal import RaftKeyValueModel
 ///     u8 5 · the same, for a lease whose id a client has chosen
 ///     u8 6 · u32 length of the key · u32 length of the value · u64 revision · key
 ///     u8 7 · u64 member · u64 its quota in bytes
+///     u8 8 · u32 length of the rules · u64 offset of revisions · u64 last compaction by a client · permissions
+///     u8 9 · u8 length of the name · a lease, as kind 4 or 5 · the name of its owner
 ///
 /// Kind 6 stands for kind 1 if the history has the key's last change, so that the value is not written twice.
 ///
@@ -37,8 +39,10 @@ enum KeyValueRecord {
     /// The state of a key before the first change in the history.
     case past(KeyValue)
     case compacted(UInt64)
-    case lease(UInt64, milliseconds: UInt64, isChosen: Bool)
+    case lease(UInt64, milliseconds: UInt64, isChosen: Bool, owner: String? = nil)
     case quota(MemberQuota)
+    /// See ``StateHead``. Left out while there is nothing to say, so that older versions can read the snapshot.
+    case settings(offset: UInt64, clientCompaction: UInt64, AccessRules?)
 
     static let header = Array("RAFTKV03".utf8)
     /// The headers of older layouts, whose keys have no created revision and version, or no lease. They are refused,
@@ -57,11 +61,22 @@ enum KeyValueRecord {
     }
 
     static func append(
-        lease id: UInt64, milliseconds: UInt64, isChosen: Bool = false, to bytes: inout [UInt8]
+        lease id: UInt64, milliseconds: UInt64, isChosen: Bool = false, owner: String? = nil, to bytes: inout [UInt8]
     ) {
+        if let owner { bytes += [9, UInt8(clamping: owner.utf8.count)] }
         bytes.append(isChosen ? 5 : 4)
         bytes.put(id)
         bytes.put(milliseconds)
+        if let owner { bytes += owner.utf8 }
+    }
+
+    static func append(settingsOf head: StateHead, to bytes: inout [UInt8]) {
+        guard head.offset > 0 || head.clientCompaction > 0 || !head.policy.bytes.isEmpty else { return }
+        bytes.append(8)
+        bytes.put(UInt32(head.policy.bytes.count))
+        bytes.put(head.offset)
+        bytes.put(head.clientCompaction)
+        bytes += head.policy.bytes
     }
 
     static func append(_ quota: MemberQuota, to bytes: inout [UInt8]) {
@@ -237,6 +252,25 @@ enum KeyValueRecord {
         case 7:
             guard bytes.count >= 17 else { return nil }
             return (.quota(MemberQuota(member: try rest.take(UInt64.self), byteCount: try rest.take(UInt64.self))), 17)
+        case 8:
+            guard bytes.count >= 21 else { return nil }
+            let (count, offset) = (Int(try rest.take(UInt32.self)), try rest.take(UInt64.self))
+            guard count <= AccessRules.maximumBytes, offset <= ServerCommand.maximumRevision else {
+                throw RaftError(
+                    .corrupt, "key-value snapshot: permissions of \(count) bytes, and an offset of \(offset)")
+            }
+            guard bytes.count >= 21 + count else { return nil }
+            let compaction = try rest.take(UInt64.self)
+            let rules = count == 0 ? nil : try AccessRules(decoding: try rest.take(count: count))
+            return (.settings(offset: offset, clientCompaction: compaction, rules), 21 + count)
+        case 9:
+            guard let count = bytes.dropFirst().first.map(Int.init), bytes.count >= 19 + count else { return nil }
+            let isChosen = try rest.take(count: 2).last == 5
+            let (id, milliseconds) = (try rest.take(UInt64.self), try rest.take(UInt64.self))
+            guard let owner = String(validating: try rest.take(count: count), as: UTF8.self) else {
+                throw RaftError(.corrupt, "key-value snapshot: the owner of lease \(id) is not a name")
+            }
+            return (.lease(id, milliseconds: milliseconds, isChosen: isChosen, owner: owner), 19 + count)
         default:
             throw RaftError(
                 .corrupt,

@@ -13,7 +13,7 @@ struct RestoredState {
         switch record {
         case .compacted(let revision): compacted = revision
         case .remembered(let revision): remembered = revision
-        case .key, .reference, .change, .past, .lease, .quota: break
+        case .key, .reference, .change, .past, .lease, .quota, .settings: break
         }
     }
 
@@ -36,6 +36,7 @@ struct RestoredState {
             if found.head.lease != 0 { try writer.attach(key, to: found.head.lease) }
         case .past(let entry): try writer.put(entry)
         case .change(let change):
+            writer.head.lastChange = max(writer.head.lastChange, change.revision)
             if remembered != nil, let entry = change.entry {
                 try writer.put(entry.key, entry.value, at: change.position) { _ in KeyHead(entry) }
             } else if remembered != nil, try writer.reader.get(change.key, { _ in true }) != nil {
@@ -44,8 +45,11 @@ struct RestoredState {
                 writer.changes.append(change)
             }
         case .quota(let quota): try writer.set(quota)
-        case .lease(let id, let milliseconds, let isChosen):
-            try writer.grant(id, milliseconds: milliseconds, isChosen: isChosen)
+        case .lease(let id, let milliseconds, let isChosen, let owner):
+            try writer.grant(id, milliseconds: milliseconds, isChosen: isChosen, owner: owner)
+        case .settings(let offset, let clientCompaction, let rules):
+            (writer.head.offset, writer.head.clientCompaction) = (offset, clientCompaction)
+            if let rules { try writer.set(rules) }
         case .compacted, .remembered: break
         }
     }

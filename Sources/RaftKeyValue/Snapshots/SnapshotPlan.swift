@@ -42,7 +42,10 @@ final class SnapshotPlan: @unchecked Sendable {
         self.source = source
         (compacted, remembered, sum) = (head.compacted, head.remembered, head.sum)
         self.list = list
-        self.takeover = takeover
+        self.takeover = takeover?.moved(by: head.offset)
+        var settings: [UInt8] = []
+        KeyValueRecord.append(settingsOf: head, to: &settings)
+        if !settings.isEmpty { upcoming = [.records(settings)] }
         // A new cluster gets no history.
         self.refersToHistory = refersToHistory && takeover == nil
     }
@@ -67,7 +70,7 @@ final class SnapshotPlan: @unchecked Sendable {
             try addRecords {
                 KeyValueRecord.append(
                     lease: newLeases[lease.id] ?? lease.id, milliseconds: lease.milliseconds, isChosen: lease.isChosen,
-                    to: &$0)
+                    owner: lease.owner, to: &$0)
             }
             return true
         }

@@ -18,6 +18,11 @@ package struct StateTakeover: Sendable {
         self.committedThrough = committedThrough
     }
 
+    /// The same for a state whose revisions are so much above the indexes of their entries.
+    func moved(by offset: UInt64) -> StateTakeover {
+        StateTakeover(start: start + offset, last: last + offset, committedThrough: committedThrough + offset)
+    }
+
     /// The last revision whose history is deleted.
     var compacted: UInt64 { start }
 

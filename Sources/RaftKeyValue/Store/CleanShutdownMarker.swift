@@ -26,7 +26,7 @@ struct CleanShutdownMarker {
     }
 
     /// The layout of the state's database. A state of another layout is rebuilt.
-    static let layout = "5"
+    static let layout = "6"
     static let name = "index.mark"
     /// After this many starts without a clean shutdown, the state is discarded, since it may be the cause.
     static let maximumStarts = 2

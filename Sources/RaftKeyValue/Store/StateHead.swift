@@ -17,7 +17,18 @@ final class StateHead {
     /// The lowest quota that a member has announced; nil if there is none.
     @exclusivity(unchecked) var quota: Int?
 
+    /// The revision of the last change of a key, if it is in the history.
+    @exclusivity(unchecked) var lastChange: UInt64 = 0
+    /// The difference between the revision of an entry and its index; see ``ServerCommand/raiseRevision(_:)``.
+    @exclusivity(unchecked) var offset: UInt64 = 0
+    /// The revision at which a client last compacted the history in a ``ServerCommand/request(_:_:)``; 0 if none has.
+    @exclusivity(unchecked) var clientCompaction: UInt64 = 0
+    /// The rules are stored only when they change, under ``rulesKey``.
+    @exclusivity(unchecked) var policy = AccessPolicy() { didSet { isEnforced = policy.rules.isEnforced } }
+    @exclusivity(unchecked) private(set) var isEnforced = false
+
     private static let key = Array("head".utf8)
+    static let rulesKey = Array("rules".utf8)
 
     /// Takes the values that a transaction has stored.
     func load(_ transaction: Transaction) throws {
@@ -29,19 +40,32 @@ final class StateHead {
         sum = StateSum(hash: number(4), byteCount: Int(number(5)))
         historyBytes = Int(number(6))
         quota = number(7) == 0 ? nil : Int(number(7))
+        (lastChange, offset, clientCompaction) = (number(8), number(9), number(10))
+        let rules = try transaction.table(transaction.databases.meta).get(Self.rulesKey).map { Array($0) } ?? []
+        if rules != policy.bytes {
+            policy = AccessPolicy(rules.isEmpty ? AccessRules() : try AccessRules(decoding: rules[...]))
+        }
     }
 
     func store(_ transaction: Transaction) throws {
         let numbers: [UInt64] = [
             applied?.term.rawValue ?? 0, applied?.index.rawValue ?? 0, compacted, remembered, sum.hash,
-            UInt64(sum.byteCount), UInt64(historyBytes), UInt64(quota ?? 0),
+            UInt64(sum.byteCount), UInt64(historyBytes), UInt64(quota ?? 0), lastChange, offset, clientCompaction,
         ]
         let bytes = numbers.map(\.littleEndian).withUnsafeBytes { Array($0) }
         try transaction.table(transaction.databases.meta).put(Self.key, bytes)
     }
 
-    /// What members compare. Released versions compute the same number.
-    var digest: UInt64 { sum.hash &+ StateSum.mixed(compacted) }
+    /// What members compare. Released versions compute the same number for every state that they can have.
+    var digest: UInt64 { sum.hash &+ StateSum.mixed(compacted) &+ offset &+ UInt64(policy.checksum) }
+
+    /// The revision of the last applied entry.
+    var current: UInt64 { applied.map { $0.index.rawValue + offset } ?? 0 }
+
+    /// See ``StateReader/changeRevision``.
+    func changeRevision(at current: UInt64) -> UInt64 {
+        min(max(lastChange, compacted + 1, remembered), max(current, 1))
+    }
 
     /// Whether writes are refused, unless they shrink the state.
     var isFull: Bool { quota.map { sum.byteCount >= $0 } ?? false }

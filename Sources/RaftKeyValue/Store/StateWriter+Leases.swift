@@ -1,5 +1,6 @@
 internal import CLMDB
 internal import Raft
+internal import RaftKeyValueModel
 
 // The state contains the time of each lease and its keys. The leader decides when a lease expires, and a command ends
 // it.
@@ -13,10 +14,13 @@ extension StateWriter {
 
     /// Creates a lease.
     ///
-    /// - Parameter isChosen: whether a client has chosen the id, so that it is not a revision.
-    func grant(_ id: UInt64, milliseconds: UInt64, isChosen: Bool = false) throws {
+    /// - Parameters:
+    ///   - isChosen: whether a client has chosen the id, so that it is not a revision.
+    ///   - owner: the user who has asked for it; nil unless permissions are enforced.
+    func grant(_ id: UInt64, milliseconds: UInt64, isChosen: Bool = false, owner: String? = nil) throws {
         var value: [UInt8] = [isChosen ? 1 : 0]
         value.put(milliseconds)
+        if let owner { value += owner.utf8 }
         try transaction.table(transaction.databases.leases).put(id.bigEndianBytes, value)
         head.sum += StateSum(lease: id)
     }
@@ -84,11 +88,14 @@ struct LeaseReader {
         let milliseconds: UInt64
         /// Whether a client has chosen the id.
         let isChosen: Bool
+        /// The user who has asked for it; nil if permissions were not enforced then.
+        let owner: String?
 
         fileprivate init(_ id: UInt64, _ value: Bytes) {
             self.id = id
             isChosen = value[0] != 0
             milliseconds = value.number(at: 1)
+            owner = value.count > 9 ? String(decoding: value[9...], as: UTF8.self) : nil
         }
     }
 
@@ -105,8 +112,52 @@ struct LeaseReader {
         }
     }
 
-    func time(_ id: UInt64) throws -> UInt64? {
-        try withUnsafeBytes(of: id.bigEndian) { try table.get($0) }.map { Lease(id, $0).milliseconds }
+    func time(_ id: UInt64) throws -> UInt64? { try lease(id)?.milliseconds }
+
+    private func lease(_ id: UInt64) throws -> Lease? {
+        try withUnsafeBytes(of: id.bigEndian) { try table.get($0) }.map { Lease(id, $0) }
+    }
+
+    /// Whether a user may use a lease or, unless `writes`, see it: with the permission for all its keys. A lease without
+    /// keys belongs to the user who has asked for it.
+    func allows(_ id: UInt64, _ rights: KeyRights, writes: Bool) throws -> Bool {
+        let gaps = (writes ? rights.writable : rights.readable).gaps
+        guard !gaps.isEmpty, let lease = try lease(id) else { return true }
+        guard try keyCount(id) > 0 else { return lease.owner.map { $0 == rights.user } ?? true }
+        guard try !hasShortKey(id, in: gaps) else { return false }
+        return try keys(id, in: transaction.databases.longLeaseKeys).allSatisfy { place in
+            (writes ? rights.writable : rights.readable).contains(key: try transaction.longKeys.key(at: place))
+        }
+    }
+
+    /// - Throws: ``RaftKeyValueModel/AccessDenied``.
+    func check(_ id: UInt64, _ rights: KeyRights, writes: Bool) throws {
+        guard try !allows(id, rights, writes: writes) else { return }
+        throw AccessDenied(
+            rights.user, "\(writes ? "use" : "see") lease \(id), which is another user's or has other keys")
+    }
+
+    /// Seeks each range, because every put with a lease asks this, and a lease may have a million keys.
+    private func hasShortKey(_ id: UInt64, in ranges: [KeyRange]) throws -> Bool {
+        try transaction.table(transaction.databases.leaseKeys).withCursor { cursor in
+            try ranges.contains { range in
+                var (lease, found) = (MDB_val(), MDB_val())
+                var code = Array(range.from.prefix(LongKeys.prefixBytes)).withUnsafeBytes { bound in
+                    found = MDB_val(bound)
+                    return Self.withKey(id) { key in
+                        let code = mdb_cursor_get(cursor.handle, &key, &found, MDB_GET_BOTH_RANGE)
+                        // The result may point to the bound itself.
+                        return code == 0 ? mdb_cursor_get(cursor.handle, &lease, &found, MDB_GET_CURRENT) : code
+                    }
+                }
+                if code == 0, Bytes(found).lexicographicallyPrecedes(range.from) {
+                    code = mdb_cursor_get(cursor.handle, &lease, &found, MDB_NEXT_DUP)
+                }
+                guard code != MDB_NOTFOUND else { return false }
+                try cursor.table.check(code, "read a lease's keys")
+                return range.contains(Bytes(found))
+            }
+        }
     }
 
     /// Returns `id` for a new lease, or another one if a client has chosen that for a lease of its own. All members

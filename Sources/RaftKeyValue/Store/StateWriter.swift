@@ -135,6 +135,11 @@ final class StateWriter {
         }
     }
 
+    func set(_ rules: AccessRules) throws {
+        head.policy = AccessPolicy(rules)
+        try transaction.table(transaction.databases.meta).put(StateHead.rulesKey, head.policy.bytes)
+    }
+
     /// Records the quota of a member, or takes it back.
     func set(_ quota: MemberQuota) throws {
         let table = transaction.table(transaction.databases.quotas)

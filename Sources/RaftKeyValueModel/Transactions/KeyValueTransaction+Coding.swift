@@ -252,7 +252,7 @@ extension ByteReader {
         return byte == 1
     }
 
-    fileprivate mutating func takeForm(_ known: UInt8, of what: String) throws(RaftError) {
+    mutating func takeForm(_ known: UInt8, of what: String) throws(RaftError) {
         let form = try take(UInt8.self)
         guard form == known else {
             throw RaftError(

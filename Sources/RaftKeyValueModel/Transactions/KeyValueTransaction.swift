@@ -16,6 +16,8 @@ public struct KeyValueTransaction: Hashable, Sendable {
     package var isUnbounded = false
     /// A quota to record; the lists above are empty then. Only the encoding of a command has it, so no client can set it.
     package var quota: MemberQuota?
+    /// Another command of the server; the lists above are empty then.
+    package var enclosure: Enclosure?
 
     /// - Parameters:
     ///   - comparisons: the conditions, which must all hold.
@@ -116,6 +118,8 @@ public struct TransactionResult: Hashable, Sendable {
     public var results: [OperationResult]
     /// The result of a nested transaction, which has no ``results``.
     package private(set) var nested: NestedTransactionResult?
+    /// Another output of the server; the other properties mean nothing then.
+    package var enclosure: Enclosure?
     public init(succeeded: Bool, revision: UInt64?, results: [OperationResult]) {
         self.succeeded = succeeded
         self.revision = revision
@@ -136,6 +140,7 @@ extension TransactionResult: CustomReflectable {
             ("succeeded", succeeded), ("revision", revision as Any), ("results", results),
         ]
         if let nested { children.append(("nested", nested)) }
+        if let enclosure { children = [("enclosure", enclosure.value)] }
         return Mirror(self, children: children, displayStyle: .struct)
     }
 }

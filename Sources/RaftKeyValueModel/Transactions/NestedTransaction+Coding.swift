@@ -4,7 +4,7 @@ internal import Raft
 //
 //   transaction  u8 form (2) · body
 //   body         u32 count, conditions · u32 count, steps (then) · u32 count, steps (else)
-//   condition    range · u8 relation · u8 property (1 value, 2 revision, 3 created, 4 version, 5 lease) · bytes or u64
+//   condition    range · u8 relation · u8 property (1 value, 2 revision, 3 created, 4 version, 5 lease, 6 signed lease) · bytes or u64
 //   step         u8 kind: 1 put: u8 flags · bytes key · bytes value, without flag 2 · u64 lease, without flag 4
 //                           flags: 1 returns previous, 2 keeps the value, 4 keeps the lease
 //                         2 delete: u8 returns previous · range
@@ -60,7 +60,7 @@ extension NestedTransaction.Condition {
             bytes.append(4)
             bytes.put(number)
         case .lease(let number):
-            bytes.append(5)
+            bytes.append(isSigned ? 6 : 5)
             bytes.put(number)
         }
     }
@@ -72,15 +72,17 @@ extension NestedTransaction.Condition {
             throw RaftError(.corrupt, "transaction: a condition has the unknown relation \(code)")
         }
         let property: Property
-        switch try rest.take(UInt8.self) {
+        let kind = try rest.take(UInt8.self)
+        switch kind {
         case 1: property = .value(try rest.takeCounted())
         case 2: property = .revision(try rest.take(UInt64.self))
         case 3: property = .created(try rest.take(UInt64.self))
         case 4: property = .version(try rest.take(UInt64.self))
-        case 5: property = .lease(try rest.take(UInt64.self))
-        case let code: throw RaftError(.corrupt, "transaction: a condition has the unknown property \(code)")
+        case 5, 6: property = .lease(try rest.take(UInt64.self))
+        default: throw RaftError(.corrupt, "transaction: a condition has the unknown property \(kind)")
         }
         self.init(range, property, relation)
+        isSigned = kind == 6
     }
 }
 

@@ -49,6 +49,8 @@ public struct NestedTransaction: Hashable, Sendable {
         public var property: Property
         /// The relation of the comparison. The key's property is on the left side.
         public var relation: KeyValueTransaction.Comparison.Relation
+        /// Whether the ids of leases are ordered as signed numbers, as in etcd.
+        package var isSigned = false
 
         public init(
             _ range: KeyRange, _ property: Property, _ relation: KeyValueTransaction.Comparison.Relation = .equal

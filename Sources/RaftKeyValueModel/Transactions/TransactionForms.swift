@@ -11,6 +11,12 @@ package struct TransactionForm {
     /// Converts the result to the form of the request.
     package let answer: @Sendable (TransactionResult) -> TransactionResult
 
+    /// The nested form, even if the plain one would do.
+    package init(nested: NestedTransaction) {
+        command = KeyValueTransaction(nested)
+        answer = { $0 }
+    }
+
     /// - Parameter revision: a revision that the state had reached before the request.
     package init(_ request: KeyValueTransaction, after revision: UInt64) {
         if !request.isReadOnly, let nested = request.nested, let plain = nested.plain {

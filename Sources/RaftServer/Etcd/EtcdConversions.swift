@@ -13,16 +13,6 @@ extension EtcdKeyValue {
     }
 }
 
-extension KeyRange {
-    init(_ keys: EtcdKeys) {
-        switch keys {
-        case .single(let key): self.init(key: key)
-        case .range(let first, let end): self.init(from: first, upTo: end)
-        case .from(let first): self.init(from: first)
-        }
-    }
-}
-
 // MARK: Reads
 
 extension EtcdRangeRequest {
@@ -71,9 +61,9 @@ extension KeyQuery {
 }
 
 extension EtcdRangeResponse {
-    init(_ found: KeyQueryResult, of request: EtcdRangeRequest) {
+    init(_ found: KeyQueryResult, of request: EtcdRangeRequest, at revision: UInt64) {
         self.init(
-            revision: Int64(clamping: found.current), entries: found.entries.map { EtcdKeyValue($0) },
+            revision: Int64(clamping: revision), entries: found.entries.map { EtcdKeyValue($0) },
             hasMore: found.hasMore && !request.wantsCountOnly,
             count: found.count.map { Int64(clamping: $0) } ?? Int64(found.entries.count))
     }
@@ -104,15 +94,17 @@ extension EtcdTransaction {
 }
 
 extension NestedTransaction {
-    init(_ transaction: EtcdTransaction) {
+    /// - Parameter isSigned: whether leases are ordered as in etcd, which older members cannot do.
+    init(_ transaction: EtcdTransaction, isSigned: Bool) {
         self.init(
-            if: transaction.comparisons.map { Condition($0) }, then: transaction.success.map { Step($0) },
-            else: transaction.failure.map { Step($0) })
+            if: transaction.comparisons.map { Condition($0, isSigned: isSigned) },
+            then: transaction.success.map { Step($0, isSigned: isSigned) },
+            else: transaction.failure.map { Step($0, isSigned: isSigned) })
     }
 }
 
 extension NestedTransaction.Condition {
-    fileprivate init(_ comparison: EtcdComparison) {
+    fileprivate init(_ comparison: EtcdComparison, isSigned: Bool) {
         let keys = KeyRange(comparison.keys)
         let relation: KeyValueTransaction.Comparison.Relation =
             switch comparison.relation {
@@ -123,7 +115,9 @@ extension NestedTransaction.Condition {
             }
         switch comparison.property {
         case .value(let value): self.init(keys, .value(value), relation)
-        case .lease(let id): self.init(keys, .lease(UInt64(bitPattern: id)), relation)
+        case .lease(let id):
+            self.init(keys, .lease(UInt64(bitPattern: id)), relation)
+            self.isSigned = isSigned
         case .version(let number): self.init(keys, relation, number) { .version($0) }
         case .createRevision(let number): self.init(keys, relation, number) { .created($0) }
         case .modRevision(let number): self.init(keys, relation, number) { .revision($0) }
@@ -144,7 +138,7 @@ extension NestedTransaction.Condition {
 }
 
 extension NestedTransaction.Step {
-    fileprivate init(_ operation: EtcdOperation) {
+    fileprivate init(_ operation: EtcdOperation, isSigned: Bool) {
         switch operation {
         case .range(let request): self = .read(KeyQuery(request))
         case .put(let request):
@@ -152,30 +146,30 @@ extension NestedTransaction.Step {
                 request.key, request.keepsValue ? nil : request.value, lease: UInt64(bitPattern: request.lease),
                 keepsLease: request.keepsLease, returnsPrevious: request.wantsPrevious)
         case .delete(let request): self = .delete(KeyRange(request.keys), returnsPrevious: request.wantsPrevious)
-        case .transaction(let inner): self = .transaction(NestedTransaction(inner))
+        case .transaction(let inner): self = .transaction(NestedTransaction(inner, isSigned: isSigned))
         }
     }
 }
 
 extension EtcdTransactionResponse {
-    init(_ result: NestedTransactionResult, of request: EtcdTransaction) {
-        // A read before the first change shows the state at the previous revision.
-        var readRevision: Int64?
-        if result.changes(request) { readRevision = Int64(clamping: result.revision) - 1 }
-        self.init(result, of: request, &readRevision)
+    /// - Parameters: the revisions of the last change before and after the transaction.
+    init(_ result: NestedTransactionResult, of request: EtcdTransaction, before: UInt64, after: UInt64) {
+        // A read before the first change shows the state before the transaction.
+        var readRevision = result.changes(request) ? before : nil
+        self.init(result, of: request, after, &readRevision)
     }
 
     /// - Parameter readRevision: the revision that reads show until the first change; nil after it.
-    private init(_ result: NestedTransactionResult, of request: EtcdTransaction, _ readRevision: inout Int64?) {
-        let revision = Int64(clamping: result.revision)
+    private init(
+        _ result: NestedTransactionResult, of request: EtcdTransaction, _ after: UInt64, _ readRevision: inout UInt64?
+    ) {
+        let revision = Int64(clamping: after)
         var results: [EtcdOperationResponse] = []
         for (operation, result) in result.steps(of: request) {
             switch operation {
             case .range(let request):
                 guard let found = result.found else { continue }
-                var response = EtcdRangeResponse(found, of: request)
-                if let readRevision { response.revision = readRevision }
-                results.append(.range(response))
+                results.append(.range(EtcdRangeResponse(found, of: request, at: readRevision ?? after)))
             case .put:
                 readRevision = nil
                 results.append(
@@ -189,7 +183,7 @@ extension EtcdTransactionResponse {
                             previous: result.previous.map { EtcdKeyValue($0) })))
             case .transaction(let inner):
                 guard let transaction = result.transaction else { continue }
-                results.append(.transaction(EtcdTransactionResponse(transaction, of: inner, &readRevision)))
+                results.append(.transaction(EtcdTransactionResponse(transaction, of: inner, after, &readRevision)))
             }
         }
         self.init(revision: revision, succeeded: result.succeeded, results: results)

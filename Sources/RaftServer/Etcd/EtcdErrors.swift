@@ -2,6 +2,7 @@ internal import Raft
 internal import RaftClient
 internal import RaftEtcd
 internal import RaftKeyValue
+internal import RaftKeyValueModel
 internal import RaftTransport
 
 extension RPCStatus {
@@ -43,7 +44,9 @@ extension RPCStatus {
             case .keyAbsent: EtcdError.keyNotFound
             case .duplicateKey: EtcdError.duplicateKey
             case .noSpace: EtcdError.noSpace
-            case nil: RPCStatus(.invalidArgument, reason)
+            case .noCaller: RPCStatus(.unavailable, reason)
+            case nil:
+                AccessDenied(decoding: reason) == nil ? RPCStatus(.invalidArgument, reason) : EtcdError.permissionDenied
             }
     }
 

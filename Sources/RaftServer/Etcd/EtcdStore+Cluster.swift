@@ -46,6 +46,7 @@ extension EtcdStore {
     ) {
         let timeout = caller.timeout ?? Self.longestCall
         node.membership.perform(request, timeout: wait?.rest(of: timeout) ?? timeout) { [self] result in
+            front.audit?.record(.members, by: caller.principal, request.action, failure: result.failure)
             guard case .failure(let error) = result else { return answer(.success(())) }
             if error.code == .notLeader, let leader = error.leader, leader.id != node.withStatus({ $0.id }) {
                 return changeMembers(request, caller, at: leader, answer)
@@ -136,11 +137,15 @@ extension EtcdStore {
     }
 
     func hash(atRevision revision: Int64, for caller: EtcdCaller, answer: @escaping Answer<EtcdHash>) {
-        look(.local, caller, answer) { machine in
-            let newest = machine.revision
-            guard revision <= newest else { throw EtcdError.futureRevision }
+        look(.local, caller, answer) { [self] machine in
+            // It would tell a client when the keys of others are as it has guessed.
+            if caller.principal.role != .admin {
+                try machine.reader().rights(of: caller.principal)?.checkRead(KeyRange())
+            }
+            let newest = self.revision
+            guard revision <= Int64(clamping: machine.current) else { throw EtcdError.futureRevision }
             guard revision <= 0 || revision > Int64(clamping: machine.compacted) else { throw EtcdError.compacted }
-            guard revision <= 0 || revision == newest, let digest = machine.stateDigest else {
+            guard revision <= 0 || revision >= newest, let digest = machine.stateDigest else {
                 throw RPCStatus(
                     .unimplemented,
                     "there is a checksum only of the newest revision; the leader compares the members by itself, and `raft status` shows the result"

@@ -13,15 +13,15 @@ extension EtcdStore {
         let seconds = max(request.seconds, Int64(KeyValueLimits.leaseMilliseconds.lowerBound / 1000))
         let milliseconds = UInt64(seconds) * 1000
         guard request.id != 0 else {
-            return propose(.grant(milliseconds: milliseconds), ClientMethods.grantLease, caller, answer) { output in
-                guard case .granted(let lease) = output else { return nil }
+            return propose(.grant(milliseconds: milliseconds), ClientMethods.grantLease, caller, answer) { applied in
+                guard case .granted(let lease) = applied.output else { return nil }
                 return EtcdLease(id: Int64(bitPattern: lease), seconds: seconds)
             }
         }
         let grant = NestedTransaction(
             then: [.grant(lease: UInt64(bitPattern: request.id), milliseconds: milliseconds)])
-        propose(.transaction(KeyValueTransaction(grant)), ClientMethods.grantLease, caller, answer) { output in
-            guard case .transaction = output else { return nil }
+        propose(.transaction(KeyValueTransaction(grant)), ClientMethods.grantLease, caller, answer) { applied in
+            guard case .transaction = applied.output else { return nil }
             return EtcdLease(id: request.id, seconds: seconds)
         }
     }
@@ -30,9 +30,9 @@ extension EtcdStore {
         let checked: Answer<Int64?> = { result in
             answer(result.flatMap { revision in revision.map { .success($0) } ?? .failure(EtcdError.leaseNotFound) })
         }
-        propose(.revoke(lease: UInt64(bitPattern: id)), ClientMethods.revokeLease, caller, checked) { [self] output in
-            guard case .revoked(let wasThere, _) = output else { return nil }
-            return .some(wasThere ? header.revision : nil)
+        propose(.revoke(lease: UInt64(bitPattern: id)), ClientMethods.revokeLease, caller, checked) { applied in
+            guard case .revoked(let wasThere, _) = applied.output else { return nil }
+            return .some(wasThere ? applied.revision : nil)
         }
     }
 
@@ -47,12 +47,24 @@ extension EtcdStore {
     func leaseTimeToLive(
         _ id: Int64, withKeys: Bool, for caller: EtcdCaller, answer: @escaping Answer<EtcdLeaseTimes?>
     ) {
-        let request = LeaseStatusRequest(lease: UInt64(bitPattern: id), includesKeys: withKeys).encoded()
-        askLeader(ClientMethods.leaseStatus, request, caller, answer) { bytes throws(RPCStatus) in
+        let lease = UInt64(bitPattern: id)
+        // The keys may be too many for a message between members, so this node reads them itself.
+        let addKeys: Answer<EtcdLeaseTimes?> = { [self] result in
+            guard withKeys, case .success(let times?) = result else { return answer(result) }
+            read(.linearizable, caller, answer) { state, size in
+                try state.check(lease: lease, state.rights(of: caller.principal), writes: false)
+                var whole = times
+                whole.keys = try state.keys(ofLease: lease)
+                try size.room.check(whole.keys.reduce(0) { $0 + $1.count })
+                return try state.leaseMilliseconds(lease).map { _ in whole }
+            }
+        }
+        let request = LeaseStatusRequest(lease: lease, includesKeys: false).encoded()
+        askLeader(ClientMethods.leaseStatus, request, caller, addKeys) { bytes throws(RPCStatus) in
             try LeaseStatusResponse(decoding: bytes).status.map { status in
                 EtcdLeaseTimes(
                     remainingSeconds: Int64(clamping: status.leftMilliseconds / 1000),
-                    grantedSeconds: Int64(clamping: status.milliseconds / 1000), keys: status.keys)
+                    grantedSeconds: Int64(clamping: status.milliseconds / 1000), keys: [])
             }
         }
     }
@@ -76,9 +88,12 @@ extension EtcdStore {
     }
 
     func leases(for caller: EtcdCaller, answer: @escaping Answer<[Int64]>) {
-        read(.linearizable, caller, answer) { state, room in
-            let ids = try state.leaseTimes().map { Int64(bitPattern: $0.id) }
-            try room.check(ids.count * 12)
+        read(.linearizable, caller, answer) { state, size in
+            let rights = state.rights(of: caller.principal)
+            let ids = try state.leaseTimes().filter { try state.allows(lease: $0.id, rights, writes: false) }.map {
+                Int64(bitPattern: $0.id)
+            }
+            try size.room.check(ids.count * 12)
             return ids
         }
     }

@@ -24,6 +24,10 @@ final class EtcdStore: EtcdBackend {
     /// The methods for our own clients.
     let table: ServiceTable
     let maximumValueBytes: Int
+    /// The size of the largest answer to a read.
+    private let maximumAnswerBytes: Int
+    /// Nil if there are no backups.
+    let snapshots: SnapshotReads?
     /// Runs work after the current work of the calling thread.
     let eventLoop: any EventLoop
     let callLeader: LeaderCall
@@ -33,49 +37,64 @@ final class EtcdStore: EtcdBackend {
     let lastWatchMessage = Locked<EtcdStoreWatch.Decoded?>(nil)
     private let clusterID: UInt64
     /// The caller of the last write. Writes come in runs, and building its name anew is 6 % of the cost of a put.
-    private let lastWriter = Locked<(principal: Principal, caller: ForwardedCaller)?>(nil)
+    let lastWriter = Locked<(principal: Principal, caller: ForwardedCaller)?>(nil)
 
     /// The timeout of a caller that gives none.
     static let longestCall = Duration.seconds(60)
 
     init(
         node: RaftNode<KeyValueMachine>, _ front: KeyValueFrontend, cluster: String, maximumValueBytes: Int,
+        maximumAnswerBytes: Int = AnswerSize.usualBytes, snapshots: SnapshotReads? = nil,
         on eventLoop: any EventLoop, callLeader: @escaping LeaderCall
     ) {
         self.node = node
         self.front = front
         table = front.table
         self.maximumValueBytes = maximumValueBytes
+        // No message of gRPC has more than 2 GiB.
+        self.maximumAnswerBytes = min(max(maximumAnswerBytes, AnswerSize.usualBytes), 1900 << 20)
+        self.snapshots = snapshots
         self.eventLoop = eventLoop
         self.callLeader = callLeader
         clusterID = EtcdHeader.clusterID(of: cluster)
     }
 
+    /// The revision of the last change that this node has applied.
+    var revision: Int64 { Int64(clamping: front.published.changeRevision) }
+
     var header: EtcdHeader {
-        node.withStatus {
+        let revision = revision
+        return node.withStatus {
             EtcdHeader(
-                clusterID: clusterID, memberID: $0.id.rawValue, revision: Int64(clamping: $0.lastApplied.rawValue),
+                clusterID: clusterID, memberID: $0.id.rawValue, revision: revision,
                 term: $0.currentTerm.rawValue)
         }
     }
 
     var hasLeader: Bool { node.withStatus { $0.leader != nil } }
+    var hasLostLeader: Bool { front.hasLostLeader }
     var isRemoved: Bool { node.withStatus { $0.isRemoved } }
 
     // MARK: Reads
 
     func range(_ request: EtcdRangeRequest, for caller: EtcdCaller, answer: @escaping Answer<EtcdRangeResponse>) {
         let query = KeyQuery(request)
-        read(request.consistency, caller, at: query.revision, answer) { state, room in
-            EtcdRangeResponse(try state.readWhole(query, within: room), of: request)
+        read(request.consistency, caller, at: query.revision, answer) { state, size in
+            try state.rights(of: caller.principal)?.checkRead(query.range)
+            return EtcdRangeResponse(try state.readWhole(query, within: size), of: request, at: state.changeRevision)
         }
     }
 
     func encodedRange(_ request: EtcdRangeRequest, for caller: EtcdCaller, answer: @escaping Answer<[UInt8]>) {
         let revision = request.revision > 0 ? UInt64(request.revision) : nil
-        read(request.consistency, caller, at: revision, answer) { [self] state, room in
-            try state.encodedRange(request, header, within: room)
+        read(request.consistency, caller, at: revision, answer) { [self] state, size in
+            try state.rights(of: caller.principal)?.checkRead(KeyRange(request.keys))
+            return try state.encodedRange(request, header, within: size)
         }
+    }
+
+    func probe(isSerializable: Bool, for caller: EtcdCaller, answer: @escaping Answer<Void>) {
+        look(isSerializable ? .local : .linearizable, caller, answer) { _ = try $0.reader() }
     }
 
     /// Reads what the state machine knows besides its keys and leases, and answers with the result or with the error that
@@ -86,39 +105,43 @@ final class EtcdStore: EtcdBackend {
     ) {
         onMachine(consistency, caller, answer) { [self] machine in
             let result = Result { try body(copy machine) }
-            front.newest.note(machine.lastApplied?.index.rawValue ?? 0)
+            if let denied = result.failure as? AccessDenied { noteRefusal(of: caller.principal, denied.reason) }
             answer(result.mapError { RPCStatus(etcdRead: $0) })
         }
     }
 
-    /// Reads keys or leases, of which there may be many.
+    /// Reads keys or leases, of which there may be many. `body` must check the caller's permissions.
     ///
     /// - Parameter revision: the past revision that `body` reads, if any.
     func read<Value>(
         _ consistency: ReadConsistency, _ caller: EtcdCaller, at revision: UInt64? = nil,
-        _ answer: @escaping Answer<Value>, _ body: @escaping @Sendable (StateReader, AnswerRoom) throws -> Value
+        _ answer: @escaping Answer<Value>, _ body: @escaping @Sendable (StateReader, AnswerSize) throws -> Value
     ) {
         let read = Read(
-            caller: caller, revision: revision, localStore: consistency == .local ? self : nil, completion: answer,
+            caller: caller, revision: revision, limit: maximumAnswerBytes,
+            localStore: consistency == .local ? self : nil, completion: answer,
             body: body)
         onMachine(consistency, caller, answer) { [front] machine in front.reads.run(read, on: machine) }
     }
 
     private struct Read<Value>: ClientRead {
-        static var maximumBytes: Int { StateReader.maximumEtcdBytes }
+        static var maximumBytes: Int { AnswerSize.usualBytes }
 
         let caller: EtcdCaller
         let revision: UInt64?
+        let limit: Int
         /// Set if the read has not asked the leader.
         let localStore: EtcdStore?
         let completion: Answer<Value>
-        let body: @Sendable (StateReader, AnswerRoom) throws -> Value
+        let body: @Sendable (StateReader, AnswerSize) throws -> Value
 
         var principal: Principal { caller.principal }
         var memory: (share: MemoryShare, call: UInt32)? { caller.answerMemory.map { ($0, caller.call) } }
         var timeout: Duration? { caller.timeout }
 
-        func read(_ state: StateReader, within room: AnswerRoom) throws -> Value { try body(state, room) }
+        func read(_ state: StateReader, within room: AnswerRoom) throws -> Value {
+            try body(state, AnswerSize(room: room, limit: limit))
+        }
         func answer(_ value: Value) { completion(.success(value)) }
 
         func fail(_ error: any Error) {
@@ -141,180 +164,6 @@ final class EtcdStore: EtcdBackend {
                 [self] wait in
                 onMachine(consistency, caller, after: wait, answer, body)
             }
-        }
-    }
-
-    // MARK: Writes
-
-    func put(_ request: EtcdPutRequest, for caller: EtcdCaller, answer: @escaping Answer<EtcdPutResponse>) {
-        let isPlain = !request.wantsPrevious && request.lease == 0 && !request.keepsValue && !request.keepsLease
-        if isPlain, KeyValueLimits.refusal(key: request.key) == nil {
-            guard request.value.count <= maximumValueBytes else { return answer(.failure(EtcdError.requestTooLarge)) }
-            return propose(.put(key: request.key, value: request.value), ClientMethods.put, caller, answer) { output in
-                guard case .done(let revision, _) = output else { return nil }
-                return EtcdPutResponse(revision: Int64(clamping: revision))
-            }
-        }
-        transact(EtcdTransaction(success: [.put(request)]), for: caller) { result in
-            answer(
-                result.flatMap { response in
-                    guard case .put(let response)? = response.results.first else { return .failure(.unexpected) }
-                    return .success(response)
-                })
-        }
-    }
-
-    func deleteRange(
-        _ request: EtcdDeleteRequest, for caller: EtcdCaller, answer: @escaping Answer<EtcdDeleteResponse>
-    ) {
-        if case .single(let key) = request.keys, !request.wantsPrevious, KeyValueLimits.refusal(key: key) == nil {
-            let earliest = front.newest.revision(of: node)
-            return propose(.delete(key: key), ClientMethods.delete, caller, answer) { output in
-                switch output {
-                case .done(let revision, _): EtcdDeleteResponse(revision: Int64(clamping: revision), count: 1)
-                case .unchanged: EtcdDeleteResponse(revision: Int64(clamping: earliest), count: 0)
-                default: nil
-                }
-            }
-        }
-        transact(EtcdTransaction(success: [.delete(request)]), for: caller) { result in
-            answer(
-                result.flatMap { response in
-                    guard case .delete(let response)? = response.results.first else { return .failure(.unexpected) }
-                    return .success(response)
-                })
-        }
-    }
-
-    func transact(
-        _ request: EtcdTransaction, for caller: EtcdCaller, answer: @escaping Answer<EtcdTransactionResponse>
-    ) {
-        let transaction = NestedTransaction(request)
-        guard !transaction.isReadOnly else {
-            let consistency: ReadConsistency = request.isSerializable ? .local : .linearizable
-            return read(consistency, caller, at: transaction.earliestRevision, answer) { state, room in
-                EtcdTransactionResponse(try state.readWhole(transaction, within: room), of: request)
-            }
-        }
-        guard request.largestValueBytes <= maximumValueBytes else { return answer(.failure(EtcdError.requestTooLarge)) }
-        let form = TransactionForm(KeyValueTransaction(transaction), after: front.newest.revision(of: node), on: node)
-        if let reason = KeyValueLimits.refusal(form.command) {
-            return answer(.failure(RPCStatus(etcdRefusal: reason)))
-        }
-        propose(.transaction(form.command), ClientMethods.txn, caller, answer) { output in
-            guard case .transaction(let result) = output else { return nil }
-            return form.answer(result).nested.map { EtcdTransactionResponse($0, of: request) }
-        }
-    }
-
-    func compact(_ request: EtcdCompaction, for caller: EtcdCaller, answer: @escaping Answer<Int64>) {
-        // Reads at the given revision stay possible, so its own changes are kept.
-        let through = max(0, request.revision) - 1
-        let check: Answer<Int64> = { [self] result in
-            guard case .success(let revision) = result else { return answer(result) }
-            let command = KeyValueCommand.compact(through: UInt64(through))
-            propose(command, ClientMethods.compact, caller, answer) { output in
-                guard case .compacted = output else { return nil }
-                return revision
-            }
-        }
-        look(.linearizable, caller, check) { machine in
-            let revision = machine.revision
-            guard request.revision <= revision else { throw EtcdError.futureRevision }
-            guard through > Int64(clamping: machine.compacted) else { throw EtcdError.compacted }
-            return revision
-        }
-    }
-
-    func forwardedCaller(_ principal: Principal, _ method: Method) -> ForwardedCaller {
-        lastWriter.withLock { last in
-            if let last, last.principal == principal, last.caller.method == method.name { return last.caller }
-            let caller = ForwardedCaller(identity: principal.uri, method: method.name)
-            last = (principal, caller)
-            return caller
-        }
-    }
-
-    /// - Parameters:
-    ///   - method: the method of our own clients that has the same effect. The leader checks that the caller may call
-    ///     it.
-    ///   - read: returns nil for an output that the command cannot have.
-    func propose<Value>(
-        _ command: KeyValueCommand, _ method: Method, _ caller: EtcdCaller, after wait: LeaderWait? = nil,
-        _ answer: @escaping Answer<Value>, _ read: @escaping @Sendable (KeyValueOutput) -> Value?
-    ) {
-        let whole = caller.timeout ?? Self.longestCall
-        let (timeout, byteCount) = (wait?.rest(of: whole) ?? whole, command.valueBytes)
-        guard byteCount > LargeWrites.smallBytes else {
-            return propose(command, method, caller, after: wait, within: timeout, done: nil, answer, read)
-        }
-        front.largeWrites.add(byteCount: byteCount, of: caller.principal, caller.answerMemory) { [self] waited, done in
-            propose(command, method, caller, after: wait, within: timeout - waited, done: done, answer, read)
-        }
-    }
-
-    private func propose<Value>(
-        _ command: KeyValueCommand, _ method: Method, _ caller: EtcdCaller, after wait: LeaderWait?,
-        within timeout: Duration, done: (@Sendable () -> Void)?, _ answer: @escaping Answer<Value>,
-        _ read: @escaping @Sendable (KeyValueOutput) -> Value?
-    ) {
-        let forwarded = forwardedCaller(caller.principal, method)
-        node.propose(command, forwarding: .toLeader(for: forwarded), within: timeout) { [self] result in
-            done?()
-            switch result {
-            case .failure(let error):
-                fail(
-                    RPCStatus(etcd: error), isLeaderless: error.code == .notLeader, after: wait, caller,
-                    byteCount: command.byteCount, answer
-                ) { [self] wait in
-                    propose(command, method, caller, after: wait, answer, read)
-                }
-            case .success(.refused(let reason)): answer(.failure(RPCStatus(etcdRefusal: reason)))
-            case .success(let output):
-                // The leader answers before this node has applied a forwarded command.
-                if let revision = output.changeRevision { front.newest.note(revision) }
-                answer(read(output).map { .success($0) } ?? .failure(.unexpected))
-            }
-        }
-    }
-}
-
-extension KeyValueCommand {
-    /// The size of the values that it may set.
-    fileprivate var valueBytes: Int {
-        switch self {
-        case .put(_, let value), .compareAndSwap(_, _, let value): value.count
-        case .transaction(let transaction): transaction.asNested.valueBytes
-        default: 0
-        }
-    }
-
-    fileprivate var byteCount: Int {
-        var bytes: [UInt8] = []
-        encode(into: &bytes)
-        return bytes.count
-    }
-}
-
-extension NestedTransaction {
-    fileprivate var valueBytes: Int {
-        [then, otherwise].joined().reduce(0) { sum, step in
-            switch step.kind {
-            case .put(let put): sum + put.key.count + (put.value?.count ?? 0)
-            case .transaction(let inner): sum + inner.valueBytes
-            case .delete, .read, .grant: sum
-            }
-        }
-    }
-}
-
-extension KeyValueOutput {
-    /// The revision of the changes; nil if there are none.
-    fileprivate var changeRevision: UInt64? {
-        switch self {
-        case .done(let revision, _): revision
-        case .transaction(let result): result.nested?.revision ?? result.revision
-        default: nil
         }
     }
 }

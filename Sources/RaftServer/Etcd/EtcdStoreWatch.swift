@@ -63,6 +63,13 @@ final class EtcdStoreWatch: EtcdWatch {
 
     func begin() {
         if request.startRevision > 0 {
+            // The node checks this when it reads, but etcd refuses such a watch before it announces it.
+            do {
+                try store.front.published.policy.rights(of: caller.principal.name)?.checkRead(KeyRange(request.keys))
+            } catch {
+                store.noteRefusal(of: caller.principal, error.reason)
+                return observer.watchEnded(.failed(EtcdError.permissionDenied))
+            }
             state.withLock { state in
                 state.position = ChangePosition(before: UInt64(request.startRevision))
                 state.hasBegun = true
@@ -114,7 +121,8 @@ final class EtcdStoreWatch: EtcdWatch {
     /// Called on the loop of the node's watches, in the middle of their work. So nothing here may call them.
     private func received(_ message: [UInt8]) {
         guard let response = decode(message) else { return }
-        let complete = Self.completeRevision(response.position)
+        // Clients compare it with the revisions in other headers, which do not count entries without a change.
+        let complete = min(Self.completeRevision(response.position), store.revision)
         let isFirst = state.withLock { state in
             state.position = max(state.position ?? response.position, response.position)
             state.deliveredBytes += UInt64(message.count)
@@ -144,7 +152,7 @@ final class EtcdStoreWatch: EtcdWatch {
         if let detail = status?.detail, detail.kind == .compacted {
             return observer.watchEnded(.compacted(first: Int64(clamping: detail.revision) + 1))
         }
-        // A node without a leader ends its watches.
+        // A node that stops, or was removed, ends its watches.
         let reason = status.map { $0.code == .unavailable ? EtcdError.noLeader : RPCStatus(etcd: $0) }
         guard reason == EtcdError.noLeader, !caller.requiresLeader else {
             return observer.watchEnded(.failed(reason ?? EtcdError.stopped))

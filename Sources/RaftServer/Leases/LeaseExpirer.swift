@@ -131,14 +131,19 @@ final class LeaseExpirer: Sendable {
     static let pageCount = 2048
 
     private let node: RaftNode<KeyValueMachine>
+    private let published: PublishedState
     private let rules: Locked<LeaseExpiryRules>
     /// An early entry of the last term in which this node has led.
     private let ownEntry = Locked(LogID.zero)
     private let now: @Sendable () -> Duration
 
     /// - Parameter now: returns the time since a fixed point.
-    init(node: RaftNode<KeyValueMachine>, _ rules: LeaseExpiryRules, now: @escaping @Sendable () -> Duration) {
+    init(
+        node: RaftNode<KeyValueMachine>, _ published: PublishedState, _ rules: LeaseExpiryRules,
+        now: @escaping @Sendable () -> Duration
+    ) {
         self.node = node
+        self.published = published
         self.now = now
         self.rules = Locked(rules)
     }
@@ -184,7 +189,7 @@ final class LeaseExpirer: Sendable {
             }
             // Only in this term: a new leader restarts the time of all leases.
             for id in ending {
-                node.propose(.revoke(lease: id), onlyInTerm: term, within: nil) { _ in }
+                node.proposeOwn(.revoke(lease: id), published, options: ProposalOptions(term: term))
             }
             if continues { checkPage(in: term) }
         }
@@ -192,7 +197,7 @@ final class LeaseExpirer: Sendable {
 
     /// Restarts the time of a lease. The result is the lease's time in milliseconds, or nil if the lease has ended.
     func keepAlive(
-        _ id: UInt64, within timeout: Duration? = nil,
+        _ id: UInt64, for user: String, within timeout: Duration? = nil,
         _ completion: @escaping @Sendable (Result<UInt64?, RaftError>) -> Void
     ) {
         let begun = now()
@@ -202,7 +207,9 @@ final class LeaseExpirer: Sendable {
             }
             logRenewal(of: id, in: term, within: timeout) { completion($0.map { kept.milliseconds }) }
         } _: { machine in
-            try machine.leaseMilliseconds(id)
+            let state = try machine.reader()
+            try state.check(lease: id, state.policy.rights(of: user), writes: true)
+            return try state.leaseMilliseconds(id)
         } _: { rules, milliseconds, term in
             switch rules.keepAlive(id, milliseconds: milliseconds, in: term, now: begun) {
             case .kept: .success(Kept(milliseconds: milliseconds, unloggedTerm: rules.isLogged(id) ? nil : Term(term)))
@@ -225,7 +232,8 @@ final class LeaseExpirer: Sendable {
     ) {
         let version = node.withStatus { $0.configuration?.policy.applicationVersion } ?? 0
         guard version >= KeyValueCommand.versionOfRenewals else { return completion(.success(())) }
-        node.propose(.renewal(of: id), onlyInTerm: term, within: timeout ?? .seconds(5)) { [self] result in
+        let options = ProposalOptions(timeout: timeout ?? .seconds(5), term: term)
+        node.proposeOwn(.renewal(of: id), published, options: options) { [self] result in
             guard case .failure(let error) = result else {
                 rules.withLock { $0.noteLogged(id, in: term.rawValue) }
                 return completion(.success(()))
@@ -238,11 +246,13 @@ final class LeaseExpirer: Sendable {
 
     /// Returns how long a lease lasts, without its keys; nil if it does not exist.
     func status(
-        of id: UInt64, within timeout: Duration? = nil,
+        of id: UInt64, for user: String, within timeout: Duration? = nil,
         _ completion: @escaping @Sendable (Result<LeaseStatus?, RaftError>) -> Void
     ) {
         asLeader(within: timeout, completion) { machine in
-            try machine.leaseMilliseconds(id).map { ($0, machine.renewals.term(of: id).rawValue) }
+            let state = try machine.reader()
+            try state.check(lease: id, state.policy.rights(of: user), writes: false)
+            return try state.leaseMilliseconds(id).map { ($0, machine.renewals.term(of: id).rawValue) }
         } _: { [now] rules, found, term in
             let (milliseconds, renewed) = found
             guard let left = rules.left(id, milliseconds: milliseconds, in: term, now: now(), renewed: renewed) else {

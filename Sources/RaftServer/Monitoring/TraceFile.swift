@@ -12,50 +12,24 @@ final class TraceFile: Sendable {
         var waiting: [RecordedSpan] = []
         var isScheduled = false
     }
-    /// Owned by the thread.
-    private final class Output: @unchecked Sendable {
-        // @unchecked: only the thread of `loop` uses it, apart from `init`, before the thread does.
-        var file: CInt
-        var size = 0
-        var hasFailed = false
-        init(_ file: CInt) { self.file = file }
-    }
 
     /// Further spans are dropped while the disk is slow.
     private static let maximumWaiting = 4096
     private let maximumBytes: Int
-    private let path: String
     private let lines: TraceLines
-    private let logger: Logger
     private let loop: ThreadLoop
-    private let output: Output
+    private let file: LineFile
     private let state = Locked(State())
 
     /// - Throws: ``RaftError/Code/invalidConfiguration`` if the file cannot be written.
     init(
         _ path: String, cluster: String, node: NodeID, maximumBytes: Int = 64 << 20, logger: Logger
     ) throws(RaftError) {
-        let file = try Self.open(path)
-        self.path = path
-        self.logger = logger
+        file = try LineFile(path, of: "traces", logger: logger)
         self.maximumBytes = maximumBytes
         lines = TraceLines(cluster: cluster, node: node)
-        output = Output(file)
-        output.size = Int(lseek(file, 0, SEEK_END))
         loop = ThreadLoop(name: "raft-traces", isBackground: true)
     }
-
-    private static func open(_ path: String) throws(RaftError) -> CInt {
-        let file = Glibc.open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o640)
-        guard file >= 0 else {
-            throw RaftError(
-                .invalidConfiguration, "cannot write traces to \(path): \(String(cString: strerror(errno)))")
-        }
-        return file
-    }
-
-    /// Checks that the file can be written. A start does so before it creates a data directory.
-    static func check(_ path: String) throws(RaftError) { Glibc.close(try open(path)) }
 
     /// Adds a span. Can be called from any thread, and never blocks.
     func add(_ span: RecordedSpan) {
@@ -78,27 +52,8 @@ final class TraceFile: Sendable {
         clock_gettime(CLOCK_REALTIME, &time)
         let wallClock = Duration.seconds(Int64(time.tv_sec)) + .nanoseconds(Int64(time.tv_nsec))
         let bytes = Array(lines.line(spans, clockOffset: wallClock - loop.now).utf8)
-        if output.size > 0, output.size + bytes.count > maximumBytes { begin() }
-        let count = bytes.withUnsafeBytes { Glibc.write(output.file, $0.baseAddress, $0.count) }
-        output.size += max(count, 0)
-        let hasFailed = count < bytes.count
-        if hasFailed, !output.hasFailed {
-            let reason = count < 0 ? String(cString: strerror(errno)) : "the disk is full"
-            logger.warning("cannot write traces to \(path): \(reason); spans are lost until it works again")
-        }
-        output.hasFailed = hasFailed
-    }
-
-    /// Continues in a new file.
-    private func begin() {
-        // The file may have been moved away.
-        if rename(path, path + ".1") == 0 || errno == ENOENT { try? openAgain() }
-    }
-
-    private func openAgain() throws(RaftError) {
-        let file = try Self.open(path)
-        Glibc.close(output.file)
-        (output.file, output.size) = (file, Int(lseek(file, 0, SEEK_END)))
+        if file.byteCount > 0, file.byteCount + bytes.count > maximumBytes { file.rotate() }
+        file.write(bytes)
     }
 
     /// Continues in the file that has the path now, or in a new one.
@@ -106,7 +61,7 @@ final class TraceFile: Sendable {
         loop.post(
             Block { [self] in
                 write()
-                do throws(RaftError) { try openAgain() } catch { logger.warning("\(error.message)") }
+                file.reopen()
             })
     }
 
@@ -116,7 +71,7 @@ final class TraceFile: Sendable {
             loop.post(
                 Block { [self] in
                     write()
-                    Glibc.close(output.file)
+                    file.close()
                     loop.stop()
                     continuation.resume()
                 })

@@ -1,12 +1,14 @@
 internal import Raft
 internal import RaftClient
 internal import RaftKeyValue
+internal import RaftKeyValueModel
 internal import RaftTransport
 
 /// Implements the methods of Protos/admin.proto.
 struct AdminService: Sendable {
     let node: RaftNode<KeyValueMachine>
     let snapshots: SnapshotReads
+    let audit: AuditLog
     let tls: TLSContext
     let certificates: CertificateWatcher
     let activity: @Sendable () -> MemberStatus.Activity?
@@ -44,6 +46,8 @@ struct AdminService: Sendable {
                     request, blocking: change.waiting, forced: change.forced, ifUnchangedSince: change.seen,
                     timeout: call.timeout
                 ) { result in
+                    let action = request.action + (change.forced ? ", by force" : "")
+                    audit.record(.members, by: call.principal, action, failure: result.failure)
                     switch result {
                     case .success: call.respond(ChangeMembershipResponse(hasRecordedPlace: recordsPlace).encoded())
                     case .failure(let error): call.fail(RPCStatus(error))
@@ -73,6 +77,7 @@ struct AdminService: Sendable {
             do throws(RPCStatus) {
                 let request = try ReadSnapshotRequest(decoding: call.request)
                 guard !isWitness else { throw Witness.refusalOfBackup(by: node.status.id) }
+                if request.offset == 0 { audit.record(.backup, by: call.principal, "read snapshot \(request.id)") }
                 snapshots.read(request.id, at: request.offset) { result in
                     switch result {
                     case .success(let piece): call.respond(piece.encoded())
@@ -142,7 +147,30 @@ struct AdminService: Sendable {
                 call.fail(error)
             }
         }
+        offerAccess(&table)
+        table.onRefusal = audit.recordRefusal(of:_:)
         server.serve(.admin, table)
+    }
+
+    private func offerAccess(_ table: inout ServiceTable) {
+        table.register(ClientMethods.readAccess) { call in
+            guard !isWitness else { return call.fail(Witness.refusal(of: node)) }
+            node.look(.linearizable, timeout: call.timeout ?? ClientReads.longestRead) { machine in
+                call.respond(ReadAccessResponse(machine.published.policy.rules).encoded())
+            } failure: {
+                call.fail(RPCStatus($0))
+            }
+        }
+        table.register(ClientMethods.changeAccess) { call in
+            do throws(RPCStatus) {
+                let change = try ChangeAccessRequest(decoding: call.request).change
+                node.changeAccess(change, by: call.principal, options: ProposalOptions(timeout: call.timeout), audit) {
+                    if let error = $0.failure { call.fail(RPCStatus(error)) } else { call.respond([]) }
+                }
+            } catch {
+                call.fail(error)
+            }
+        }
     }
 }
 

@@ -4,20 +4,28 @@ internal import RaftTransport
 ///
 /// Each of the two threads that read counts an answer before it begins the next one. So no memory needs to be reserved
 /// for an answer whose size is not known yet.
-enum AnswerRoom {
+enum AnswerRoom: Equatable {
     case any
     /// The read may try, and must wait if its answer is larger than ``MemoryShare/smallBytes``.
     case small
     case none
+    /// The read has found that its answer is larger than usual, and so many bytes are reserved for it.
+    case reserved(Int)
 
     /// Thrown by a read whose answer does not fit.
-    struct Exceeded: Error {}
+    struct Exceeded: Error {
+        /// What must be reserved for the answer, if that is more than usual.
+        var neededBytes: Int?
+    }
 
     /// - Parameters:
     ///   - memory: nil for a caller without a limit.
     ///   - isAdmitted: whether the read has waited for its turn.
-    init(_ memory: MemoryShare?, isAdmitted: Bool) {
-        if let memory, !isAdmitted, !memory.hasRoom {
+    ///   - neededBytes: what it has asked for.
+    init(_ memory: MemoryShare?, isAdmitted: Bool, neededBytes: Int? = nil) {
+        if let neededBytes {
+            self = .reserved(neededBytes)
+        } else if let memory, !isAdmitted, !memory.hasRoom {
             self = memory.hasRoomForSmall ? .small : .none
         } else {
             self = .any
@@ -25,6 +33,6 @@ enum AnswerRoom {
     }
 
     func check(_ byteCount: @autoclosure () -> Int) throws(Exceeded) {
-        guard self == .any || (self == .small && byteCount() <= MemoryShare.smallBytes) else { throw Exceeded() }
+        guard self != .none, self != .small || byteCount() <= MemoryShare.smallBytes else { throw Exceeded() }
     }
 }

@@ -1,11 +1,12 @@
 internal import Raft
 internal import RaftKeyValue
+internal import RaftKeyValueModel
 internal import RaftTransport
 
 /// A client's read of the key-value state, in either protocol.
 protocol ClientRead: Sendable {
     associatedtype Value
-    /// The size of the largest answer.
+    /// The size of the largest answer, unless the read asks for more.
     static var maximumBytes: Int { get }
 
     var principal: Principal { get }
@@ -44,28 +45,37 @@ final class ClientReads: Sendable {
 
     private let node: RaftNode<KeyValueMachine>
     private let newest: NewestRevision
+    private let audit: AuditLog?
     private let thread: LargeWork
     private let now: @Sendable () -> Duration
     private let long = Locked(LongReads())
 
     /// - Parameter thread: runs the long reads.
     init(
-        node: RaftNode<KeyValueMachine>, _ newest: NewestRevision, on thread: LargeWork,
+        node: RaftNode<KeyValueMachine>, _ newest: NewestRevision, _ audit: AuditLog?, on thread: LargeWork,
         now: @escaping @Sendable () -> Duration
     ) {
         self.node = node
         self.newest = newest
+        self.audit = audit
         self.thread = thread
         self.now = now
     }
 
     /// Runs a read. Call it on the thread that applies commands, once the state is as new as the client asks.
-    func run(_ read: some ClientRead, on machine: borrowing KeyValueMachine, turn: MemoryTurn? = nil) {
+    ///
+    /// - Parameter neededBytes: the memory for which the read has waited, if it is more than usual.
+    func run(
+        _ read: some ClientRead, on machine: borrowing KeyValueMachine, turn: MemoryTurn? = nil, neededBytes: Int? = nil
+    ) {
         defer { turn?.end() }
         do {
             guard !machine.isRebuilding else { throw Self.rebuilding }
             // This is done in parts, so that commands and other reads do not wait for all of it.
             if let revision = read.revision, try !machine.prepare(revision) { return runAgain(read) }
+            guard neededBytes == nil else {
+                return runLong(read, try machine.makeReadView(), isAdmitted: true, neededBytes: neededBytes)
+            }
             let room = AnswerRoom(read.memory?.share, isAdmitted: turn != nil)
             try room.check(0)
             let state = try machine.reader(maximumBytes: Self.shortBytes)
@@ -84,9 +94,9 @@ final class ClientReads: Sendable {
     private static let rebuilding = RaftError(
         .stopped, "this node is rebuilding its state after damage; ask another one")
 
-    private func runAgain(_ read: some ClientRead, turn: MemoryTurn? = nil) {
+    private func runAgain(_ read: some ClientRead, turn: MemoryTurn? = nil, neededBytes: Int? = nil) {
         node.look(.local, timeout: read.timeout ?? Self.longestRead) { [self] machine in
-            run(read, on: machine, turn: turn)
+            run(read, on: machine, turn: turn, neededBytes: neededBytes)
         } failure: { error in
             turn?.end()
             read.fail(error)
@@ -94,10 +104,12 @@ final class ClientReads: Sendable {
     }
 
     private func fail(_ read: some ClientRead, _ error: any Error) {
-        guard error is AnswerRoom.Exceeded, let (share, call) = read.memory else { return read.fail(error) }
+        if let denied = error as? AccessDenied { audit?.recordRefusal(of: read.principal, denied.reason) }
+        guard let exceeded = error as? AnswerRoom.Exceeded else { return read.fail(error) }
+        guard let (share, call) = read.memory else { return runAgain(read, neededBytes: exceeded.neededBytes) }
         share.wait(call: call, timeout: read.timeout) { [self] result in
             switch result {
-            case .success(let turn): runAgain(read, turn: turn)
+            case .success(let turn): runAgain(read, turn: turn, neededBytes: exceeded.neededBytes)
             case .failure(let status): read.fail(status)
             }
         }
@@ -107,21 +119,21 @@ final class ClientReads: Sendable {
 
     /// - Parameter isAdmitted: whether the read has waited for memory. Then the largest answer is reserved for it, so that
     ///   it need not wait again, and others need not wait for it.
-    private func runLong<Read: ClientRead>(_ read: Read, _ view: ReadView, isAdmitted: Bool) {
-        let share = read.memory?.share
-        if isAdmitted { share?.change(by: Read.maximumBytes) }
+    private func runLong<Read: ClientRead>(_ read: Read, _ view: ReadView, isAdmitted: Bool, neededBytes: Int? = nil) {
+        let (share, reservedBytes) = (read.memory?.share, neededBytes ?? Read.maximumBytes)
+        if isAdmitted { share?.change(by: reservedBytes) }
         let deadline = now() + (read.timeout ?? Self.longestRead)
         add(view, for: read.principal, share.map { ObjectIdentifier($0) }) { [self] view in
             let result = Result {
                 guard now() < deadline else { throw Self.late }
-                let room = AnswerRoom(share, isAdmitted: isAdmitted)
+                let room = AnswerRoom(share, isAdmitted: isAdmitted, neededBytes: neededBytes)
                 try room.check(0)
                 return try view.read { state in
                     defer { newest.note(state.current) }
                     return try read.read(state, within: room)
                 }
             }
-            if isAdmitted { share?.change(by: -Read.maximumBytes) }
+            if isAdmitted { share?.change(by: -reservedBytes) }
             switch result {
             case .success(let value): read.answer(value)
             case .failure(is ReadBudget.Exceeded): runAgain(read)

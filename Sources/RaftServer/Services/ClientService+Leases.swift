@@ -1,6 +1,7 @@
 internal import Raft
 internal import RaftClient
 internal import RaftKeyValue
+internal import RaftKeyValueModel
 internal import RaftTransport
 
 extension ClientService {
@@ -33,7 +34,7 @@ extension ClientService {
         table.registerForwardable(ClientMethods.keepLease) { call in
             answering(call) { () throws(RPCStatus) in
                 let request = try LeaseRequest(decoding: call.request)
-                leases.keepAlive(request.lease, within: call.timeout) { result in
+                leases.keepAlive(request.lease, for: call.principal.name, within: call.timeout) { result in
                     switch result {
                     case .failure(let error): fail(call, error, forwards: request.forwards)
                     case .success(let milliseconds):
@@ -48,11 +49,12 @@ extension ClientService {
         table.registerForwardable(ClientMethods.leaseStatus) { call in
             answering(call) { () throws(RPCStatus) in
                 let request = try LeaseStatusRequest(decoding: call.request)
-                leases.status(of: request.lease, within: call.timeout) { result in
+                leases.status(of: request.lease, for: call.principal.name, within: call.timeout) { result in
                     switch result {
                     case .failure(let error): fail(call, error, forwards: request.forwards)
                     case .success(let status?) where request.includesKeys:
                         read(.local, call) { state in
+                            try state.check(lease: status.id, state.rights(of: call.principal), writes: false)
                             var whole = status
                             whole.keys = try state.keys(ofLease: status.id)
                             return LeaseStatusResponse(try state.leaseMilliseconds(status.id).map { _ in whole })
@@ -64,12 +66,18 @@ extension ClientService {
             }
         }
         table.register(ClientMethods.listLeases) { call in
-            read(.linearizable, call) { ListLeasesResponse(leases: try $0.leases()).encoded() }
+            read(.linearizable, call) { state in
+                let rights = state.rights(of: call.principal)
+                return ListLeasesResponse(
+                    leases: try state.leases().filter { try state.allows(lease: $0.id, rights, writes: false) }
+                ).encoded()
+            }
         }
     }
 
     /// Fails a call that only the leader can serve, or forwards it to the leader.
     private func fail(_ call: ServerCall, _ error: RaftError, forwards: Bool) {
+        if error.code == .notAuthorized { audit?.recordRefusal(of: call.principal, error.message) }
         guard error.code == .notLeader, forwards, !call.isForwarded, let forwardToLeader,
             let leader = error.leader ?? node.status.leader, leader.id != node.status.id
         else { return call.fail(RPCStatus(error)) }

@@ -13,6 +13,7 @@ extension ClientService {
             let form = TransactionForm(transaction, after: newest.revision(of: node), on: node)
             guard !transaction.isReadOnly else {
                 return read(.linearizable, call, at: transaction.nested?.earliestRevision) { state in
+                    try state.rights(of: call.principal)?.check(transaction.asNested)
                     switch try state.read(form.command) {
                     case .transaction(let result): return form.answer(result).encoded()
                     case .refused(let reason): throw Self.refusal(reason)
@@ -32,6 +33,16 @@ extension ClientService {
             let request = try CompactRequest(decoding: call.request)
             propose(.compact(through: request.revision), WriteContext(call, request.session, request.forwards)) {
                 output in
+                guard case .compacted(let revision) = output else { return nil }
+                return CompactResponse(revision: revision).encoded()
+            }
+        }
+    }
+
+    func raiseRevision(_ call: ServerCall) {
+        answering(call) { () throws(RPCStatus) in
+            let command = KeyValueCommand(.raiseRevision(try CompactRequest(decoding: call.request).revision))
+            propose(command, WriteContext(call, nil)) { output in
                 guard case .compacted(let revision) = output else { return nil }
                 return CompactResponse(revision: revision).encoded()
             }

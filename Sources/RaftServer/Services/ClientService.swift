@@ -8,6 +8,8 @@ internal import RaftTransport
 /// task.
 struct ClientService: Sendable {
     let node: RaftNode<KeyValueMachine>
+    let published: PublishedState
+    let audit: AuditLog?
     let maximumValueBytes: Int
     /// The maximum number of comparisons in a transaction, and of operations in each of its lists.
     let maximumTransactionCount: Int
@@ -34,11 +36,13 @@ struct ClientService: Sendable {
             if largeWork.isLarge(call.request.count) { largeWork.run { transact(call) } } else { transact(call) }
         }
         table.register(ClientMethods.compact) { compact($0) }
+        table.register(ClientMethods.raiseRevision) { raiseRevision($0) }
         table.register(ClientMethods.awaitCopies) { awaitCopies($0) }
         table.register(ClientMethods.reportWrites) { reportWrites($0) }
         watches.offer(&table)
         offerLeases(&table)
         offerSessions(&table)
+        table.onRefusal = audit?.recordRefusal(of:_:)
         return table
     }
 
@@ -134,20 +138,23 @@ struct ClientService: Sendable {
         var timeout: Duration? { call.timeout ?? (forwarding == .never ? nil : ClientReads.longestRead) }
     }
 
-    /// - Parameter encode: returns the bytes of the answer, or nil for an output that the command cannot have.
+    /// - Parameters:
+    ///   - namesCaller: whether the command must name its caller although this node knows of no permissions.
+    ///   - encode: returns the bytes of the answer, or nil for an output that the command cannot have.
     func propose(
-        _ command: KeyValueCommand, _ context: WriteContext, encode: @escaping @Sendable (KeyValueOutput) -> [UInt8]?
+        _ bare: KeyValueCommand, _ context: WriteContext, namesCaller: Bool = false,
+        encode: @escaping @Sendable (KeyValueOutput) -> [UInt8]?
     ) {
         let call = context.call
+        let isNamed = namesCaller || published.isEnforced
+        let command = isNamed ? bare.by(.user(call.principal.name)) : bare
         let settle = { @Sendable (result: Result<KeyValueOutput, RaftError>) in
             switch result {
             case .failure(let error): call.fail(RPCStatus(error))
-            case .success(.refused(let reason)): call.fail(Self.refusal(reason))
-            case .success(let output):
-                guard let bytes = encode(output) else {
-                    return call.fail(RPCStatus(.internal, "the key-value state answered \(output)"))
-                }
-                call.respond(bytes)
+            // A session would return the same refusal.
+            case .success(let output) where !isNamed && context.session == nil && output.lacksCaller:
+                propose(bare, context, namesCaller: true, encode: encode)
+            case .success(let output): answer(call, output, isNamed: isNamed, encode)
             }
         }
         var options = ProposalOptions(
@@ -167,6 +174,39 @@ struct ClientService: Sendable {
         }
     }
 
+    private func answer(
+        _ call: ServerCall, _ output: KeyValueOutput, isNamed: Bool, _ encode: (KeyValueOutput) -> [UInt8]?
+    ) {
+        // A session returns a stored reply to whoever knows its numbers.
+        let reply = output.reply
+        if let reply, reply.caller != .user(call.principal.name) {
+            return deny(call, AccessDenied(call.principal.name, "use a session of another user"))
+        }
+        guard reply != nil || !isNamed else {
+            let reason =
+                "the session has applied this command before permissions were enabled, and its result is withheld"
+            return call.fail(RPCStatus(RaftError(.replyDropped, reason, outcome: .unknown)))
+        }
+        switch reply?.output ?? output {
+        case .refused(let reason):
+            if let denied = AccessDenied(decoding: reason) {
+                deny(call, denied)
+            } else {
+                call.fail(Self.refusal(reason))
+            }
+        case let output:
+            guard let bytes = encode(output) else {
+                return call.fail(RPCStatus(.internal, "the key-value state answered \(output)"))
+            }
+            call.respond(bytes)
+        }
+    }
+
+    private func deny(_ call: ServerCall, _ denied: AccessDenied) {
+        audit?.recordRefusal(of: call.principal, denied.reason)
+        call.fail(RPCStatus(RaftError(reading: denied)))
+    }
+
     // MARK: Reads
 
     private func get(_ call: ServerCall) {
@@ -174,7 +214,8 @@ struct ClientService: Sendable {
             let request = try GetRequest(decoding: call.request)
             try check(key: request.key)
             read(request.consistency, call) { state in
-                GetResponse(found: try state.get(request.key)).encoded()
+                try state.rights(of: call.principal)?.checkRead(KeyRange(key: request.key))
+                return GetResponse(found: try state.get(request.key)).encoded()
             }
         }
     }
@@ -185,7 +226,9 @@ struct ClientService: Sendable {
             let most = KeyValueLimits.maximumRangeCount
             let limit = request.limit == 0 ? most : min(Int(request.limit), most)
             read(request.consistency, call) { state in
-                try state.range(KeyRange(from: request.from, upTo: request.upTo), limit: limit).encoded()
+                let range = KeyRange(from: request.from, upTo: request.upTo)
+                try state.rights(of: call.principal)?.checkRead(range)
+                return try state.range(range, limit: limit).encoded()
             }
         }
     }
@@ -194,6 +237,7 @@ struct ClientService: Sendable {
         answering(call) { () throws(RPCStatus) in
             let request = try QueryRequest(decoding: call.request)
             read(request.consistency, call, at: request.query.revision) { state in
+                try state.rights(of: call.principal)?.checkRead(request.query.range)
                 // Only the first entries of a result in key order can be continued, so others may be larger.
                 let limit =
                     request.query.isInKeyOrder ? KeyValueLimits.maximumRangeBytes : KeyValueLimits.maximumResultBytes
@@ -202,7 +246,7 @@ struct ClientService: Sendable {
         }
     }
 
-    /// Reads the state, and answers the call with the result of `body`.
+    /// Reads the state, and answers the call with the result of `body`, which must check the caller's permissions.
     ///
     /// - Parameter revision: the past revision that `body` reads, if any.
     func read(
@@ -214,7 +258,7 @@ struct ClientService: Sendable {
             case .linearizable: .linearizable
             case .lease: .lease
             case .noOlderThan(let age): .noOlderThan(age)
-            case .atLeast(let revision): .atLeast(LogIndex(revision))
+            case .atLeast(let revision): .atLeast(LogIndex(revision - min(revision, published.offset)))
             case .local: .local
             }
         let read = Read(call: call, revision: revision, body: body)

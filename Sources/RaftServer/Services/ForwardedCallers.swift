@@ -12,7 +12,9 @@ package struct ForwardedCallers: Sendable {
     /// - Parameter cluster: the name of this cluster. Clients of other clusters are refused.
     package init(cluster: String) {
         self.cluster = cluster
-        methods = Dictionary(ClientMethods.forwarded.map { ($0.name, $0) }) { first, _ in first }
+        methods = Dictionary((ClientMethods.forwarded + [ClientMethods.changeAccess]).map { ($0.name, $0) }) {
+            first, _ in first
+        }
     }
 
     /// Returns the reason to refuse a write, or nil to accept it. The identity is checked as strictly as in a

@@ -1,5 +1,6 @@
 internal import Raft
 internal import RaftKeyValue
+internal import RaftKeyValueModel
 
 /// How much of the history of changes is kept. When one of the limits is exceeded, the oldest changes are soon deleted.
 public struct HistoryLimits: Hashable, Sendable {
@@ -27,18 +28,34 @@ struct HistoryCompactionRules {
         var applied: UInt64
         var compacted: UInt64
         var historyBytes: Int
+        /// The revision of the last sign that a client compacts the history; 0 if there was none.
+        var clientSign: UInt64 = 0
     }
+    /// How long the limits rest after a sign of such a client. Kubernetes compacts every five minutes, others every hour.
+    static let patience = Duration.seconds(2 * 3600)
+
     let limits: HistoryLimits
+    private let clientBytes: Int?
+    private var lastSign: (revision: UInt64, at: Duration)?
     /// The last applied revision at several times, oldest first.
     private var samples: [(at: Duration, revision: UInt64)] = []
     /// The number of samples within the maximum age. Changes are deleted at most one sampling interval too late.
     private static let sampleCount = 32
     private static let leastPart: UInt64 = 8
 
-    init(_ limits: HistoryLimits) { self.limits = limits }
+    /// - Parameter clientBytes: the only limit while a client compacts the history; nil to apply `limits` even then.
+    init(_ limits: HistoryLimits, clientBytes: Int? = nil) {
+        self.limits = limits
+        self.clientBytes = clientBytes
+    }
 
     /// - Returns: the last revision to compact; nil if there is nothing to compact.
     mutating func compaction(_ measurement: Measurement) -> UInt64? {
+        if measurement.clientSign != lastSign?.revision ?? 0 { lastSign = (measurement.clientSign, measurement.now) }
+        var limits = limits
+        if let clientBytes, let lastSign, lastSign.revision > 0, measurement.now - lastSign.at < Self.patience {
+            limits = HistoryLimits(maximumRevisions: 1 << 60, maximumBytes: max(clientBytes, limits.maximumBytes))
+        }
         var target: UInt64 = 0
         if let age = limits.maximumAge {
             if samples.last.map({ measurement.now - $0.at >= age / Self.sampleCount }) ?? true {
@@ -67,27 +84,36 @@ final class HistoryCompactor: Sendable {
     /// The interval between checks. Changes made in between exceed the limit, and enlarge the state's file.
     static let tick = Duration.milliseconds(500)
 
+    /// Kubernetes writes this key one interval before its first compaction.
+    private static let kubernetesKey = Array("compact_rev_key".utf8)
+
     private let node: RaftNode<KeyValueMachine>
+    private let published: PublishedState
     private let rules: Locked<HistoryCompactionRules>
     private let now: @Sendable () -> Duration
 
     /// - Parameter now: returns the time since a fixed point.
-    init(node: RaftNode<KeyValueMachine>, _ limits: HistoryLimits, now: @escaping @Sendable () -> Duration) {
+    init(
+        node: RaftNode<KeyValueMachine>, _ published: PublishedState, _ rules: HistoryCompactionRules,
+        now: @escaping @Sendable () -> Duration
+    ) {
         self.node = node
+        self.published = published
         self.now = now
-        rules = Locked(HistoryCompactionRules(limits))
+        self.rules = Locked(rules)
     }
 
     func check() {
         node.read(.local) { [self] machine in
             let measurement = HistoryCompactionRules.Measurement(
-                now: now(), applied: machine.lastApplied?.index.rawValue ?? 0, compacted: machine.compacted,
-                historyBytes: try machine.historyBytes())
+                now: now(), applied: machine.current, compacted: machine.compacted,
+                historyBytes: try machine.historyBytes(),
+                clientSign: max(try machine.clientCompaction(), try machine.get(Self.kubernetesKey)?.revision ?? 0))
             return rules.withLock { $0.compaction(measurement) }
         } completion: { [self] result in
             guard case .success(.success(let target?)) = result, node.status.role == .leader else { return }
             // The result does not matter: the next check tries again if necessary.
-            try? node.submit(.compact(through: target))
+            node.proposeOwn(.compact(through: target), published)
         }
     }
 }

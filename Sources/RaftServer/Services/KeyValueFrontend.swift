@@ -21,6 +21,10 @@ package final class KeyValueFrontend: Sendable {
         /// The maximum clock drift in parts per million, as in ``Configuration/maximumClockDrift``.
         package var maximumClockDrift: Int
         package var history: HistoryLimits
+        /// The size of the history that is kept for a client that compacts it; nil if ``history`` applies even then.
+        package var clientHistoryBytes: Int?
+        /// The shortest election timeout that an operator has chosen.
+        package var electionTimeout: Duration
         /// A watch gets another message only while at most this many bytes sent to it are unacknowledged.
         package var watchWindowBytes: UInt64 = 128 << 10
         /// The approximate maximum size of one message of a watch.
@@ -32,6 +36,7 @@ package final class KeyValueFrontend: Sendable {
             maximumWatchCount = configuration.maximumWatchCount
             maximumClockDrift = configuration.maximumClockDrift
             history = configuration.history
+            electionTimeout = configuration.hasOwnTiming ? configuration.electionTimeout.lowerBound : .zero
         }
     }
     /// The interval at which ``look()`` must be called.
@@ -44,9 +49,15 @@ package final class KeyValueFrontend: Sendable {
     let watches: WatchHub
     private let history: HistoryCompactor
     private let leases: LeaseExpirer
+    let waits: RevisionWaits
+    private let leaderAbsence = Locked(LeaderAbsence())
+    private let electionTimeout: Duration
+    private let now: @Sendable () -> Duration
 
     /// - Parameters:
-    ///   - passOn: forwards calls that only the leader can serve and that are not commands; nil if that is not
+    ///   - published: that of the node's state machine.
+    ///   - audit: records refusals; nil for no record.
+    ///   - forwardToLeader: forwards calls that only the leader can serve and that are not commands; nil if that is not
     ///     possible.
     ///   - spans: records the traced calls; the same as the node's ``Configuration/tracer``. Nil for no tracing.
     ///   - placement: receives the clients' reports of their writes; nil if they are not used.
@@ -55,31 +66,43 @@ package final class KeyValueFrontend: Sendable {
     ///   - longReads: runs the reads that visit many keys.
     ///   - now: returns the time since a fixed point. Leases are measured with it.
     package init(
-        node: RaftNode<KeyValueMachine>, _ limits: Limits, forwardToLeader: ForwardToLeader? = nil,
+        node: RaftNode<KeyValueMachine>, _ published: PublishedState, _ limits: Limits, audit: AuditLog? = nil,
+        forwardToLeader: ForwardToLeader? = nil,
         spans: SpanRecorder? = nil, placement: LeaderPlacement? = nil, watchLoop: (any EventLoop)? = nil,
         largeWork: LargeWork = LargeWork(), longReads: LargeWork = LargeWork(),
         now: @escaping @Sendable () -> Duration
     ) {
         self.spans = spans
+        self.now = now
+        electionTimeout = limits.electionTimeout
+        waits = RevisionWaits(published, now: now)
         watches = WatchHub(
-            node: node, maximumCount: limits.maximumWatchCount, windowBytes: limits.watchWindowBytes,
+            node: node, published, audit, maximumCount: limits.maximumWatchCount, windowBytes: limits.watchWindowBytes,
             pageBytes: limits.watchPageBytes, on: watchLoop)
         leases = LeaseExpirer(
-            node: node, LeaseExpiryRules(maximumClockDrift: limits.maximumClockDrift), now: now)
-        history = HistoryCompactor(node: node, limits.history, now: now)
-        let newest = NewestRevision()
+            node: node, published, LeaseExpiryRules(maximumClockDrift: limits.maximumClockDrift), now: now)
+        history = HistoryCompactor(
+            node: node, published, HistoryCompactionRules(limits.history, clientBytes: limits.clientHistoryBytes),
+            now: now)
+        let newest = NewestRevision(published)
         let largeWrites = LargeWrites(
             roundTrip: { node.withStatus { $0.peers.lazy.compactMap(\.roundTrip).max() } ?? .zero }, now: now)
         service = ClientService(
-            node: node, maximumValueBytes: limits.maximumValueBytes,
+            node: node, published: published, audit: audit, maximumValueBytes: limits.maximumValueBytes,
             maximumTransactionCount: limits.maximumTransactionCount, watches: watches, leases: leases,
             forwardToLeader: forwardToLeader, placement: placement, largeWork: largeWork,
-            reads: ClientReads(node: node, newest, on: longReads, now: now), largeWrites: largeWrites,
+            reads: ClientReads(node: node, newest, audit, on: longReads, now: now), largeWrites: largeWrites,
             newest: newest)
+        published.observe { [waits, weak watches] hasNewRules in
+            if hasNewRules { watches?.checkPermissions() }
+            waits.release()
+        }
     }
 
-    /// The newest revision that clients of this node have seen.
-    var newest: NewestRevision { service.newest }
+    var published: PublishedState { service.published }
+    var audit: AuditLog? { service.audit }
+    /// Whether the node has been without a leader for longer than an election takes.
+    var hasLostLeader: Bool { leaderAbsence.withLock { $0.isLong } }
     var reads: ClientReads { service.reads }
     var largeWrites: LargeWrites { service.largeWrites }
 
@@ -102,14 +125,27 @@ package final class KeyValueFrontend: Sendable {
     /// Does the periodic work of watches. Call it every ``interval``.
     package func check() { watches.check() }
 
-    /// Compacts the history if necessary. Call it every ``historyInterval``.
-    package func checkHistory() { history.check() }
+    /// Compacts the history if necessary, and ends what has waited for too long. Call it every ``historyInterval``.
+    package func checkHistory() {
+        history.check()
+        waits.expire()
+        let (hasLeader, recorded) = service.node.withStatus {
+            ($0.leader != nil, $0.configuration?.policy.timing?.electionTimeout.lowerBound ?? .zero)
+        }
+        let isCutOff = watches.isCutOff
+        leaderAbsence.withLock {
+            $0.note(hasLeader: hasLeader && !isCutOff, electionTimeout: max(electionTimeout, recorded), at: now())
+        }
+    }
 
     /// Ends expired leases. Call it every ``leaseInterval``.
     package func checkLeases() { leases.check() }
 
-    /// Ends all watches.
-    package func stop() { watches.stop() }
+    /// Ends all watches, and the answers that wait.
+    package func stop() {
+        watches.stop()
+        waits.stop()
+    }
 }
 
 /// Passes the events of the key-value state machine to the node's watches.

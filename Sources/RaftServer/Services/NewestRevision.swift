@@ -8,6 +8,9 @@ internal import Synchronization
 /// revision that the cluster had reached when the request arrived, and never a lower one than an earlier answer.
 final class NewestRevision: Sendable {
     private let shown = Atomic<UInt64>(0)
+    private let published: PublishedState
+
+    init(_ published: PublishedState) { self.published = published }
 
     func note(_ revision: UInt64) {
         // Mostly it is known already, and reading is cheaper than writing.
@@ -15,6 +18,8 @@ final class NewestRevision: Sendable {
     }
 
     func revision(of node: RaftNode<KeyValueMachine>) -> UInt64 {
-        max(shown.load(ordering: .relaxed), node.withStatus { $0.commitIndex.rawValue })
+        // The offset first: a later one would be too high for an earlier index.
+        let offset = published.offset
+        return max(shown.load(ordering: .relaxed), node.withStatus { $0.commitIndex.rawValue } + offset)
     }
 }

@@ -27,13 +27,15 @@ public final class NodeService: Sendable {
     private let ended: EndSignal
     private let periodicTasks: PeriodicTasks
     private let traces: TraceFile?
+    private let audit: AuditLog
     private let damage: DamageResponse
 
     private init(
         node: RaftNode<KeyValueMachine>, listeners: Listeners, directory: DataDirectory, loops: EventLoops,
         preparation: ThreadLoop, certificates: Certificates, ended: EndSignal, periodicTasks: PeriodicTasks,
-        traces: TraceFile?, damage: DamageResponse
+        traces: TraceFile?, audit: AuditLog, damage: DamageResponse
     ) {
+        self.audit = audit
         self.damage = damage
         port = listeners.server.port
         self.traces = traces
@@ -65,6 +67,7 @@ public final class NodeService: Sendable {
             certificate: configuration.certificate, key: configuration.key, ca: configuration.ca,
             crl: configuration.crl, revocation: configuration.revocation)
         files.acceptsTLS12 = configuration.acceptsTLS12
+        files.identities = configuration.identities.map { IdentityFile($0, cluster: configuration.cluster) }
         let tls = try TLSContext(files)
         if files.acceptsTLS12 {
             logger.warning(
@@ -73,7 +76,8 @@ public final class NodeService: Sendable {
         }
         try StartupChecks.identity(tls.principal, configuration)
         let mode = try NodeStart(configuration, settings).directoryMode()
-        if let path = configuration.traces { try TraceFile.check(path) }
+        if let path = configuration.traces { try LineFile.check(path, of: "traces") }
+        if let path = configuration.audit { try LineFile.check(path, of: AuditLog.contents) }
         if let warning = TLSTransport.warning(for: settings) { logger.warning("\(warning)") }
         let limits = ContainerMemory.fit(connectionLimits(configuration.limits, logger), into: ContainerMemory.limit())
 
@@ -156,8 +160,13 @@ public final class NodeService: Sendable {
         let preparation = ThreadLoop(name: "raft-files")
         let certificates = Certificates(tls, logger: logger)
         var traces: TraceFile?
+        var openAudit: AuditLog?
         var backups: RegularBackups?
+        let loop = NIOLoop(eventLoops.node)
         do {
+            let audit = try AuditLog(configuration.audit, node: configuration.id, logger: logger) { loop.now }
+            openAudit = audit
+            server.onRefusal(audit.recordRefusal(ofConnectionFrom:_:))
             if let path = configuration.traces {
                 traces = try TraceFile(path, cluster: configuration.cluster, node: configuration.id, logger: logger)
             }
@@ -183,7 +192,6 @@ public final class NodeService: Sendable {
             }
             if let reason = machine.discardReason { logger.notice("rebuilding the key-value state: \(reason)") }
 
-            let loop = NIOLoop(eventLoops.node)
             let spans = SpanRecorder(
                 seed: generator.next(), sampleInterval: traces == nil ? nil : .seconds(1), now: { loop.now },
                 onEnd: traces?.add)
@@ -202,6 +210,8 @@ public final class NodeService: Sendable {
             }
             let isNew = recovered.last == .zero
             let snapshots = SnapshotDirectory(directory: directory)
+            let snapshotReads = SnapshotReads(snapshots, on: loops.reads)
+            let published = machine.published
             let relay = StateEventRelay()
             machine.observer = { relay.notify($0) }
             let transport = TLSTransport(
@@ -228,8 +238,9 @@ public final class NodeService: Sendable {
             damage.set(node)
             var limits = KeyValueFrontend.Limits(configuration)
             budget.fit(&limits.history)
+            if !configuration.hasOwnHistory { limits.clientHistoryBytes = budget.clientHistoryBytes }
             let front = KeyValueFrontend(
-                node: node, limits, forwardToLeader: forwardToLeader, spans: spans,
+                node: node, published, limits, audit: audit, forwardToLeader: forwardToLeader, spans: spans,
                 placement: placement, watchLoop: eventLoops.watches, largeWork: eventLoops.largeWork,
                 longReads: eventLoops.longReads
             ) {
@@ -243,7 +254,10 @@ public final class NodeService: Sendable {
             } else {
                 let store = EtcdStore(
                     node: node, front, cluster: configuration.cluster,
-                    maximumValueBytes: configuration.maximumValueBytes, on: eventLoops.watches
+                    maximumValueBytes: configuration.maximumValueBytes,
+                    // An answer exists twice while its connection takes it.
+                    maximumAnswerBytes: server.limits.maximumMemoryBytes / 2, snapshots: snapshotReads,
+                    on: eventLoops.watches
                 ) { [weak transport] method, request, caller, leader, completion in
                     guard let transport, let address = leader.address else {
                         return completion(.failure(EtcdError.notLeader))
@@ -261,7 +275,7 @@ public final class NodeService: Sendable {
                 RegularBackups($0, configuration, node, snapshots, transport, turns, loop: loop, logger: logger)
             }
             AdminService(
-                node: node, snapshots: SnapshotReads(snapshots, on: loops.reads), tls: tls,
+                node: node, snapshots: snapshotReads, audit: audit, tls: tls,
                 certificates: certificates.watcher,
                 activity: { [weak server] in server.map { activity.report($0, directory) } },
                 backups: backups?.maker, backupTurns: turns, isWitness: isWitness,
@@ -277,10 +291,12 @@ public final class NodeService: Sendable {
             listeners.health?.open(Readiness(node, isWitness: isWitness).check)
             return NodeService(
                 node: node, listeners: listeners, directory: directory, loops: eventLoops, preparation: preparation,
-                certificates: certificates, ended: ended, periodicTasks: periodicTasks, traces: traces, damage: damage)
+                certificates: certificates, ended: ended, periodicTasks: periodicTasks, traces: traces, audit: audit,
+                damage: damage)
         } catch {
             backups?.stop()
             await traces?.close()
+            await openAudit?.close()
             certificates.stop()
             preparation.stop()
             directory.close()
@@ -299,6 +315,7 @@ public final class NodeService: Sendable {
         directory.close()
         preparation.stop()
         await traces?.close()
+        await audit.close()
         await loops.shutDown()
         return damage.error ?? node.status.stopReason
     }
@@ -314,6 +331,9 @@ public final class NodeService: Sendable {
 
     /// Opens the file for traces again, after another program has moved it.
     public func reopenTraces() { traces?.reopen() }
+
+    /// Opens the audit log again, after another program has moved it.
+    public func reopenAuditLog() { audit.reopen() }
 
     /// Shuts the node down: it transfers its leadership, answers pending calls and syncs its state.
     public func stop() async { await node.stop() }

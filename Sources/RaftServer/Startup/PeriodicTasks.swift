@@ -33,6 +33,7 @@ struct PeriodicTasks: Sendable {
             // At once, because whoever has just started the node wants to know whether the folder is wrong.
             tasks.append(every(maker.interval, atOnce: true) { maker.check() })
         }
+        if let audit = front.audit { tasks.append(every(AuditLog.tick) { audit.check() }) }
         if let placement { tasks.append(every(LeaderPlacement.tick) { placement.check(node, now: loop.now) }) }
         self.tasks = tasks
     }

@@ -26,6 +26,9 @@ public struct ServerConfiguration: Sendable {
     /// The file to which the spans of traced calls are written, one JSON object in each line; nil for none. One call a second
     /// is then traced even if its client does not ask for it.
     public var traces: String?
+    /// The file that records changes of members and permissions, backups and refusals, one JSON object in each line; nil
+    /// for the node's log.
+    public var audit: String?
     /// The path of a Unix socket at which `raft health` can ask whether the node is ready; nil for none.
     public var health: String?
     /// Regular backups; nil for none. A witness makes none, because it has no data.
@@ -42,6 +45,8 @@ public struct ServerConfiguration: Sendable {
     public var crl: String?
     /// What to do with a certificate whose authority has no current revocation list. Has no effect without ``crl``.
     public var revocation = RevocationPolicy.failClosed
+    /// The path of the rules for certificates without a `raft://` URI: see ``IdentityFile``. Nil refuses those.
+    public var identities: String?
     /// Whether TLS 1.2 is accepted: see ``TLSFiles/acceptsTLS12``.
     public var acceptsTLS12 = false
     /// Limits for connections and messages.
@@ -95,8 +100,10 @@ public struct ServerConfiguration: Sendable {
     public var maximumTransactionCount = 128
     /// The maximum number of watches open on this node. Each also counts as a call of its connection.
     public var maximumWatchCount = 20_000
-    /// How much of the history of changes is kept while this node leads.
-    public var history = HistoryLimits()
+    /// How much of the history of changes is kept while this node leads. Unless it is set, more is kept while a client of
+    /// etcd compacts the history itself.
+    public var history = HistoryLimits() { didSet { hasOwnHistory = true } }
+    private(set) var hasOwnHistory = false
     /// The size of the keys and values, in bytes, at which puts and new leases are refused; at least 1 MiB. Nil for an
     /// eighth of the disk. The lowest quota of all members applies.
     public var quota: Int?

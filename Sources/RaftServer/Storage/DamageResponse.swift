@@ -1,6 +1,7 @@
 internal import Logging
 internal import Raft
 internal import RaftKeyValue
+internal import RaftKeyValueModel
 
 /// Stops a node whose key-value state is damaged. A leader hands over first.
 final class DamageResponse: Sendable {
@@ -33,6 +34,10 @@ final class DamageResponse: Sendable {
 extension RaftError {
     /// The error for a client whose read of the state has failed. After damage, it tries another node.
     init(reading error: any Error) {
+        if let denied = error as? AccessDenied {
+            self.init(.notAuthorized, denied.reason)
+            return
+        }
         self = error is DamagedState ? RaftError(.stopped, "\(error)") : RaftError(error, or: .stateMachine)
     }
 }

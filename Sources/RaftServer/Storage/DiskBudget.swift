@@ -19,6 +19,8 @@ struct DiskBudget: Hashable, Sendable {
 
     var segmentBytes: Int { part(8, atMost: 32 << 20) }
     var initialMapBytes: Int { part(8, atMost: 16 << 20) }
+    /// The size of the history that is kept for a client that compacts it.
+    var clientHistoryBytes: Int { part(2, atMost: .max) }
     /// A state that shrinks by this much is worth a snapshot.
     var shrinkageBytes: Int { part(4, atMost: 32 << 20) }
 

@@ -51,7 +51,7 @@ final class StateKeeper: Sendable {
             defer { state.withLock { $0.isBusy = false } }
             do {
                 try machine.maintain()
-                act(on: try machine.usage())
+                act(on: try machine.usage(), machine.published)
             } catch {
                 return report(error)
             }
@@ -78,7 +78,7 @@ final class StateKeeper: Sendable {
         logger.warning("the key-value state could not give space back: \(error)")
     }
 
-    private func act(on usage: StateUsage) {
+    private func act(on usage: StateUsage, _ published: PublishedState) {
         let status = node.status
         let own = defaultQuota().map { chosenQuota ?? $0 }
         let (wasFull, wantsSnapshot) = state.withLock { state in
@@ -95,10 +95,10 @@ final class StateKeeper: Sendable {
         } else if wasFull, !usage.isFull {
             logger.notice("the keys and values are below the quota again")
         }
-        announce(usage, own: own, status)
+        announce(usage, own: own, status, published)
     }
 
-    private func announce(_ usage: StateUsage, own: Int?, _ status: NodeStatus) {
+    private func announce(_ usage: StateUsage, own: Int?, _ status: NodeStatus, _ published: PublishedState) {
         // A state that is behind may lack a quota that the log has.
         guard status.applicationVersion >= KeyValueCommand.versionOfQuotas, status.leader != nil,
             status.lastApplied >= status.configurationID.index, let configuration = status.configuration,
@@ -113,6 +113,8 @@ final class StateKeeper: Sendable {
         guard !wasAnnouncing else { return }
         let options = ProposalOptions(timeout: .seconds(5), forwarding: .toLeader(for: Self.caller))
         // The result does not matter: the next check tries again if necessary.
-        node.propose(.setting(quota), options: options) { [self] _ in state.withLock { $0.isAnnouncing = false } }
+        node.proposeOwn(.setting(quota), published, options: options) { [self] _ in
+            state.withLock { $0.isAnnouncing = false }
+        }
     }
 }

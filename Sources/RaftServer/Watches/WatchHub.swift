@@ -21,58 +21,14 @@ final class WatchHub: Sendable {
     static let tick = Duration.seconds(5)
     /// A watch is ended if data waits for it and it has accepted nothing for this many ticks in a row.
     static let maximumIdleTicks = 6
-    /// All watches are ended if this node has known no leader for this many ticks in a row, or was removed from the
-    /// cluster, so that clients try another node.
+    /// Watches are ended if this node has known no leader for this many ticks in a row, or was removed from the cluster,
+    /// so that clients try another node. Those of etcd's clients stay: their connections decide.
     static let maximumLeaderlessTicks = 2
     /// The most reads of the history that wait for the state machine at a time. Commands wait behind them.
     static let maximumReadCount = 8
     private static let noLeader = RPCStatus(.unavailable, "this node knows no leader; try another node")
 
-    private struct State {
-        /// All watches by their number.
-        private(set) var watchers: [UInt64: Watcher] = [:]
-        /// The numbers of all watches in ascending order, and of some that have ended.
-        private var order: [UInt64] = []
-        /// The lagging watches that wait for their turn to read, and the number of reads in progress.
-        var lagging = Deque<Watcher>()
-        var readCount = 0
-        /// The last pages that were sent. Watches that lag together get the same ones, and share them.
-        var recentPages = Deque<[UInt8]>()
-        /// The watches that wait to be told their position. One read serves all of them.
-        var reporting: [Watcher] = []
-        /// All revisions up to this one are applied, and were sent to the live watches.
-        var through: UInt64 = 0
-        var leaderlessTicks = 0
-        /// Whether this node could not ask the leader in the last check. Only a node without a vote asks.
-        var isCutOff = false
-        var isStopped = false
-        /// The number of watches so far, including ended ones.
-        private var count: UInt64 = 0
-        /// All watches in order of arrival. `order` avoids sorting, since the state is locked meanwhile.
-        var all: [Watcher] { order.compactMap { watchers[$0] } }
-
-        func contains(_ watcher: Watcher) -> Bool { watchers[watcher.number] != nil }
-
-        mutating func nextNumber() -> UInt64 {
-            count += 1
-            return count
-        }
-
-        /// - Parameter watcher: a watch whose number is higher than all others.
-        mutating func add(_ watcher: Watcher) {
-            watchers[watcher.number] = watcher
-            order.append(watcher.number)
-        }
-
-        /// - Returns: false if the watch had already been removed.
-        mutating func remove(_ watcher: Watcher) -> Bool {
-            guard watchers.removeValue(forKey: watcher.number) != nil else { return false }
-            // Clean up rarely, so that each removal costs constant time on average.
-            if order.count > 2 * watchers.count + 16 { order.removeAll { watchers[$0] == nil } }
-            return true
-        }
-    }
-    private let state = Locked(State())
+    private let state = Locked(WatchHubState())
     /// All live watches, and some that have fallen behind. Its lock is taken before that of `state`.
     private let index = Locked(WatchIndex<Watcher>())
     /// Whether there is any watch. Without one, events are dropped at once.
@@ -80,6 +36,8 @@ final class WatchHub: Sendable {
     private let inbox: WatchInbox
     private let waitingForMemory = WatchMemoryQueue()
     private let node: RaftNode<KeyValueMachine>
+    private let published: PublishedState
+    private let audit: AuditLog?
     private let maximumCount: Int
     /// A watch gets another message only while at most this many bytes sent to it are unacknowledged.
     let windowBytes: UInt64
@@ -88,11 +46,14 @@ final class WatchHub: Sendable {
 
     /// - Parameter eventLoop: sends the messages; nil for the thread that applies commands.
     init(
-        node: RaftNode<KeyValueMachine>, maximumCount: Int, windowBytes: UInt64, pageBytes: Int,
+        node: RaftNode<KeyValueMachine>, _ published: PublishedState, _ audit: AuditLog?, maximumCount: Int,
+        windowBytes: UInt64, pageBytes: Int,
         on eventLoop: (any EventLoop)?
     ) {
         inbox = WatchInbox(on: eventLoop)
         self.node = node
+        self.published = published
+        self.audit = audit
         self.maximumCount = maximumCount
         self.windowBytes = windowBytes
         self.pageBytes = pageBytes
@@ -169,6 +130,21 @@ final class WatchHub: Sendable {
         watcher.stream.end(status)
     }
 
+    private func end(_ watcher: Watcher, reading error: any Error) {
+        if let denied = error as? AccessDenied { audit?.recordRefusal(of: watcher.stream.principal, denied.reason) }
+        end(watcher, RPCStatus(RaftError(reading: error)))
+    }
+
+    /// Ends the watches that the permissions no longer allow. Called before the event of the batch that has changed them.
+    func checkPermissions() {
+        inOrder { [self, policy = published.policy] in
+            // A watch that has not read yet is checked when it does, perhaps with newer rules than these.
+            for watcher in state.withLock({ $0.all.filter { $0.work.sentBytes > 0 } }) {
+                do { try watcher.check(policy) } catch { end(watcher, reading: error) }
+            }
+        }
+    }
+
     /// Ends all watches, and refuses new ones.
     func stop() {
         let watchers = state.withLock { state in
@@ -197,7 +173,9 @@ final class WatchHub: Sendable {
 
     private func begin(_ watcher: Watcher, _ request: WatchRequest) throws(RPCStatus) {
         // Otherwise a client near several nodes without a leader would go from one of them to the next for ever.
-        guard state.withLock({ $0.leaderlessTicks }) < Self.maximumLeaderlessTicks else { throw Self.noLeader }
+        guard watcher.observer != nil || state.withLock({ $0.leaderlessTicks }) < Self.maximumLeaderlessTicks else {
+            throw Self.noLeader
+        }
         let isKnown = state.withLock { state in
             guard state.contains(watcher) else { return false }
             watcher.range = request.range
@@ -208,14 +186,21 @@ final class WatchHub: Sendable {
         }
         guard isKnown else { return }
         guard request.position == nil else { return read(watcher) }
-        // Start with new changes only: after everything that any node acknowledged before this request.
-        node.read(.linearizable, timeout: .seconds(5)) { [self] machine in
-            let end = ChangePosition(revision: machine.lastApplied?.index.rawValue ?? 0)
+        // Start with new changes only: after everything that any node acknowledged before this request. Etcd can do without
+        // a leader, and starts with what the node has.
+        start(watcher, watcher.observer != nil && node.withStatus { $0.leader == nil } ? .local : .linearizable)
+    }
+
+    private func start(_ watcher: Watcher, _ consistency: ReadConsistency) {
+        node.read(consistency, timeout: .seconds(5)) { [self] machine in
+            try watcher.check(machine.published.policy)
+            let end = ChangePosition(revision: machine.current)
             inOrder { [self] in
                 makeLive(watcher, applied: end.revision)
                 send(WatchPart().message(end), through: end, to: watcher)
             }
         } completion: { [self] result in
+            if case .failure = result, watcher.observer != nil, consistency != .local { return start(watcher, .local) }
             finish(result, watcher)
         }
     }
@@ -230,7 +215,7 @@ final class WatchHub: Sendable {
         }
         guard isFirst else { return }
         node.read(.local) { [self] machine in
-            let end = ChangePosition(revision: machine.lastApplied?.index.rawValue ?? 0)
+            let end = ChangePosition(revision: machine.current)
             let watchers = takeReporting()
             inOrder { [self] in
                 for watcher in watchers {
@@ -320,10 +305,11 @@ final class WatchHub: Sendable {
             return watcher.work.position
         }
         node.read(.local) { [self] machine in
+            try watcher.check(machine.published.policy)
             let page = try machine.changes(
                 after: position, in: watcher.range, maximumBytes: pageBytes,
                 includesPrevious: watcher.options.includesPrevious)
-            let applied = machine.lastApplied?.index.rawValue ?? 0
+            let applied = machine.current
             inOrder { [self] in
                 // Other pages may have taken the room meanwhile.
                 guard turn != nil || page.changes.isEmpty || !waitsForMemory(watcher) else { return }
@@ -373,8 +359,7 @@ final class WatchHub: Sendable {
         case .success(.success): break
         case .success(.failure(let error as HistoryCompacted)):
             end(watcher, RPCStatus(compacted: error.revision, error.description))
-        case .success(.failure(let error)):
-            end(watcher, RPCStatus(RaftError(reading: error)))
+        case .success(.failure(let error)): end(watcher, reading: error)
         case .failure(let error): end(watcher, RPCStatus(error))
         }
     }
@@ -405,7 +390,9 @@ final class WatchHub: Sendable {
         }
         for share in fanOut.shares {
             let watcher = share.watcher
-            let (work, mayTake) = state.withLock { _ in (watcher.work, watcher.mayTake) }
+            let (work, mayTake, isKnown) = state.withLock { (watcher.work, watcher.mayTake, $0.contains(watcher)) }
+            // It may have ended, and not have left the index yet.
+            guard isKnown else { continue }
             if work.phase == .live, let all = share.places {
                 let places = fanOut.places(all, after: work.position)
                 if places.isEmpty { continue }
@@ -437,6 +424,9 @@ final class WatchHub: Sendable {
 
     // MARK: Periodic work
 
+    /// Whether this node has no vote, and could not ask the leader in the last check.
+    var isCutOff: Bool { state.withLock { $0.isCutOff } }
+
     /// Sends live watches their current position, and ends watches that accept nothing. Ends all watches if there is no
     /// leader. Called every ``tick``.
     func check() { inOrder { [self] in checkInOrder() } }
@@ -449,7 +439,7 @@ final class WatchHub: Sendable {
             state.leaderlessTicks = hasLeader && !state.isCutOff ? 0 : state.leaderlessTicks + 1
             state.recentPages = []
             return state.all.compactMap { watcher in
-                if state.leaderlessTicks >= Self.maximumLeaderlessTicks {
+                if state.leaderlessTicks >= Self.maximumLeaderlessTicks, watcher.observer == nil || status.isRemoved {
                     return (watcher, Self.noLeader)
                 }
                 guard watcher.work.phase == .behind(isRead: false) || watcher.work.phase == .silent else { return nil }
@@ -469,14 +459,19 @@ final class WatchHub: Sendable {
         for (watcher, status) in ending { end(watcher, status) }
         // A voter notices by itself that its leader is silent.
         node.read(status.role == .learner ? .linearizable : .local, timeout: Self.tick) { [self] machine in
-            let end = ChangePosition(revision: machine.lastApplied?.index.rawValue ?? 0)
+            let end = ChangePosition(revision: machine.current)
             inOrder { [self] in
                 let due = state.withLock { state in
                     state.through = max(state.through, end.revision)
-                    return state.all.filter { $0.work.phase == .live && $0.mayTake && $0.work.position < end }
+                    return state.all.filter {
+                        $0.work.phase == .live && $0.mayTake && ($0.work.position < end || $0.wantsProgress)
+                    }
                 }
                 let message = WatchPart().message(end)
-                for watcher in due where watcher.hasRoom { send(message, through: end, to: watcher) }
+                for watcher in due where watcher.hasRoom {
+                    let position = max(end, state.withLock { _ in watcher.work.position })
+                    send(position == end ? message : WatchPart().message(position), through: position, to: watcher)
+                }
             }
         } completion: { [self] result in
             let isCutOff = if case .failure = result { true } else { false }

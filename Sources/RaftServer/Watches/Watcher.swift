@@ -1,6 +1,7 @@
 internal import Raft
 internal import RaftClient
 internal import RaftEtcd
+internal import RaftKeyValue
 internal import RaftKeyValueModel
 internal import RaftTransport
 
@@ -57,6 +58,13 @@ final class Watcher: @unchecked Sendable, RPCStreamHandler {
 
     /// The memory in which the next message must find room; nil if it need not wait.
     var memory: MemoryShare? { observer.map(\.memory) ?? stream.answerMemory }
+
+    /// Whether the watch is told its position at every tick, even if that has not changed.
+    var wantsProgress: Bool { observer?.wantsProgress ?? false }
+
+    func check(_ policy: AccessPolicy) throws(AccessDenied) {
+        try policy.rights(of: stream.principal.name)?.checkRead(range)
+    }
 
     /// Whether the watch gets this change, if it is in its range.
     func wants(_ change: KeyChange) -> Bool {

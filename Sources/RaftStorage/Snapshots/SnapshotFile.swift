@@ -50,13 +50,22 @@ enum SnapshotFile {
         return Format.checksum(bytes, continuing: begun)
     }
 
+    /// `etcdctl snapshot save` writes zeros up to a multiple of 512 bytes and a SHA-256 behind the snapshot.
+    private static func sizeWithoutPadding(of file: any FileHandle) throws(RaftError) -> Int {
+        let size = try file.size()
+        guard size > 512, size % 512 == 32 else { return size }
+        let tail = try file.bytes((size - 544)..<size)
+        guard tail.withUnsafeBytes({ $0.word64(536) }) != trailerMagic else { return size }
+        return size - 32 - tail.prefix(512).reversed().prefix { $0 == 0 }.count
+    }
+
     /// Reads the manifest of a complete file.
     ///
     /// - Parameter isNamed: whether the file must have the name that belongs to its manifest, as in a data directory.
     /// - Throws: `.corrupt` unless everything except the chunks is as it was written.
     static func manifest(in file: any FileHandle, isNamed: Bool) throws(RaftError) -> SnapshotManifest {
         func damaged(_ reason: String) -> RaftError { RaftError(.corrupt, "\(file.path): \(reason)") }
-        let size = try file.size()
+        let size = isNamed ? try file.size() : try sizeWithoutPadding(of: file)
         guard size >= headerSize + trailerSize else { throw damaged("the file has only \(size) bytes") }
         let head = try file.bytes(0..<headerSize)
         let isSnapshot = head.withUnsafeBytes {

@@ -4,7 +4,7 @@ public import Raft
 /// A certificate authority for one or more clusters. Its keys use the curve P-256.
 ///
 /// It serves `raft cert`, `raft dev` and tests. A company's own authority works as well, if its certificates contain
-/// the identity URI.
+/// the identity URI or match a rule of an ``IdentityFile``.
 public final class CertificateAuthority: Sendable {
     let certificate: X509Certificate
     let key: PrivateKey
@@ -68,18 +68,22 @@ public final class CertificateAuthority: Sendable {
     ) throws(RaftError) -> IssuedCertificate {
         guard validity > .zero else { throw RaftError(.transport, "validity \(validity) is not above zero") }
         return try issue(
-            name: "\(principal.role) \(principal.name)", uris: [principal.uri], hosts: hosts,
+            // `etcd grpc-proxy` refuses a client's certificate that has a common name.
+            name: String("\(principal.role) \(principal.name)".prefix(64)),
+            field: principal.role == .peer ? "CN" : "OU", uris: [principal.uri], hosts: hosts,
             usage: principal.role == .peer ? "serverAuth,clientAuth" : "clientAuth",
             notBefore: -CertificateBuilder.leeway, notAfter: validity.components.seconds)
     }
 
     /// Issues any kind of leaf certificate, including invalid ones for tests. Times are in seconds from now.
     package func issue(
-        name: String, uris: [String], hosts: [String] = [], usage: String?, isCA: Bool = false, notBefore: Int64,
+        name: String, field: String = "CN", uris: [String], hosts: [String] = [], usage: String?, isCA: Bool = false,
+        notBefore: Int64,
         notAfter: Int64
     ) throws(RaftError) -> IssuedCertificate {
         let leafKey = try PrivateKey()
-        let builder = try CertificateBuilder(name: name, key: leafKey, notBefore: notBefore, notAfter: notAfter)
+        let builder = try CertificateBuilder(
+            name: name, field: field, key: leafKey, notBefore: notBefore, notAfter: notAfter)
         try builder.add(NID_basic_constraints, isCA ? "critical,CA:TRUE" : "critical,CA:FALSE", issuer: certificate)
         try builder.add(NID_key_usage, "critical,digitalSignature" + (isCA ? ",keyCertSign" : ""), issuer: certificate)
         if let usage { try builder.add(NID_ext_key_usage, usage, issuer: certificate) }

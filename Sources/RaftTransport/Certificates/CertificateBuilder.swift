@@ -11,8 +11,8 @@ struct CertificateBuilder {
 
     private let certificate: X509Certificate
 
-    /// - Parameters: times are in seconds from now.
-    init(name: String, key: PrivateKey, notBefore: Int64, notAfter: Int64) throws(RaftError) {
+    /// - Parameters: times are in seconds from now. `field` is the part of the subject that holds the name.
+    init(name: String, field: String = "CN", key: PrivateKey, notBefore: Int64, notAfter: Int64) throws(RaftError) {
         ERR_clear_error()
         guard let pointer = X509_new() else { throw RaftError(.transport, "out of memory making a certificate") }
         certificate = X509Certificate(owning: pointer)
@@ -32,7 +32,7 @@ struct CertificateBuilder {
             X509_time_adj_ex(X509_getm_notBefore(pointer), 0, Int(notBefore), nil) != nil,
             X509_time_adj_ex(
                 X509_getm_notAfter(pointer), Int32(clamping: notAfter / 86_400), Int(notAfter % 86_400), nil) != nil,
-            X509_NAME_add_entry_by_txt(subject, "CN", Self.utf8Text, common, Int32(common.count), -1, 0)
+            X509_NAME_add_entry_by_txt(subject, field, Self.utf8Text, common, Int32(common.count), -1, 0)
                 == 1,
             X509_set_pubkey(pointer, key.pointer) == 1
         else { throw Self.failure("a certificate") }

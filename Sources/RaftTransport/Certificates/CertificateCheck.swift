@@ -19,6 +19,8 @@ public struct CertificateCheck: Sendable {
     public var roles: Set<Role>
     /// The node that the certificate must belong to; nil for any.
     public var node: NodeID?
+    /// The path of the node's ``IdentityFile``, if it has one.
+    public var identities: String?
 
     public init(
         ca: String, crl: String? = nil, revocation: RevocationPolicy = .failClosed, cluster: String, purpose: Purpose,
@@ -36,7 +38,7 @@ public struct CertificateCheck: Sendable {
     /// Checks the certificate in a PEM file, and the intermediates that follow it.
     ///
     /// - Parameter key: the file with the certificate's key, if that should be checked too.
-    /// - Throws: ``RaftError/Code/transport`` when the CA file or the revocation lists cannot be read.
+    /// - Throws: ``RaftError/Code/transport`` when the CA file, the revocation lists or the rules cannot be read.
     public func findings(_ certificate: String, key: String? = nil) throws(RaftError) -> [Finding] {
         let authorities = try X509Certificate.all(in: SecureFile.read(ca, .authority), path: ca, .authority)
         let lists = try crl.map { path throws(RaftError) in
@@ -74,9 +76,12 @@ public struct CertificateCheck: Sendable {
             note("is not revoked, according to a current list", refusal.flatMap { $0.isOfTime ? nil : $0.text })
         }
         let principal: Principal
+        let rules = try rules(authorities)
         do throws(RaftError) {
-            principal = try leaf.principal()
+            let found = try rules.identify(leaf) { trust.issuers(of: leaf, chain: above) }
+            principal = found.principal
             note("names exactly one identity", nil)
+            if let rule = found.rule, let identities { note("is \(principal) by \(rule) of \(identities)", nil) }
         } catch {
             note("names exactly one identity", error.message)
             return findings
@@ -96,6 +101,22 @@ public struct CertificateCheck: Sendable {
                 principal.node == node ? nil : "it names \(principal); issue one for raft://\(cluster)/peer/\(node)")
         }
         return findings
+    }
+
+    /// Returns the role of the certificate in a PEM file; nil if it has no identity.
+    package func role(of certificate: String) -> Role? {
+        guard let authorities = try? X509Certificate.all(in: SecureFile.read(ca, .authority), path: ca, .authority),
+            let chain = try? X509Certificate.all(
+                in: SecureFile.read(certificate, .certificate), path: certificate, .certificate),
+            let trust = try? TrustStore(authorities, lists: nil, revocation)
+        else { return nil }
+        return try? rules(authorities).identify(chain[0]) {
+            trust.issuers(of: chain[0], chain: Array(chain.dropFirst()))
+        }.principal.role
+    }
+
+    private func rules(_ authorities: [X509Certificate]) throws(RaftError) -> Identities {
+        try Identities(identities.map { IdentityFile($0, cluster: cluster) }, trusted: authorities, isStrict: true)
     }
 
     private static func problem(of key: String, _ leaf: X509Certificate) -> String? {

@@ -4,7 +4,7 @@ internal import Raft
 /// Reads and writes files with certificates and keys.
 enum SecureFile {
     enum Kind: String {
-        case certificate, key
+        case certificate, key, identities
         case authority = "CA"
         case list = "revocation list"
     }
@@ -22,7 +22,7 @@ enum SecureFile {
         let file = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
         guard file >= 0 else {
             let error = errno
-            guard error != ENOENT else {
+            guard error != ENOENT || kind == .identities else {
                 throw refuse("does not exist; correct the path, or create the file with `raft cert` for a new cluster")
             }
             throw refuse("cannot be opened: \(String(cString: strerror(error)))")

@@ -2,11 +2,11 @@ internal import COpenSSL
 internal import Glibc
 
 /// Times as used for certificates: seconds since 1970-01-01 UTC.
-enum UTC {
-    static var now: Int64 { Int64(time(nil)) }
+package enum UTC {
+    package static var now: Int64 { Int64(time(nil)) }
 
     /// Formats a time as ISO 8601, such as `2026-11-29T22:30:00Z`.
-    static func text(_ seconds: Int64) -> String {
+    package static func text(_ seconds: Int64) -> String {
         var moment = time_t(seconds)
         var parts = tm()
         guard gmtime_r(&moment, &parts) != nil else { return "\(seconds) s after 1970" }

@@ -115,15 +115,48 @@ final class X509Certificate: @unchecked Sendable {
             )
         }
         let principal = try Principal(uri: uris[0])
-        // Stricter than OpenSSL's own check: a certificate that claims to be an authority, although its key usage
-        // forbids signing others, is not accepted as a leaf either.
-        guard X509_check_ca(pointer) == 0, X509_get_extension_flags(pointer) & UInt32(EXFLAG_CA) == 0 else {
-            throw RaftError(.transport, "certificate \(subject) is an authority's, which cannot be used as an identity")
-        }
+        try checkIsNoAuthority()
         guard X509_get_extended_key_usage(pointer) != UInt32.max else {
             throw RaftError(.transport, "certificate \(subject) has no extended key usage (clientAuth, serverAuth)")
         }
         return principal
+    }
+
+    /// Stricter than OpenSSL's own check: a certificate that claims to be an authority, although its key usage forbids
+    /// signing others, is not accepted as a leaf either.
+    func checkIsNoAuthority() throws(RaftError) {
+        guard X509_check_ca(pointer) == 0, X509_get_extension_flags(pointer) & UInt32(EXFLAG_CA) == 0 else {
+            throw RaftError(.transport, "certificate \(subject) is an authority's, which cannot be used as an identity")
+        }
+    }
+
+    /// Nil unless the subject has exactly one.
+    var commonName: String? {
+        let name = X509_get_subject_name(pointer)
+        let place = X509_NAME_get_index_by_NID(name, NID_commonName, -1)
+        guard place >= 0, X509_NAME_get_index_by_NID(name, NID_commonName, place) < 0 else { return nil }
+        var text: UnsafeMutablePointer<UInt8>?
+        let count = ASN1_STRING_to_UTF8(&text, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(name, place)))
+        defer { CRYPTO_free(text, nil, 0) }
+        return count < 0 ? nil : String(validating: UnsafeBufferPointer(start: text, count: Int(count)), as: UTF8.self)
+    }
+
+    /// An authority stays the same when its certificate is renewed.
+    func hasSameKey(as other: X509Certificate) -> Bool {
+        guard let key = X509_get0_pubkey(pointer), let otherKey = X509_get0_pubkey(other.pointer) else { return false }
+        defer { ERR_clear_error() }
+        return EVP_PKEY_eq(key, otherKey) == 1
+    }
+
+    /// Takes a reference to each certificate of a stack.
+    static func all(in stack: OpaquePointer?) -> [X509Certificate] {
+        guard let stack else { return [] }
+        return (0..<max(0, OPENSSL_sk_num(stack))).compactMap { position in
+            guard let pointer = OPENSSL_sk_value(stack, position).map({ OpaquePointer($0) }),
+                X509_up_ref(pointer) == 1
+            else { return nil }
+            return X509Certificate(owning: pointer)
+        }
     }
 
     var subject: String { Self.line(X509_get_subject_name(pointer)) }

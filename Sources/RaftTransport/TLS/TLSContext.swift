@@ -76,7 +76,7 @@ public final class TLSContext: Sendable {
                     $0.reloadCount += 1
                     $0.lastFailure = nil
                 }
-                return .success(live.drop { material.trust.expulsion(of: $0) })
+                return .success(live.drop { material.expulsion(of: $0) })
             } catch {
                 state.withLock {
                     $0.failureCount += 1

@@ -25,6 +25,8 @@ public struct TLSFiles: Hashable, Sendable {
     /// handshake can read the client's certificate. Connections between members, and outgoing connections, always use
     /// TLS 1.3.
     public var acceptsTLS12 = false
+    /// The rules for certificates that have no `raft://` URI; nil refuses those.
+    public var identities: IdentityFile?
 
     public init(
         certificate: String, key: String, ca: String, crl: String? = nil, revocation: RevocationPolicy = .failClosed
@@ -36,5 +38,5 @@ public struct TLSFiles: Hashable, Sendable {
         self.revocation = revocation
     }
 
-    var all: [String] { [certificate, key, ca] + (crl.map { [$0] } ?? []) }
+    var all: [String] { [certificate, key, ca, crl, identities?.path].compactMap { $0 } }
 }

@@ -10,6 +10,7 @@ final class TLSMaterial: @unchecked Sendable {
     let principal: Principal
     let certificate: CertificateInfo
     let trust: TrustStore
+    let identities: Identities
     let acceptsTLS12: Bool
     /// The state of the files before they were read.
     let stamps: [FileStamp?]
@@ -35,8 +36,13 @@ final class TLSMaterial: @unchecked Sendable {
             )
         }
         try Self.checkTime(leaf, files.certificate)
+        let identities = try Identities(files.identities, trusted: authorities, isStrict: old == nil)
+        let withoutLists = try TrustStore(authorities, lists: nil, files.revocation)
+        self.identities = identities
         do throws(RaftError) {
-            principal = try leaf.principal()
+            principal = try identities.identify(leaf) {
+                withoutLists.issuers(of: leaf, chain: Array(chain.dropFirst()))
+            }.principal
         } catch {
             throw RaftError(.transport, "certificate file \(files.certificate): \(error.message)")
         }
@@ -77,6 +83,21 @@ final class TLSMaterial: @unchecked Sendable {
     deinit {
         SSL_CTX_free(serverContext)
         SSL_CTX_free(clientContext)
+    }
+
+    /// Returns the reason to close an open connection; nil if it may stay open.
+    func expulsion(of connection: LiveConnection) -> Expulsion? {
+        if let refusal = trust.refusal(of: connection.leaf, chain: connection.chain, as: connection.side) {
+            return Expulsion(reason: refusal.text, isSudden: refusal.isRevoked)
+        }
+        do throws(RaftError) {
+            let (now, _) = try identities.identify(connection.leaf) {
+                trust.issuers(of: connection.leaf, chain: connection.chain)
+            }
+            return now == connection.principal ? nil : Expulsion(reason: "its identity is now \(now)", isSudden: true)
+        } catch {
+            return Expulsion(reason: error.message, isSudden: true)
+        }
     }
 
     private static func checkTime(_ leaf: X509Certificate, _ file: String) throws(RaftError) {

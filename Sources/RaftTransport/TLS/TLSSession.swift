@@ -209,13 +209,15 @@ final class TLSSession: @unchecked Sendable {
         guard let principal, let peer = SSL_get1_peer_certificate(ssl) else { return .refused("no identity") }
         let leaf = X509Certificate(owning: peer)
         let connection = LiveConnection(
-            principal, leaf: leaf, chain: Self.all(SSL_get_peer_cert_chain(ssl)), as: isServer ? .client : .server,
-            validUntil: Self.all(SSL_get0_verified_chain(ssl)).map(\.notAfter).min() ?? leaf.notAfter, drop: drop)
+            principal, leaf: leaf, chain: X509Certificate.all(in: SSL_get_peer_cert_chain(ssl)),
+            as: isServer ? .client : .server,
+            validUntil: X509Certificate.all(in: SSL_get0_verified_chain(ssl)).map(\.notAfter).min() ?? leaf.notAfter,
+            drop: drop)
         context.live.add(connection)
         // Register the connection before checking it, so that a reload between the two steps checks it as well.
         let newest = context.current
         if newest !== material,
-            let expulsion = newest.trust.expulsion(of: connection)
+            let expulsion = newest.expulsion(of: connection)
         {
             context.live.remove(connection)
             return .refused(expulsion.reason)
@@ -226,16 +228,6 @@ final class TLSSession: @unchecked Sendable {
     enum Enrolment {
         case standing(() -> Void)
         case refused(String)
-    }
-
-    private static func all(_ stack: OpaquePointer?) -> [X509Certificate] {
-        guard let stack else { return [] }
-        return (0..<max(0, OPENSSL_sk_num(stack))).compactMap { position in
-            guard let pointer = OPENSSL_sk_value(stack, position).map({ OpaquePointer($0) }),
-                X509_up_ref(pointer) == 1
-            else { return nil }
-            return X509Certificate(owning: pointer)
-        }
     }
 
     private func explain() -> TLSRefusal {
@@ -310,7 +302,7 @@ final class TLSSession: @unchecked Sendable {
             return 0
         }
         guard depth == 0 else { return 1 }
-        if let refusal = session.judge(certificate) {
+        if let refusal = session.judge(certificate, X509_STORE_CTX_get0_chain(context)) {
             session.refusal = refusal
             X509_STORE_CTX_set_error(context, X509_V_ERR_APPLICATION_VERIFICATION)
             return 0
@@ -318,7 +310,8 @@ final class TLSSession: @unchecked Sendable {
         return 1
     }
 
-    private func judge(_ certificate: X509Certificate) -> TLSRefusal? {
+    /// - Parameter chain: the verified chain, which begins with the certificate.
+    private func judge(_ certificate: X509Certificate, _ chain: OpaquePointer?) -> TLSRefusal? {
         if isServer, applicationProtocol == nil, let implied = policy.defaultProtocol() {
             // OpenSSL calls `selectProtocol` only if the client offers protocols.
             applicationProtocol = implied
@@ -328,7 +321,9 @@ final class TLSSession: @unchecked Sendable {
             return TLSRefusal(.protocol, "the client named no protocol (ALPN)")
         }
         do throws(RaftError) {
-            let principal = try certificate.principal()
+            let principal = try material.identities.identify(certificate) {
+                Array(X509Certificate.all(in: chain).dropFirst())
+            }.principal
             if let refusal = policy.judge(principal, applicationProtocol) { return refusal }
             self.principal = principal
             return nil

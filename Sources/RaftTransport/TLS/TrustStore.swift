@@ -80,13 +80,24 @@ final class TrustStore: @unchecked Sendable {
     func refusal(
         of leaf: X509Certificate, chain: [X509Certificate], as side: Side?, ignoresTime: Bool = false
     ) -> Refusal? {
+        verify(leaf, chain: chain, as: side, ignoresTime: ignoresTime).refusal
+    }
+
+    /// Returns the certificates above one, up to its authority; none if it is refused.
+    func issuers(of leaf: X509Certificate, chain: [X509Certificate]) -> [X509Certificate] {
+        verify(leaf, chain: chain, as: nil, ignoresTime: true).issuers
+    }
+
+    private func verify(
+        _ leaf: X509Certificate, chain: [X509Certificate], as side: Side?, ignoresTime: Bool
+    ) -> (refusal: Refusal?, issuers: [X509Certificate]) {
         let untrusted = OPENSSL_sk_new_null()
         defer { OPENSSL_sk_free(untrusted) }
         for certificate in chain { OPENSSL_sk_push(untrusted, UnsafeRawPointer(certificate.pointer)) }
         let context = X509_STORE_CTX_new()
         defer { X509_STORE_CTX_free(context) }
         guard X509_STORE_CTX_init(context, store, leaf.pointer, untrusted) == 1 else {
-            return Refusal(code: X509_V_ERR_OUT_OF_MEM, text: "out of memory")
+            return (Refusal(code: X509_V_ERR_OUT_OF_MEM, text: "out of memory"), [])
         }
         if let side { X509_STORE_CTX_set_default(context, side.name) }
         configure(X509_STORE_CTX_get0_param(context))
@@ -103,19 +114,14 @@ final class TrustStore: @unchecked Sendable {
         ERR_clear_error()
         defer { ERR_clear_error() }
         return withExtendedLifetime(chain) {
-            if X509_verify_cert(context) == 1 { return nil }
+            if X509_verify_cert(context) == 1 {
+                return (nil, Array(X509Certificate.all(in: X509_STORE_CTX_get0_chain(context)).dropFirst()))
+            }
             var culprit = leaf
             if let current = X509_STORE_CTX_get_current_cert(context), X509_up_ref(current) == 1 {
                 culprit = X509Certificate(owning: current)
             }
-            return Self.explain(X509_STORE_CTX_get_error(context), culprit)
-        }
-    }
-
-    /// Returns the reason to close an open connection; nil if it may stay open.
-    func expulsion(of connection: LiveConnection) -> Expulsion? {
-        refusal(of: connection.leaf, chain: connection.chain, as: connection.side).map {
-            Expulsion(reason: $0.text, isSudden: $0.isRevoked)
+            return (Self.explain(X509_STORE_CTX_get_error(context), culprit), [])
         }
     }
 

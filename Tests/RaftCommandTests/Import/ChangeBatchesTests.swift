@@ -58,8 +58,8 @@ struct ChangeBatchesTests {
     @Test("A key or value above the cluster's limits is found, with its size")
     func limits() {
         var limits = ImportLimits()
-        #expect(limits.problem(EtcdKeyValue(key: [UInt8](repeating: 1, count: 1000))) == nil)
-        #expect(limits.problem(EtcdKeyValue(key: [UInt8](repeating: 1, count: 1001)))?.contains("1001") == true)
+        #expect(limits.problem(EtcdKeyValue(key: [UInt8](repeating: 1, count: 8192))) == nil)
+        #expect(limits.problem(EtcdKeyValue(key: [UInt8](repeating: 1, count: 8193)))?.contains("8193") == true)
         let entry = EtcdKeyValue(key: [1], value: [UInt8](repeating: 0, count: 1_572_865))
         #expect(limits.problem(entry)?.contains("1572865") == true)
         limits.maximumValueBytes = 2 << 20

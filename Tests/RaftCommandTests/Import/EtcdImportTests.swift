@@ -17,6 +17,9 @@ private final class MemoryTarget: ImportTarget {
         /// The keys that each transaction has changed.
         var transactions: [Set<String>] = []
         var keptAlive: Set<UInt64> = []
+        var revision: UInt64 = 1
+        /// The number of transactions before each raise of the revision.
+        var raises: [Int] = []
     }
     let state = Locked(State())
 
@@ -35,7 +38,15 @@ private final class MemoryTarget: ImportTarget {
                 .sorted { $0.key.lexicographicallyPrecedes($1.key) }
             let limit = query.limit.map { Int($0) } ?? 7
             return KeyQueryResult(
-                entries: Array(all.prefix(limit)), hasMore: all.count > limit, count: UInt64(all.count), revision: 1)
+                entries: Array(all.prefix(limit)), hasMore: all.count > limit, count: UInt64(all.count),
+                revision: state.revision)
+        }
+    }
+
+    func raiseRevision(to revision: UInt64) async throws(RaftClientError) {
+        state.withLock { state in
+            state.revision = revision
+            state.raises.append(state.transactions.count)
         }
     }
 
@@ -134,6 +145,7 @@ struct EtcdImportTests {
             #expect(lab.target.keys == ["a": "1", "b": "2", "c": "3"])
             let lease = lab.target.state.withLock { ($0.leases, $0.entries[Array("c".utf8)]?.lease) }
             #expect(lease.0 == [7: 60_000] && lease.1 == 7)
+            #expect(lab.target.state.withLock { $0.revision > 1 << 40 && $0.raises == [0] })
 
             lab.etcd.commit(["b": nil, "d": "4"])
             try await lab.until { lab.target.keys["d"] != nil }
@@ -241,10 +253,10 @@ struct EtcdImportTests {
             let failure = await #expect(throws: Failure.self) {
                 async let summary = job.run()
                 try await lab.untilReported("every change of etcd is copied")
-                lab.etcd.commit([String(repeating: "k", count: 1001): "1"])
+                lab.etcd.commit([String(repeating: "k", count: 8193): "1"])
                 _ = try await summary
             }
-            #expect(failure?.message.contains("the key has 1001 bytes") == true)
+            #expect(failure?.message.contains("the key has 8193 bytes") == true)
         }
     }
 
@@ -301,11 +313,11 @@ struct EtcdImportTests {
     @Test("A survey counts the keys, names those that are too large, and writes nothing")
     func survey() async throws {
         try await withLab { lab in
-            lab.etcd.commit(["a": "1", String(repeating: "k", count: 1001): "2"])
+            lab.etcd.commit(["a": "1", String(repeating: "k", count: 8193): "2"])
             lab.etcd.commit(["c": "3"], lease: 7)
             let survey = try await lab.job().survey()
             #expect(survey.keyCount == 3 && survey.leaseCount == 1 && survey.revision == 3)
-            #expect(survey.problemCount == 1 && survey.text.contains("the key has 1001 bytes, the limit is 1000"))
+            #expect(survey.problemCount == 1 && survey.text.contains("the key has 8193 bytes, the limit is 8192"))
             #expect(survey.text.contains("  \(String(repeating: "k", count: 100))…: "), "\(survey.text)")
             #expect(lab.target.keys.isEmpty)
             let failure = await #expect(throws: Failure.self) { try await lab.job().run() }

@@ -89,7 +89,7 @@ struct HTTP2CodecTests {
             ("no more room", Lab.frame(8, 0, 0, Lab.number(0)), .protocolError),
             ("room for a later stream", Lab.frame(8, 0, 9, Lab.number(1)), .protocolError),
             ("padding larger than the frame", open + Lab.frame(0, 8, 1, [5, 1]), .protocolError),
-            ("empty frames", open + Lab.frame(0, 0, 1) + Lab.frame(0, 0, 1), .enhanceYourCalm),
+            ("empty frames", open + (0...1000).flatMap { _ in Lab.frame(0, 0, 1) }, .enhanceYourCalm),
             (
                 "fields without an end",
                 Lab.frame(1, 0, 1, [0x83]) + (0..<6).flatMap { _ in Lab.frame(9, 0, 1, [0x83]) }, .enhanceYourCalm

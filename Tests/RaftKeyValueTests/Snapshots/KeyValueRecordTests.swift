@@ -53,7 +53,7 @@ struct KeyValueRecordTests {
                 }
             }
         }
-        for kind in [0, 8, 255] as [UInt8] {
+        for kind in [0, 9, 255] as [UInt8] {
             let error = #expect(throws: RaftError.self) { try KeyValueOutput(decoding: [kind, 1]) }
             #expect(error?.message == "2 bytes are not a key-value output that this version knows")
         }

@@ -1,3 +1,4 @@
+import CLMDB
 import Raft
 import TestSupport
 import Testing
@@ -19,8 +20,11 @@ struct LongKeyTests {
             [UInt8](repeating: 5, count: 511), [UInt8](repeating: 5, count: 510) + [6],
             [UInt8](repeating: 5, count: 503),
             [4], [5], [6],
+            // At the ends of the second and third parts, and near the limit.
+            [UInt8](repeating: 5, count: 1013), [UInt8](repeating: 5, count: 1014), [UInt8](repeating: 5, count: 1516),
+            [UInt8](repeating: 5, count: 1013) + [6], [UInt8](repeating: 5, count: 8189),
         ]
-        return starts[Int.random(in: 0..<6, using: &random)]
+        return starts[Int.random(in: starts.indices, using: &random)]
             + (0..<Int.random(in: 0..<4, using: &random)).map { _ in UInt8.random(in: 0...2, using: &random) }
     }
 
@@ -29,7 +33,7 @@ struct LongKeyTests {
         var random = SeededGenerator(seed: 3)
         var machine = try KeyValueMachine(in: directory, indexRunCount: 20)
         var states: [[[UInt8]: UInt64]] = [[:]]
-        for revision in 1...400 as ClosedRange<UInt64> {
+        for revision in 1...800 as ClosedRange<UInt64> {
             let key = key(&random)
             var keys = states[states.count - 1]
             if Int.random(in: 0..<3, using: &random) == 0 {
@@ -59,12 +63,19 @@ struct LongKeyTests {
             }
             try machine.verify()
         }
+        try machine.run(from: 801, [nested(.delete(KeyRange()))])
+        let transaction = try machine.reader().transaction
+        for database in [
+            transaction.databases.longPrefixes, transaction.databases.longLinks, transaction.databases.longNames,
+        ] {
+            #expect(try transaction.table(database).statistics().ms_entries == 0)
+        }
     }
 
     @Test("They belong to leases, and are deleted with them in order")
     func leases() throws {
         let machine = try KeyValueMachine(in: directory)
-        let long = [UInt8](repeating: 5, count: 1000)
+        let long = [UInt8](repeating: 5, count: 4096)
         try machine.run(
             from: 1,
             [
@@ -80,17 +91,19 @@ struct LongKeyTests {
         #expect(try machine.dump().map(\.key.count) == [600])
     }
 
-    @Test("Only nested transactions can have them, up to 1000 bytes")
+    @Test("Only nested transactions can have them, up to 8192 bytes")
     func limit() throws {
         let machine = try KeyValueMachine(in: directory)
-        let long = [UInt8](repeating: 5, count: 1001)
+        let long = [UInt8](repeating: 5, count: 8193)
         let outputs = try machine.run(
             from: 1, [.put(key: long.dropLast(), value: []), nested(.put(long, [])), nested(.put(long.dropLast(), []))])
-        #expect(outputs[0] == .refused("the key has 1000 bytes, the limit is 511; shorten it, or store a hash of it"))
+        #expect(outputs[0] == .refused("the key has 8192 bytes, the limit is 511; shorten it, or store a hash of it"))
         #expect(
             outputs[1]
-                == .refused("in a put: the key has 1001 bytes, the limit is 1000; shorten it, or store a hash of it"))
-        #expect(try machine.dump().map(\.key.count) == [1000])
+                == .refused("in a put: the key has 8193 bytes, the limit is 8192; shorten it, or store a hash of it"))
+        #expect(try machine.dump().map(\.key.count) == [8192])
         #expect(try machine.get(long.dropLast())?.revision == 3)
+        // Release 0.2.0 would refuse them, and its state would differ.
+        #expect([1000, 1001].map { nested(.put(Array(long.prefix($0)), [])).requiredVersion } == [1, 3])
     }
 }

@@ -29,6 +29,7 @@ struct EtcdLab {
         let relay = StateEventRelay()
         let machine = try KeyValueMachine(directory: directory.file("state"))
         machine.observer = { relay.notify($0) }
+        let published = machine.published
         var configuration = Configuration(id: id)
         configuration.applicationVersion = KeyValueCommand.newestVersion
         node = try RaftNode(
@@ -41,7 +42,9 @@ struct EtcdLab {
         let limits = KeyValueFrontend.Limits(
             ServerConfiguration(id: 1, cluster: "c", listen: "", data: "", certificate: "", key: "", ca: ""))
         let watchLoop = MultiThreadedEventLoopGroup.singleton.next()
-        front = KeyValueFrontend(node: node, limits, watchLoop: watchLoop, longReads: longReads) { loops.loop.now }
+        front = KeyValueFrontend(node: node, published, limits, watchLoop: watchLoop, longReads: longReads) {
+            loops.loop.now
+        }
         relay.set(front)
         store = EtcdStore(
             node: node, front, cluster: "c", maximumValueBytes: 100, on: watchLoop
@@ -57,6 +60,23 @@ struct EtcdLab {
         while node.status.applicationVersion < KeyValueCommand.newestVersion {
             try await Task.sleep(for: .milliseconds(1))
         }
+    }
+
+    /// A leader and a follower that accept every command.
+    static func pair() async throws -> [EtcdLab] {
+        let network = LocalNetwork()
+        let labs = [
+            try await EtcdLab(id: 1, of: [1, 2], on: network), try await EtcdLab(id: 2, of: [1, 2], on: network),
+        ]
+        while labs.contains(where: { $0.node.status.applicationVersion < KeyValueCommand.newestVersion }) {
+            try await Task.sleep(for: .milliseconds(1))
+        }
+        return labs
+    }
+
+    func change(_ changes: AccessChange...) async throws {
+        let admin = EtcdCaller(try Principal(cluster: "c", role: .admin, name: "ops"), timeout: .seconds(30))
+        for change in changes { try await answer { store.changeAccess(change, for: admin, answer: $0) } }
     }
 
     func stop() async {

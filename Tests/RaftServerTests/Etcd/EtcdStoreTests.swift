@@ -169,7 +169,7 @@ struct EtcdStoreTests {
     @Test("Long keys can be set, read and deleted")
     func longKeys() async throws {
         let lab = try await EtcdLab()
-        let key = [UInt8](repeating: 7, count: 1000)
+        let key = [UInt8](repeating: 7, count: 8192)
         let revision = try await lab.put(key, [1]).revision
         #expect(try await lab.range(.single(key)).entries.map(\.modRevision) == [revision])
         #expect(try await lab.delete(.single(key)).count == 1)

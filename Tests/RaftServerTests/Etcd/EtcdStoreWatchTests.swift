@@ -29,18 +29,18 @@ struct EtcdStoreWatchTests {
         await lab.stop()
     }
 
-    @Test("Without a leader, a watch ends with an error after which clients continue it at another node")
+    @Test("Without a leader, a watch stays open, and the node notices the loss for those that require one")
     func leaderless() async throws {
         let lab = try await EtcdLab(id: 1, of: [1, 2])
         let (_, seen) = lab.watch(EtcdWatchRequest(.single([1])))
-        try await seen.wait { seen.end != nil }
-        #expect(seen.end == .failed(EtcdError.stopped))
-        var strict = lab.caller
-        strict.requiresLeader = true
-        let required = SeenEvents()
-        lab.store.watch(EtcdWatchRequest(.single([1])), for: strict, required).begin()
-        try await required.wait { required.end != nil }
-        #expect(required.end == .failed(EtcdError.noLeader))
+        for _ in 1...1000 where !lab.store.hasLostLeader {
+            lab.front.checkHistory()
+            try await Task.sleep(for: .milliseconds(20))
+        }
+        // More ticks than end a watch of our own protocol.
+        for _ in 1...100 { lab.front.check() }
+        _ = try await lab.node.read(.local) { _ in }
+        #expect(lab.store.hasLostLeader && seen.end == nil)
         await lab.stop()
     }
 

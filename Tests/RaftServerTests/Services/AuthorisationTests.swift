@@ -34,7 +34,8 @@ struct AuthorisationTests {
         "raft.admin.v1.Node/TriggerSnapshot": [.admin], "raft.admin.v1.Node/PushSnapshot": [.admin],
         "raft.admin.v1.Node/TransferLeadership": [.admin], "raft.admin.v1.Node/ReadSnapshot": [.admin],
         "raft.admin.v1.Node/ReloadCertificates": [.admin], "raft.admin.v1.Node/ListSessions": [.admin],
-        "raft.admin.v1.Node/RequestBackupTurn": [.peer],
+        "raft.admin.v1.Node/RequestBackupTurn": [.peer], "raft.client.v1.KeyValue/RaiseRevision": [.client],
+        "raft.admin.v1.Node/ReadAccess": [.admin], "raft.admin.v1.Node/ChangeAccess": [.admin],
     ]
 
     let directory: TemporaryDirectory

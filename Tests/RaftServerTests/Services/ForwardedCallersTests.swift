@@ -24,7 +24,7 @@ struct ForwardedCallersTests {
 
     @Test("Only writes can be forwarded, whatever the method name and role")
     func otherMethods() {
-        let forwarded = Set(ClientMethods.forwarded.map(\.name))
+        let forwarded = Set((ClientMethods.forwarded + [ClientMethods.changeAccess]).map(\.name))
         for name in AuthorisationTests.rules.keys where !forwarded.contains(name) {
             for role in Role.allCases {
                 let identity = "raft://test/\(role)/\(role == .peer ? "2" : "somebody")"

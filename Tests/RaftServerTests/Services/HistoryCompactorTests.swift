@@ -58,4 +58,17 @@ struct HistoryCompactorTests {
             #expect(second < 400 || Int(compacted) >= second - 320 - 20, "removed too late")
         }
     }
+
+    @Test("The limits rest while a client compacts, up to a size, and apply again when it has stopped")
+    func client() {
+        var rules = HistoryCompactionRules(HistoryLimits(maximumRevisions: 10, maximumBytes: 100), clientBytes: 5000)
+        func compaction(_ hours: Double, sign: UInt64, bytes: Int = 1000) -> UInt64? {
+            rules.compaction(
+                .init(now: .seconds(hours * 3600), applied: 1000, compacted: 0, historyBytes: bytes, clientSign: sign))
+        }
+        #expect(compaction(0, sign: 0) == 990)
+        #expect(compaction(1, sign: 5) == nil && compaction(2.5, sign: 6) == nil && compaction(4, sign: 6) == nil)
+        #expect(compaction(4, sign: 6, bytes: 5001) == 500)
+        #expect(compaction(4.5, sign: 6) == 990)
+    }
 }

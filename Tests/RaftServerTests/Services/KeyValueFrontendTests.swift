@@ -32,13 +32,15 @@ struct KeyValueFrontendTests {
     /// The only member of a cluster, not started yet.
     private func lone(
         _ directory: TemporaryDirectory, _ loops: NodeLoops, _ relay: StateEventRelay
-    ) throws -> RaftNode<KeyValueMachine> {
+    ) throws -> (RaftNode<KeyValueMachine>, PublishedState) {
         let machine = try KeyValueMachine(directory: directory.file("state"))
         machine.observer = { relay.notify($0) }
-        return try RaftNode(
+        let published = machine.published
+        let node = try RaftNode(
             configuration: Configuration(id: 1), machine: machine, store: MemoryLogStore(),
             transport: LocalNetwork().transport(for: 1, on: loops.loop), loops: loops,
             bootstrap: try ClusterConfiguration(voters: [.init(id: 1, address: "local:1")]))
+        return (node, published)
     }
 
     @Test("A watch misses nothing when another watch starts from a revision that this node has not applied yet")
@@ -46,10 +48,10 @@ struct KeyValueFrontendTests {
         let directory = try TemporaryDirectory()
         let loops = NodeLoops.threads()
         let relay = StateEventRelay()
-        let node = try lone(directory, loops, relay)
+        let (node, published) = try lone(directory, loops, relay)
         var limits = Self.limits
         limits.watchWindowBytes = 1
-        let front = KeyValueFrontend(node: node, limits) { loops.loop.now }
+        let front = KeyValueFrontend(node: node, published, limits) { loops.loop.now }
         relay.set(front)
         try await node.start()
         _ = try await node.untilLeader(within: .seconds(10))
@@ -88,9 +90,9 @@ struct KeyValueFrontendTests {
         let directory = try TemporaryDirectory()
         let loops = NodeLoops.threads()
         let relay = StateEventRelay()
-        let node = try lone(directory, loops, relay)
+        let (node, published) = try lone(directory, loops, relay)
         func table() -> ServiceTable {
-            let front = KeyValueFrontend(node: node, Self.limits) { loops.loop.now }
+            let front = KeyValueFrontend(node: node, published, Self.limits) { loops.loop.now }
             relay.set(front)
             return front.table
         }
@@ -128,14 +130,16 @@ struct KeyValueFrontendTests {
         let directory = try TemporaryDirectory()
         let network = LocalNetwork()
         let loops = [NodeLoops.threads(), NodeLoops.threads()]
+        var published: [PublishedState] = []
         let nodes = try [NodeID(1), 2].enumerated().map { at, id in
-            try RaftNode(
-                configuration: Configuration(id: id),
-                machine: try KeyValueMachine(directory: directory.file("state-\(id)")), store: MemoryLogStore(),
+            let machine = try KeyValueMachine(directory: directory.file("state-\(id)"))
+            published.append(machine.published)
+            return try RaftNode(
+                configuration: Configuration(id: id), machine: machine, store: MemoryLogStore(),
                 transport: network.transport(for: id, on: loops[at].loop), loops: loops[at],
                 bootstrap: at == 0 ? try ClusterConfiguration(voters: [.init(id: 1, address: "local:1")]) : nil)
         }
-        let front = KeyValueFrontend(node: nodes[1], Self.limits) { loops[1].loop.now }
+        let front = KeyValueFrontend(node: nodes[1], published[1], Self.limits) { loops[1].loop.now }
         for node in nodes { try await node.start() }
         // The first two entries are the members and the beginning of the term.
         _ = try await nodes[0].until(within: .seconds(10)) { $0.commitIndex >= 2 }

@@ -220,7 +220,7 @@ struct NodeServiceTests {
             let last = service.status.last
             for (key, value, part) in [
                 ([1], [UInt8](repeating: 1, count: 1001), "the value has 1001 bytes, the limit is 1000"),
-                ([], [], "the key is empty"), ([UInt8](repeating: 1, count: 1001), [], "the key has 1001 bytes"),
+                ([], [], "the key is empty"), ([UInt8](repeating: 1, count: 8193), [], "the key has 8193 bytes"),
             ] {
                 do throws(RaftClientError) {
                     _ = try await client.put(key, value)

@@ -61,6 +61,21 @@ struct SavedSnapshotTests {
         try SavedSnapshot(file, fileSystem: disk).verify()
     }
 
+    @Test("The zeros and the hash that etcdctl appends are ignored, wherever the snapshot ends")
+    func padding() throws {
+        for count in 1...512 {
+            let disk = try Self.disk()
+            let state = [UInt8](repeating: 7, count: count)
+            try Self.save(disk, "/files/backup", state)
+            let size = try #require(disk.contents(of: "/files/backup")).count
+            try SavedSnapshot("/files/backup", fileSystem: disk).verify()
+            let tail = [UInt8](repeating: 0, count: (512 - size % 512) % 512) + [UInt8](repeating: 9, count: 32)
+            try disk.open("/files/backup", .readWrite).write(tail, at: size)
+            var contents = SnapshotContents(try SavedSnapshot("/files/backup", fileSystem: disk).reader)
+            #expect(try contents.all() == state)
+        }
+    }
+
     @Test("A snapshot sent through a pipe has the same bytes, and a reader that stops early causes an error")
     func stream() throws {
         let disk = try Self.disk()

@@ -33,6 +33,7 @@ public final class RPCServer: Sendable {
         /// handshake would otherwise take the TLS alert for a refusal of its certificate and give up for good. This way
         /// its connection is only closed.
         var roles: [ApplicationProtocol: Set<Role>] = [:]
+        var onRefusal: (@Sendable (_ address: String, _ reason: String) -> Void)?
         var listener: (any Channel)?
         var isStarted = false
         var isStopped = false
@@ -41,7 +42,7 @@ public final class RPCServer: Sendable {
     }
 
     let tls: TLSContext
-    let limits: TransportLimits
+    package let limits: TransportLimits
     let connections: ConnectionRegistry
     let memory: MemoryAccount
     let callShares: CallQuotas
@@ -300,9 +301,17 @@ public final class RPCServer: Sendable {
 
     func noteFailure(_ what: String) { logger.error("\(what)") }
 
+    /// Sets who is told of each connection that is refused for its certificate.
+    package func onRefusal(_ body: @escaping @Sendable (_ address: String, _ reason: String) -> Void) {
+        state.withLock { $0.onRefusal = body }
+    }
+
     /// Counts a refused connection, and logs the reason, at most five times a second.
     func refuse(_ rule: RefusalRule, _ reason: String, _ channel: any Channel) {
         metrics.refused(rule)
+        if rule.isAboutCertificate {
+            state.withLock { $0.onRefusal }?(channel.remoteAddress?.text ?? "unknown", reason)
+        }
         guard logger.logLevel <= rule.logLevel else { return }
         guard let skipped = state.withLock({ $0.refusals.admit(.now()) }) else { return }
         let more = skipped > 0 ? " (\(skipped) earlier refusals were not logged)" : ""

@@ -42,6 +42,8 @@ struct TLSRefusal: Equatable {
 }
 
 extension RefusalRule {
+    var isAboutCertificate: Bool { [.certificate, .time, .revocation, .identity, .cluster, .role].contains(self) }
+
     /// A client that ends during the handshake is nothing that an operator must know.
     var logLevel: Logger.Level { self == .abandoned ? .debug : .notice }
 }

@@ -104,8 +104,9 @@ final class ServerSide: ConnectionSide {
         let method = entry.method
         guard method.admits(connection.principal.role) else {
             let roles = method.roles.map(\.rawValue).sorted().joined(separator: ", ")
-            return RPCStatus(
-                .permissionDenied, "\(method.name) is for \(roles), not for \(connection.principal)")
+            let reason = "\(method.name) is for \(roles), not for \(connection.principal)"
+            table.onRefusal?(connection.principal, reason)
+            return RPCStatus(.permissionDenied, reason)
         }
         guard open.count + abandoned.count < connection.limits.maximumCallsInFlight else {
             return RPCStatus(

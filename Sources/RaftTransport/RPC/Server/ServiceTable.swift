@@ -27,6 +27,9 @@ public struct ServiceTable: Sendable {
     }
     private(set) var entries: [UInt16: Entry] = [:]
 
+    /// Told of each call that is refused for its caller's role.
+    package var onRefusal: (@Sendable (Principal, _ reason: String) -> Void)?
+
     public init() {}
 
     /// Adds a unary method. Traps if the table already has a method with this id.

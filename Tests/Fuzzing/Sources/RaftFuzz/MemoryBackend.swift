@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftKeyValueModel
 internal import RaftTransport
 
 @testable internal import RaftEtcd
@@ -36,6 +37,7 @@ final class MemoryBackend: EtcdBackend {
         var hasLeader = true
         var isRemoved = false
         var readCount = 0
+        var rules = AccessRules()
         /// Answers to transactions that a test holds back.
         var held: [@Sendable () -> Void]?
     }
@@ -242,6 +244,33 @@ final class MemoryBackend: EtcdBackend {
         answer(.success(EtcdHash(hash: 9, revision: header.revision, compactRevision: 0)))
     }
     func defragment(for caller: EtcdCaller, answer: @escaping Answer<Void>) { answer(.success(())) }
+    var hasLostLeader: Bool { !hasLeader }
+    func probe(isSerializable: Bool, for caller: EtcdCaller, answer: @escaping Answer<Void>) {
+        range(EtcdRangeRequest(.single([0])), for: caller) { answer($0.map { _ in }) }
+    }
+    func backup(for caller: EtcdCaller) -> any EtcdBackup { Backup() }
+    func accessRules(for caller: EtcdCaller, answer: @escaping Answer<AccessRules>) {
+        answer(.success(state.withLock { $0.rules }))
+    }
+    func changeAccess(_ change: AccessChange, for caller: EtcdCaller, answer: @escaping Answer<Void>) {
+        let result = state.withLock { state in Result { state.rules = try state.rules.applying(change) } }
+        answer(result.mapError { RPCStatus(.invalidArgument, "\($0)") })
+    }
+    func noteRefusal(of principal: Principal, _ reason: String) {}
+
+    /// Three pieces of 300 bytes.
+    private final class Backup: EtcdBackup {
+        private let leftCount = Locked<UInt8>(4)
+
+        func next(answer: @escaping EtcdAnswer<(bytes: [UInt8], remainingCount: UInt64)?>) {
+            let left = leftCount.withLock { count in
+                count = max(count, 1) - 1
+                return count
+            }
+            answer(.success(left == 0 ? nil : (Array(repeating: left, count: 300), 300 * UInt64(left - 1))))
+        }
+    }
+
     func moveLeader(to member: UInt64, for caller: EtcdCaller, answer: @escaping Answer<Void>) {
         answer(.failure(EtcdError.notLeader))
     }

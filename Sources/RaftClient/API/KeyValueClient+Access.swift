@@ -1,0 +1,24 @@
+package import RaftKeyValueModel
+internal import RaftTransport
+
+extension KeyValueClient {
+    /// Returns the permissions of clients. Needs a certificate of role `admin`.
+    package func accessRules(timeout: Duration? = nil) async throws(RaftClientError) -> AccessRules {
+        try await call(ClientMethods.readAccess, [], isRead: true, timeout) { bytes throws(RPCStatus) in
+            try ReadAccessResponse(decoding: bytes).rules
+        }
+    }
+
+    /// Changes the permissions of clients. Needs a certificate of role `admin`.
+    package func changeAccess(_ change: AccessChange, timeout: Duration? = nil) async throws(RaftClientError) {
+        try await call(ClientMethods.changeAccess, ChangeAccessRequest(change).encoded(), isRead: false, timeout) { _ in
+        }
+    }
+
+    /// Makes the cluster continue with a revision unless it is there already, and deletes the history before it.
+    package func raiseRevision(to revision: UInt64, timeout: Duration? = nil) async throws(RaftClientError) {
+        // `isRead` is true because the call is safe to repeat.
+        let request = CompactRequest(revision: revision, forwards: false)
+        try await call(ClientMethods.raiseRevision, request.encoded(), isRead: true, timeout) { _ in }
+    }
+}

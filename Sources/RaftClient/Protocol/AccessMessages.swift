@@ -1,0 +1,47 @@
+internal import CProtobufC
+internal import CRaftProtos
+internal import Raft
+package import RaftKeyValueModel
+package import RaftTransport
+
+/// `raft.admin.v1.ReadAccessResponse`.
+package struct ReadAccessResponse: Hashable, Sendable {
+    package var rules: AccessRules
+    package init(_ rules: AccessRules) { self.rules = rules }
+
+    package func encoded() -> [UInt8] {
+        var bytes: [UInt8] = []
+        bytes.put(plain: 1, rules.encoded())
+        return bytes
+    }
+
+    package init(decoding bytes: [UInt8]) throws(RPCStatus) {
+        let encoded = try ProtobufCodec.decode(
+            bytes, budget: ClientMethods.unpackBudget, unpack: raft__admin__v1__read_access_response__unpack
+        ) { ProtobufCodec.bytes($0.pointee.rules) }
+        do { rules = try AccessRules(decoding: encoded[...]) } catch {
+            throw RPCStatus(.invalidArgument, error.message)
+        }
+    }
+}
+
+/// `raft.admin.v1.ChangeAccessRequest`. Its answer is empty.
+package struct ChangeAccessRequest: Hashable, Sendable {
+    package var change: AccessChange
+    package init(_ change: AccessChange) { self.change = change }
+
+    package func encoded() -> [UInt8] {
+        var bytes: [UInt8] = []
+        bytes.put(plain: 1, change.encoded())
+        return bytes
+    }
+
+    package init(decoding bytes: [UInt8]) throws(RPCStatus) {
+        let encoded = try ProtobufCodec.decode(
+            bytes, budget: ClientMethods.unpackBudget, unpack: raft__admin__v1__change_access_request__unpack
+        ) { ProtobufCodec.bytes($0.pointee.change) }
+        do { change = try AccessChange(decoding: encoded[...]) } catch {
+            throw RPCStatus(.invalidArgument, error.message)
+        }
+    }
+}

@@ -1,0 +1,112 @@
+internal import ArgumentParser
+internal import Raft
+internal import RaftClient
+internal import RaftKeyValueModel
+internal import RaftTransport
+
+struct Auth: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        abstract: "Say which clients may read and write which keys.",
+        discussion: """
+            A user is the NAME in a client's identity, raft://CLUSTER/ROLE/NAME. The rules apply once they are enabled: from \
+            then on a client may do only what they allow. These commands need the context's admin certificate.
+
+              raft auth grant shop /shop/ write
+              raft auth grant shop /shop/prices/ read
+              raft auth enable
+            """,
+        subcommands: [
+            AuthList.self, AuthGrant.self, AuthRevoke.self, AuthRemove.self, AuthEnable.self, AuthDisable.self,
+        ])
+}
+
+extension ClientOptions {
+    /// Changes the permissions, prints what was done, and returns the rules after that.
+    @discardableResult
+    fileprivate func make(_ change: AccessChange) async throws -> AccessRules {
+        let rules = try await withClient(.admin) { client, _ in
+            try await client.changeAccess(change)
+            do throws(RaftClientError) { return try await client.accessRules() } catch {
+                throw Failure(.unwritten, "the change was made, but the rules cannot be read: \(error.message)")
+            }
+        }
+        let text = output == .json ? AuthList.json(rules).text : "done: \(change)"
+        try Console.out(text + "\n", orExitWith: .unwritten)
+        return rules
+    }
+}
+
+struct AuthGrant: AsyncParsableCommand, TakesBytes {
+    enum Access: String, ExpressibleByArgument, CaseIterable {
+        case read, write
+        case denied = "none"
+    }
+    static let configuration = CommandConfiguration(
+        commandName: "grant",
+        abstract: "Set what a user may do with the keys that have a prefix.",
+        discussion: """
+            Of a user's prefixes, the longest that a key has decides. So `none` and `read` can make exceptions within a prefix \
+            that the user may write. Open watches that are no longer allowed end.
+
+            \(Failure.exitCodeHelp)
+            """)
+
+    @Argument(help: "The name in the client's identity.") var user: String
+    @Argument(help: "The prefix; \"\" for all keys. End it with a separator: /shop also covers /shopping.") var prefix:
+        String
+    @Argument(help: "read, write (which includes read) or none.") var access: Access
+    @OptionGroup var options: ClientOptions
+
+    func run() async throws {
+        let access: KeyAccess = access == .write ? .readWrite : access == .read ? .read : .denied
+        let rules = try await options.make(.setPrefix(user: user, ByteText.bytes(ofArgument: prefix), access))
+        if !rules.isEnforced {
+            Console.error("the rules do not apply yet; run `raft auth enable` when they are complete")
+        }
+    }
+}
+
+struct AuthRevoke: AsyncParsableCommand, TakesBytes {
+    static let configuration = CommandConfiguration(
+        commandName: "revoke", abstract: "Remove a user's rule for a prefix.", discussion: Failure.exitCodeHelp)
+
+    @Argument(help: "The name in the client's identity.") var user: String
+    @Argument(help: "The prefix, exactly as it was granted.") var prefix: String
+    @OptionGroup var options: ClientOptions
+
+    func run() async throws { try await options.make(.removePrefix(user: user, ByteText.bytes(ofArgument: prefix))) }
+}
+
+struct AuthRemove: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "remove", abstract: "Remove a user with all its rules and roles.", discussion: Failure.exitCodeHelp
+    )
+
+    @Argument(help: "The name in the client's identity.") var user: String
+    @OptionGroup var options: ClientOptions
+
+    func run() async throws { try await options.make(.deleteUser(user)) }
+}
+
+struct AuthEnable: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "enable", abstract: "Enforce the rules. Clients without any can do nothing from then on.",
+        discussion: Failure.exitCodeHelp)
+
+    @OptionGroup var options: ClientOptions
+
+    func run() async throws {
+        guard try await options.make(.enforce(true)).users.isEmpty else { return }
+        Console.error("there are no rules, so no client may use any key; add some with `raft auth grant`")
+    }
+}
+
+struct AuthDisable: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "disable", abstract: "Let every client use every key again. The rules are kept.",
+        discussion: Failure.exitCodeHelp)
+
+    @OptionGroup var options: ClientOptions
+
+    func run() async throws { try await options.make(.enforce(false)) }
+}

@@ -1,0 +1,12 @@
+/// A value of the server that travels inside an otherwise empty transaction or result.
+///
+/// Callers switch over the commands and outputs of the state machine, so those cannot get new cases. The encoding of a
+/// transaction does not have its enclosure, so no client can send one.
+package final class Enclosure: Hashable, Sendable {
+    package let value: any Hashable & Sendable
+
+    package init(_ value: some Hashable & Sendable) { self.value = value }
+
+    package static func == (a: Enclosure, b: Enclosure) -> Bool { AnyHashable(a.value) == AnyHashable(b.value) }
+    package func hash(into hasher: inout Hasher) { value.hash(into: &hasher) }
+}

@@ -1,0 +1,250 @@
+internal import Raft
+internal import RaftClient
+internal import RaftEtcd
+internal import RaftKeyValue
+internal import RaftKeyValueModel
+internal import RaftTransport
+
+extension EtcdStore {
+    func put(_ request: EtcdPutRequest, for caller: EtcdCaller, answer: @escaping Answer<EtcdPutResponse>) {
+        let isPlain = !request.wantsPrevious && request.lease == 0 && !request.keepsValue && !request.keepsLease
+        if isPlain, KeyValueLimits.refusal(key: request.key) == nil {
+            guard request.value.count <= maximumValueBytes else { return answer(.failure(EtcdError.requestTooLarge)) }
+            return propose(.put(key: request.key, value: request.value), ClientMethods.put, caller, answer) { applied in
+                guard case .done(let revision, _) = applied.output else { return nil }
+                return EtcdPutResponse(revision: Int64(clamping: revision))
+            }
+        }
+        transact(EtcdTransaction(success: [.put(request)]), for: caller) { result in
+            answer(
+                result.flatMap { response in
+                    guard case .put(let response)? = response.results.first else { return .failure(.unexpected) }
+                    return .success(response)
+                })
+        }
+    }
+
+    func deleteRange(
+        _ request: EtcdDeleteRequest, for caller: EtcdCaller, answer: @escaping Answer<EtcdDeleteResponse>
+    ) {
+        if case .single(let key) = request.keys, !request.wantsPrevious, KeyValueLimits.refusal(key: key) == nil,
+            version >= ServerCommand.version
+        {
+            return propose(.delete(key: key), ClientMethods.delete, caller, answer) { applied in
+                switch applied.output {
+                case .done: EtcdDeleteResponse(revision: applied.revision, count: 1)
+                case .unchanged: EtcdDeleteResponse(revision: applied.revision, count: 0)
+                default: nil
+                }
+            }
+        }
+        transact(EtcdTransaction(success: [.delete(request)]), for: caller) { result in
+            answer(
+                result.flatMap { response in
+                    guard case .delete(let response)? = response.results.first else { return .failure(.unexpected) }
+                    return .success(response)
+                })
+        }
+    }
+
+    func transact(
+        _ request: EtcdTransaction, for caller: EtcdCaller, answer: @escaping Answer<EtcdTransactionResponse>
+    ) {
+        let version = version
+        let transaction = NestedTransaction(request, isSigned: version >= ServerCommand.version || request.isReadOnly)
+        guard !transaction.isReadOnly else {
+            let consistency: ReadConsistency = request.isSerializable ? .local : .linearizable
+            return read(consistency, caller, at: transaction.earliestRevision, answer) { state, size in
+                try state.rights(of: caller.principal)?.check(transaction)
+                return EtcdTransactionResponse(
+                    try state.readWhole(transaction, within: size), of: request, before: state.changeRevision,
+                    after: state.changeRevision)
+            }
+        }
+        guard request.largestValueBytes <= maximumValueBytes else { return answer(.failure(EtcdError.requestTooLarge)) }
+        // Without requests, only the nested form tells the revision of a transaction that changes nothing.
+        let form =
+            (1..<ServerCommand.version).contains(version)
+            ? TransactionForm(nested: transaction)
+            : TransactionForm(KeyValueTransaction(transaction), after: 0, on: node)
+        if let reason = KeyValueLimits.refusal(form.command) {
+            return answer(.failure(RPCStatus(etcdRefusal: reason)))
+        }
+        propose(.transaction(form.command), ClientMethods.txn, caller, answer) { applied in
+            guard case .transaction(let result) = applied.output else { return nil }
+            return form.answer(result).nested.map {
+                EtcdTransactionResponse($0, of: request, before: applied.before, after: applied.after)
+            }
+        }
+    }
+
+    func compact(_ request: EtcdCompaction, for caller: EtcdCaller, answer: @escaping Answer<Int64>) {
+        // Reads at the given revision stay possible, so its own changes are kept.
+        let through = max(0, request.revision) - 1
+        let check: Answer<Void> = { [self] result in
+            if let error = result.failure { return answer(.failure(error)) }
+            propose(.compact(through: UInt64(through)), ClientMethods.compact, caller, answer) { applied in
+                if case .compacted = applied.output { applied.revision } else { nil }
+            }
+        }
+        look(.linearizable, caller, check) { [self] machine in
+            guard request.revision <= revision else { throw EtcdError.futureRevision }
+            guard through > Int64(clamping: machine.compacted) else { throw EtcdError.compacted }
+        }
+    }
+
+    // MARK: Proposing
+
+    /// The version of the commands that every member knows.
+    private var version: UInt32 { node.withStatus { $0.applicationVersion } }
+
+    /// The output of a command that this node has applied, with the revisions of the last change before and after it.
+    struct Applied {
+        let output: KeyValueOutput
+        let before, after: UInt64
+        var revision: Int64 { Int64(clamping: after) }
+    }
+
+    /// A write of a client on its way.
+    private struct Write<Value>: Sendable {
+        let command: KeyValueCommand
+        let method: Method
+        let caller: EtcdCaller
+        let answer: Answer<Value>
+        let read: @Sendable (Applied) -> Value?
+        /// Whether the command must name its caller although this node knows of no permissions.
+        var namesCaller = false
+
+        func succeed(_ applied: Applied) { answer(read(applied).map { .success($0) } ?? .failure(.unexpected)) }
+    }
+
+    func forwardedCaller(_ principal: Principal, _ method: Method) -> ForwardedCaller {
+        lastWriter.withLock { last in
+            if let last, last.principal == principal, last.caller.method == method.name { return last.caller }
+            let caller = ForwardedCaller(identity: principal.uri, method: method.name)
+            last = (principal, caller)
+            return caller
+        }
+    }
+
+    /// - Parameters:
+    ///   - method: the method of our own clients that has the same effect. The leader checks that the caller may call
+    ///     it.
+    ///   - read: returns nil for an output that the command cannot have.
+    func propose<Value>(
+        _ command: KeyValueCommand, _ method: Method, _ caller: EtcdCaller, _ answer: @escaping Answer<Value>,
+        _ read: @escaping @Sendable (Applied) -> Value?
+    ) {
+        propose(Write(command: command, method: method, caller: caller, answer: answer, read: read), after: nil)
+    }
+
+    private func propose<Value>(_ write: Write<Value>, after wait: LeaderWait?) {
+        let whole = write.caller.timeout ?? Self.longestCall
+        let (timeout, byteCount) = (wait?.rest(of: whole) ?? whole, write.command.valueBytes)
+        guard byteCount > LargeWrites.smallBytes else { return propose(write, after: wait, within: timeout, done: nil) }
+        front.largeWrites.add(byteCount: byteCount, of: write.caller.principal, write.caller.answerMemory) {
+            [self] waited, done in
+            propose(write, after: wait, within: timeout - waited, done: done)
+        }
+    }
+
+    private func propose<Value>(
+        _ write: Write<Value>, after wait: LeaderWait?, within timeout: Duration, done: (@Sendable () -> Void)?
+    ) {
+        let forwarded = forwardedCaller(write.caller.principal, write.method)
+        node.propose(command(for: write), forwarding: .toLeader(for: forwarded), within: timeout) { [self] result in
+            done?()
+            switch result {
+            case .failure(let error):
+                fail(
+                    RPCStatus(etcd: error), isLeaderless: error.code == .notLeader, after: wait, write.caller,
+                    byteCount: write.command.byteCount, write.answer
+                ) { [self] wait in
+                    propose(write, after: wait)
+                }
+            case .success(let output) where !write.namesCaller && output.lacksCaller:
+                var named = write
+                named.namesCaller = true
+                propose(named, after: wait)
+            case .success(let output): finish(write, output)
+            }
+        }
+    }
+
+    /// A request tells the revisions. The output of a put has its own.
+    private func command<Value>(for write: Write<Value>) -> KeyValueCommand {
+        if write.namesCaller || front.published.isEnforced {
+            return write.command.by(.user(write.caller.principal.name))
+        }
+        if case .put = write.command { return write.command }
+        return version >= ServerCommand.version ? write.command.by(.unnamed) : write.command
+    }
+
+    private func finish<Value>(_ write: Write<Value>, _ whole: KeyValueOutput) {
+        let reply = whole.reply
+        let output = reply?.output ?? whole
+        if case .refused(let reason) = output {
+            if AccessDenied(decoding: reason) != nil { noteRefusal(of: write.caller.principal, reason) }
+            return write.answer(.failure(RPCStatus(etcdRefusal: reason)))
+        }
+        @Sendable func succeed(at entry: UInt64) {
+            let after = reply?.after ?? min(entry, front.published.changeRevision)
+            write.succeed(Applied(output: output, before: reply?.before ?? min(entry - 1, after), after: after))
+        }
+        guard let entry = reply?.entry ?? output.entryRevision else {
+            // The write is done, whatever becomes of this read.
+            return probe(isSerializable: false, for: write.caller) { _ in succeed(at: .max) }
+        }
+        guard front.published.current < entry else { return succeed(at: entry) }
+        whenApplied(entry, write.caller) { result in
+            if let error = result.failure { write.answer(.failure(error)) } else { succeed(at: entry) }
+        }
+    }
+
+    /// The leader answers a forwarded command before this node has applied it.
+    func whenApplied(_ revision: UInt64, _ caller: EtcdCaller, _ answer: @escaping Answer<Void>) {
+        front.waits.wait(for: revision, within: min(caller.timeout ?? LeaderWait.longest, LeaderWait.longest)) {
+            answer($0 ? .success(()) : .failure(EtcdError.timedOut))
+        }
+    }
+}
+
+extension KeyValueCommand {
+    /// The size of the values that it may set.
+    fileprivate var valueBytes: Int {
+        switch self {
+        case .put(_, let value), .compareAndSwap(_, _, let value): value.count
+        case .transaction(let transaction): transaction.asNested.valueBytes
+        default: 0
+        }
+    }
+
+    fileprivate var byteCount: Int {
+        var bytes: [UInt8] = []
+        encode(into: &bytes)
+        return bytes.count
+    }
+}
+
+extension NestedTransaction {
+    fileprivate var valueBytes: Int {
+        [then, otherwise].joined().reduce(0) { sum, step in
+            switch step.kind {
+            case .put(let put): sum + put.key.count + (put.value?.count ?? 0)
+            case .transaction(let inner): sum + inner.valueBytes
+            case .delete, .read, .grant: sum
+            }
+        }
+    }
+}
+
+extension KeyValueOutput {
+    /// The revision of the command, if the output tells it.
+    fileprivate var entryRevision: UInt64? {
+        switch self {
+        case .done(let revision, _): revision
+        case .transaction(let result): result.nested?.revision ?? result.revision
+        default: nil
+        }
+    }
+}

@@ -1,0 +1,73 @@
+internal import Raft
+internal import RaftClient
+internal import RaftEtcd
+internal import RaftKeyValue
+internal import RaftStorage
+internal import RaftTransport
+
+extension EtcdStore {
+    func backup(for caller: EtcdCaller) -> any EtcdBackup { EtcdStoreBackup(self, caller) }
+}
+
+/// Makes a snapshot of this node, and reads it as the file that `raft snapshot save` would write.
+final class EtcdStoreBackup: EtcdBackup {
+    typealias Answer = EtcdAnswer<(bytes: [UInt8], remainingCount: UInt64)?>
+
+    private enum Phase {
+        case idle
+        case reading(SnapshotID, offset: UInt64, any SnapshotWriter)
+        case complete
+    }
+    private let phase = Locked(Phase.idle)
+    /// What the writer has made of the pieces so far.
+    private let output = Locked<[UInt8]>([])
+    private let store: EtcdStore
+    private let caller: EtcdCaller
+
+    init(_ store: EtcdStore, _ caller: EtcdCaller) {
+        self.store = store
+        self.caller = EtcdCaller(caller.principal, timeout: .seconds(5), requiresLeader: true)
+    }
+
+    func next(answer: @escaping Answer) {
+        switch phase.withLock({ $0 }) {
+        // With a leader, the backup has every acknowledged write. Without one, it has what this node has, as in etcd.
+        case .idle: store.probe(isSerializable: false, for: caller) { [self] _ in begin(answer) }
+        case .reading(let id, let offset, let writer): read(id, at: offset, writer, answer)
+        case .complete: answer(.success(nil))
+        }
+    }
+
+    private func begin(_ answer: @escaping Answer) {
+        store.node.triggerSnapshot { [self] result in
+            store.front.audit?.record(.backup, by: caller.principal, "read a snapshot", failure: result.failure)
+            do throws(RaftError) {
+                let writer = try SavedSnapshot.write { [output] bytes in output.withLock { $0 += bytes } }
+                read(try result.get().id, at: 0, writer, answer)
+            } catch {
+                answer(.failure(RPCStatus(etcd: error)))
+            }
+        }
+    }
+
+    private func read(_ id: SnapshotID, at offset: UInt64, _ writer: any SnapshotWriter, _ answer: @escaping Answer) {
+        let gone = RPCStatus(.aborted, "the node has replaced the snapshot; save a newer one")
+        guard let snapshots = store.snapshots else { return answer(.failure(gone)) }
+        snapshots.read(id, at: offset) { [self] result in
+            do {
+                guard let piece = try result?.get() else { return answer(.failure(gone)) }
+                try writer.write(piece.bytes[...])
+                let isLast = piece.end >= piece.manifest.byteCount || piece.bytes.isEmpty
+                if isLast { try writer.commit(piece.manifest) }
+                phase.withLock { $0 = isLast ? .complete : .reading(id, offset: piece.end, writer) }
+                let bytes = output.withLock { output in
+                    defer { output = [] }
+                    return output
+                }
+                answer(.success((bytes, piece.manifest.byteCount - piece.end)))
+            } catch {
+                answer(.failure(RPCStatus(.internal, RaftError(error, or: .storage).message)))
+            }
+        }
+    }
+}

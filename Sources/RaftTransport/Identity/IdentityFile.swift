@@ -1,0 +1,20 @@
+/// A file with rules that give identities to certificates without a `raft://` URI.
+///
+/// Each line maps a SPIFFE id, or a common name or DNS name of one authority, to a role and a name:
+///
+/// ```
+/// spiffe=spiffe://example.org/raft/1                  role=peer    name=1
+/// cn=kube-apiserver-etcd-client  authority=etcd-ca    role=client  name=apiserver
+/// ```
+///
+/// It is reloaded with the certificates. Whoever dials a node needs the rules for the node's certificate, too.
+public struct IdentityFile: Hashable, Sendable {
+    public var path: String
+    /// The cluster of the identities.
+    public var cluster: String
+
+    public init(_ path: String, cluster: String) {
+        self.path = path
+        self.cluster = cluster
+    }
+}

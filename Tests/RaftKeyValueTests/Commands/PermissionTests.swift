@@ -1,0 +1,152 @@
+import Raft
+import TestSupport
+import Testing
+
+@testable import RaftKeyValue
+
+@Suite("Permissions in the state")
+struct PermissionTests {
+    let directory: TemporaryDirectory
+    init() throws { directory = try TemporaryDirectory(isInMemory: true) }
+
+    private func change(_ change: AccessChange) -> KeyValueCommand {
+        KeyValueCommand(.changeAccess(change)).by(.member)
+    }
+
+    private func put(_ key: [UInt8], lease: UInt64) -> KeyValueCommand {
+        .transaction(KeyValueTransaction(NestedTransaction(then: [.put(key, [1], lease: lease)])))
+    }
+
+    /// Users a and b have the keys that begin with 1 and 2. The next revision is 4.
+    private func tenants() throws -> KeyValueMachine {
+        let machine = try KeyValueMachine(in: directory)
+        try machine.run(
+            from: 1,
+            [
+                change(.setPrefix(user: "a", [1], .readWrite)), change(.setPrefix(user: "b", [2], .readWrite)),
+                change(.enforce(true)),
+            ])
+        return machine
+    }
+
+    private func isAllowed(_ command: KeyValueCommand, by user: String, in machine: KeyValueMachine) throws -> Bool {
+        let output = try machine.run(from: machine.current + 1, [command.by(.user(user))])[0]
+        guard case .refused(let reason)? = output.reply?.output else { return true }
+        #expect(AccessDenied(decoding: reason) != nil, "\(reason)")
+        return false
+    }
+
+    @Test(
+        "The rights for each key and range are those that a search of the rules gives",
+        arguments: 1...20 as ClosedRange<UInt64>)
+    func rights(seed: UInt64) throws {
+        var random = SeededGenerator(seed: seed)
+        let letters: [UInt8] = [0, 1, 255]
+        func key(_ counts: ClosedRange<Int>) -> [UInt8] {
+            (0..<Int.random(in: counts, using: &random)).map { _ in letters[Int.random(in: 0..<3, using: &random)] }
+        }
+        var rules = try AccessRules().applying(.addUser("u")).applying(.addRole("r")).applying(
+            .grantRole(user: "u", "r"))
+        for _ in 0..<4 {
+            let access = KeyAccess.allCases[Int.random(in: 0..<4, using: &random)]
+            rules = try rules.applying(.setPrefix(user: "u", key(seed % 2 == 0 ? 0...2 : 1...2), access))
+            let permission = AccessRules.Permission(KeyRange(from: key(0...2), upTo: key(1...2)), access)
+            rules = (try? rules.applying(.grantPermission(role: "r", permission))) ?? rules
+        }
+        #expect(try AccessRules(decoding: rules.encoded()[...]) == rules)
+        func reads(_ key: [UInt8]) -> Bool {
+            let own = rules.users["u"]?.prefixes.filter { key.starts(with: $0.key) }.max { $0.key.count < $1.key.count }
+            return own?.value.reads ?? rules.roles["r"]?.contains { $0.access.reads && $0.range.contains(key) } ?? false
+        }
+        // With these, every range between two bounds of the rules has a key.
+        var keys: [[UInt8]] = [[]]
+        for _ in 0..<3 { keys = [[]] + keys.flatMap { key in (letters + [2]).map { key + [$0] } } }
+        keys.removeFirst()
+        let readable = rules.rights(of: "u").readable
+        for key in keys {
+            #expect(readable.contains(key: key) == reads(key), "\(key)")
+            #expect(readable.gaps.contains { $0.contains(key) } != reads(key), "\(key)")
+        }
+        for _ in 0..<100 {
+            let range = KeyRange(from: key(0...2), upTo: Bool.random(using: &random) ? nil : key(0...2))
+            #expect(readable.contains(range) == keys.filter { range.contains($0) }.allSatisfy(reads), "\(range)")
+        }
+    }
+
+    @Test("A command without a caller is refused, because its node may not have known the rules")
+    func withoutCaller() throws {
+        let machine = try tenants()
+        let put = KeyValueCommand.put(key: [1], value: [1])
+        let refused = KeyValueOutput.refused(RefusalReason.noCaller.encoded)
+        let outputs = try machine.run(from: 4, [put, put.by(.unnamed), change(.enforce(false)), put])
+        #expect(outputs[0] == refused && outputs[1].reply?.output == refused)
+        #expect(outputs[3] == .done(revision: 7, previous: nil))
+    }
+
+    @Test(
+        "A lease belongs to its owner while it is empty, and then to those who may write its keys",
+        arguments: [1, 600, 5000])
+    func leases(keyBytes: Int) throws {
+        let machine = try tenants()
+        let (ownKey, otherKey) = ([UInt8](repeating: 1, count: keyBytes), [UInt8](repeating: 2, count: keyBytes))
+        #expect(try isAllowed(.grant(milliseconds: 5000), by: "a", in: machine))
+        for _ in 0..<2 {
+            #expect(try !isAllowed(put(otherKey, lease: 4), by: "b", in: machine))
+            #expect(try !isAllowed(.revoke(lease: 4), by: "b", in: machine))
+            #expect(try isAllowed(put(ownKey, lease: 4), by: "a", in: machine))
+        }
+        #expect(try !isAllowed(.grant(milliseconds: 5000), by: "nobody", in: machine))
+        try machine.run(
+            from: machine.current + 1,
+            [change(.setPrefix(user: "a", ownKey, .read)), change(.setPrefix(user: "b", [1], .readWrite))])
+        #expect(try !isAllowed(.revoke(lease: 4), by: "a", in: machine))
+        #expect(try isAllowed(.revoke(lease: 4), by: "b", in: machine))
+        #expect(try machine.dump().isEmpty)
+    }
+
+    @Test("Rules and owners survive a restart, a snapshot and a restore, and count in the digest")
+    func kept() throws {
+        var machine = try tenants()
+        #expect(try isAllowed(.grant(milliseconds: 5000), by: "a", in: machine))
+        try machine.close()
+        machine = try KeyValueMachine(in: directory)
+        for takeover in [nil, StateTakeover(start: 100, last: 4, committedThrough: 4)] {
+            machine.takeover = takeover
+            let other = try KeyValueMachine(in: directory, takeover == nil ? "copy" : "restored")
+            try other.restore(from: machine, through: takeover == nil ? 4 : 100)
+            #expect(takeover != nil || other.stateDigest == machine.stateDigest)
+            #expect(try !isAllowed(.revoke(lease: 4), by: "b", in: other))
+            #expect(try !isAllowed(.put(key: [1], value: []), by: "b", in: other))
+            #expect(try isAllowed(put([1], lease: 4), by: "a", in: other))
+        }
+        let digest = machine.stateDigest
+        try machine.run(from: 5, [change(.deleteUser("b"))])
+        #expect(machine.stateDigest != digest)
+    }
+
+    @Test("Commands of the server and their replies keep their encoding, and need version 3")
+    func coding() throws {
+        let changes: [AccessChange] = [
+            .enforce(true), .setPrefix(user: "u", [], .denied), .removePrefix(user: "u", [1]), .addUser("u"),
+            .deleteUser("u"),
+            .grantRole(user: "u", "r"), .revokeRole(user: "u", "r"), .addRole("r"), .deleteRole("r"),
+            .grantPermission(role: "r", .init(KeyRange(from: [1]), .writeOnly)),
+            .revokePermission(role: "r", KeyRange(key: [1])),
+        ]
+        let machine = try KeyValueMachine(in: directory)
+        for command in changes.map(change) + [put([1], lease: 1).by(.unnamed), KeyValueCommand(.raiseRevision(9))] {
+            var (bytes, outputBytes) = ([UInt8](), [UInt8]())
+            command.encode(into: &bytes)
+            #expect(try KeyValueCommand(decoding: bytes[...]) == command && command.requiredVersion == 3)
+            let output = try machine.run(from: (machine.lastApplied?.index.rawValue ?? 0) + 1, [command])[0]
+            output.encode(into: &outputBytes)
+            #expect(try KeyValueOutput(decoding: outputBytes[...]) == output)
+        }
+        var bytes: [UInt8] = []
+        KeyValueCommand.delete(key: [7]).by(.user("a")).encode(into: &bytes)
+        #expect(bytes == [8, 9, 18, 1, 97, 26, 5, 8, 2, 18, 1, 7])
+        bytes = []
+        KeyValueCommand.delete(key: [7]).by(.member).by(.user("a")).encode(into: &bytes)
+        #expect(throws: RaftError.self) { try KeyValueCommand(decoding: bytes[...]) }
+    }
+}
