@@ -55,6 +55,7 @@ let package = Package(
         .library(name: "RaftMetrics", targets: ["RaftMetrics"]),
         .library(name: "RaftTracing", targets: ["RaftTracing"]),
         .library(name: "RaftCodable", targets: ["RaftCodable"]),
+        .library(name: "RaftApplication", targets: ["RaftApplication"]),
         .library(name: "RaftRuntime", targets: ["RaftRuntime"]),
         .library(name: "RaftStorage", targets: ["RaftStorage"]),
         .library(name: "RaftTransport", targets: ["RaftTransport"]),
@@ -113,6 +114,14 @@ let package = Package(
         .target(name: "RaftTracing", dependencies: ["Raft", tracing], swiftSettings: settings),
         // On its own: programs that encode their commands themselves do not need it.
         .target(name: "RaftCodable", dependencies: ["Raft"], swiftSettings: settings),
+        // Time, timers, effects and waiting, without a disk or a network, so that the simulator runs them.
+        .target(
+            name: "RaftApplication",
+            dependencies: [
+                "Raft", "RaftCodable", .product(name: "HeapModule", package: "swift-collections"),
+                .product(name: "Logging", package: "swift-log"),
+            ],
+            swiftSettings: settings),
         // MARK: Devices
         .target(name: "CFileSteps"),
         .target(name: "RaftStorage", dependencies: ["CChecksum", "CFileSteps", "Raft"], swiftSettings: settings),
@@ -133,10 +142,19 @@ let package = Package(
             ],
             swiftSettings: settings),
         // MARK: One call for all of that
+        // What `withRaftNode` and the server have in common.
+        .target(
+            name: "RaftHosting",
+            dependencies: [
+                "Raft", "RaftClient", "RaftMetrics", "RaftStorage", "RaftTransport", coreMetrics,
+                .product(name: "Logging", package: "swift-log"), nioCore, nioPosix,
+            ],
+            swiftSettings: settings),
         .target(
             name: "RaftRuntime",
             dependencies: [
-                "Raft", "RaftCodable", "RaftLifecycle", "RaftStorage", "RaftTransport",
+                "Raft", "RaftApplication", "RaftClient", "RaftCodable", "RaftHosting", "RaftLifecycle", "RaftStorage",
+                "RaftTransport",
                 .product(name: "Logging", package: "swift-log"),
                 nioCore,
                 nioPosix,
@@ -177,8 +195,7 @@ let package = Package(
             name: "RaftServer",
             dependencies: [
                 "Raft", "RaftStorage", "RaftTransport", "RaftKeyValue", "RaftKeyValueModel", "RaftClient", "RaftEtcd",
-                "RaftMetrics",
-                coreMetrics,
+                "RaftHosting",
                 .product(name: "DequeModule", package: "swift-collections"),
                 .product(name: "Logging", package: "swift-log"),
                 nioCore,
@@ -204,7 +221,7 @@ let package = Package(
         .target(
             name: "RaftSimulation",
             dependencies: [
-                "Raft", "RaftHistory", "RaftStorage",
+                "Raft", "RaftApplication", "RaftCodable", "RaftHistory", "RaftStorage",
                 .product(name: "DequeModule", package: "swift-collections"),
                 .product(name: "HeapModule", package: "swift-collections"),
                 .product(name: "Logging", package: "swift-log"),
@@ -239,6 +256,8 @@ let package = Package(
         .executableTarget(
             name: "DurableExample",
             dependencies: ["RaftRuntime"], path: "Examples/Durable", packageAccess: false),
+        .executableTarget(
+            name: "JobQueueExample", dependencies: ["RaftRuntime"], path: "Examples/JobQueue", packageAccess: false),
         .systemLibrary(name: "CSQLite", pkgConfig: "sqlite3", providers: [.apt(["libsqlite3-dev"])]),
         .executableTarget(
             name: "SQLiteExample", dependencies: ["CSQLite", "Raft", "RaftStorage"], path: "Examples/SQLite",
@@ -273,9 +292,16 @@ let package = Package(
         .testTarget(
             name: "RaftCodableTests", dependencies: ["Raft", "RaftCodable", "TestSupport"], swiftSettings: settings),
         .testTarget(
+            name: "RaftApplicationTests",
+            dependencies: [
+                "Raft", "RaftApplication", "RaftSimulation", "TestSupport",
+                .product(name: "Logging", package: "swift-log"),
+            ],
+            swiftSettings: settings),
+        .testTarget(
             name: "RaftRuntimeTests",
             dependencies: [
-                "Raft", "RaftRuntime", "RaftStorage", "RaftTransport", "TestSupport",
+                "Raft", "RaftClient", "RaftRuntime", "RaftStorage", "RaftTransport", "TestSupport", nioCore, nioPosix,
                 .product(name: "Logging", package: "swift-log"),
                 serviceLifecycle,
             ],
@@ -293,7 +319,8 @@ let package = Package(
         .testTarget(
             name: "ExamplesTests",
             dependencies: [
-                "DurableExample", "InMemoryExample", "LedgerExample", "LockExample", "Raft", "RaftSimulation",
+                "DurableExample", "InMemoryExample", "JobQueueExample", "LedgerExample", "LockExample", "Raft",
+                "RaftSimulation",
                 "SQLiteExample", "TestSupport",
             ],
             swiftSettings: settings),
@@ -353,7 +380,8 @@ let package = Package(
         .testTarget(
             name: "RaftServerTests",
             dependencies: [
-                "Raft", "RaftClient", "RaftEtcd", "RaftKeyValue", "RaftKeyValueModel", "RaftServer", "RaftStorage",
+                "Raft", "RaftClient", "RaftEtcd", "RaftKeyValue", "RaftKeyValueModel", "RaftHosting", "RaftServer",
+                "RaftStorage",
                 "RaftTransport", "TestSupport", coreMetrics,
                 .product(name: "Logging", package: "swift-log"),
                 nioCore, nioPosix,
@@ -405,6 +433,7 @@ let package = Package(
             dependencies: [
                 "Raft", "RaftClient", "RaftCommand", "RaftSimulation", "RaftTransport", "TestSupport",
                 "CounterExample", "DiscoveryExample", "DurableExample", "ElectionExample", "InMemoryExample",
+                "JobQueueExample",
                 "LedgerExample",
                 "LockExample", "SQLiteExample",
                 "ReleasedCounter", "ReleasedDiscovery", "ReleasedDurable", "ReleasedElection", "ReleasedLedger",

@@ -1807,6 +1807,186 @@ void   raft__client__v1__error_detail__free_unpacked
   assert(message->base.descriptor == &raft__client__v1__error_detail__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
+void   raft__client__v1__propose_request__init
+                     (Raft__Client__V1__ProposeRequest         *message)
+{
+  static const Raft__Client__V1__ProposeRequest init_value = RAFT__CLIENT__V1__PROPOSE_REQUEST__INIT;
+  *message = init_value;
+}
+size_t raft__client__v1__propose_request__get_packed_size
+                     (const Raft__Client__V1__ProposeRequest *message)
+{
+  assert(message->base.descriptor == &raft__client__v1__propose_request__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t raft__client__v1__propose_request__pack
+                     (const Raft__Client__V1__ProposeRequest *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &raft__client__v1__propose_request__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t raft__client__v1__propose_request__pack_to_buffer
+                     (const Raft__Client__V1__ProposeRequest *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &raft__client__v1__propose_request__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Raft__Client__V1__ProposeRequest *
+       raft__client__v1__propose_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Raft__Client__V1__ProposeRequest *)
+     protobuf_c_message_unpack (&raft__client__v1__propose_request__descriptor,
+                                allocator, len, data);
+}
+void   raft__client__v1__propose_request__free_unpacked
+                     (Raft__Client__V1__ProposeRequest *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &raft__client__v1__propose_request__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   raft__client__v1__propose_response__init
+                     (Raft__Client__V1__ProposeResponse         *message)
+{
+  static const Raft__Client__V1__ProposeResponse init_value = RAFT__CLIENT__V1__PROPOSE_RESPONSE__INIT;
+  *message = init_value;
+}
+size_t raft__client__v1__propose_response__get_packed_size
+                     (const Raft__Client__V1__ProposeResponse *message)
+{
+  assert(message->base.descriptor == &raft__client__v1__propose_response__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t raft__client__v1__propose_response__pack
+                     (const Raft__Client__V1__ProposeResponse *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &raft__client__v1__propose_response__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t raft__client__v1__propose_response__pack_to_buffer
+                     (const Raft__Client__V1__ProposeResponse *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &raft__client__v1__propose_response__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Raft__Client__V1__ProposeResponse *
+       raft__client__v1__propose_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Raft__Client__V1__ProposeResponse *)
+     protobuf_c_message_unpack (&raft__client__v1__propose_response__descriptor,
+                                allocator, len, data);
+}
+void   raft__client__v1__propose_response__free_unpacked
+                     (Raft__Client__V1__ProposeResponse *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &raft__client__v1__propose_response__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   raft__client__v1__ask_request__init
+                     (Raft__Client__V1__AskRequest         *message)
+{
+  static const Raft__Client__V1__AskRequest init_value = RAFT__CLIENT__V1__ASK_REQUEST__INIT;
+  *message = init_value;
+}
+size_t raft__client__v1__ask_request__get_packed_size
+                     (const Raft__Client__V1__AskRequest *message)
+{
+  assert(message->base.descriptor == &raft__client__v1__ask_request__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t raft__client__v1__ask_request__pack
+                     (const Raft__Client__V1__AskRequest *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &raft__client__v1__ask_request__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t raft__client__v1__ask_request__pack_to_buffer
+                     (const Raft__Client__V1__AskRequest *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &raft__client__v1__ask_request__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Raft__Client__V1__AskRequest *
+       raft__client__v1__ask_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Raft__Client__V1__AskRequest *)
+     protobuf_c_message_unpack (&raft__client__v1__ask_request__descriptor,
+                                allocator, len, data);
+}
+void   raft__client__v1__ask_request__free_unpacked
+                     (Raft__Client__V1__AskRequest *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &raft__client__v1__ask_request__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   raft__client__v1__ask_response__init
+                     (Raft__Client__V1__AskResponse         *message)
+{
+  static const Raft__Client__V1__AskResponse init_value = RAFT__CLIENT__V1__ASK_RESPONSE__INIT;
+  *message = init_value;
+}
+size_t raft__client__v1__ask_response__get_packed_size
+                     (const Raft__Client__V1__AskResponse *message)
+{
+  assert(message->base.descriptor == &raft__client__v1__ask_response__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t raft__client__v1__ask_response__pack
+                     (const Raft__Client__V1__AskResponse *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &raft__client__v1__ask_response__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t raft__client__v1__ask_response__pack_to_buffer
+                     (const Raft__Client__V1__AskResponse *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &raft__client__v1__ask_response__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Raft__Client__V1__AskResponse *
+       raft__client__v1__ask_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Raft__Client__V1__AskResponse *)
+     protobuf_c_message_unpack (&raft__client__v1__ask_response__descriptor,
+                                allocator, len, data);
+}
+void   raft__client__v1__ask_response__free_unpacked
+                     (Raft__Client__V1__AskResponse *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &raft__client__v1__ask_response__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
 static const ProtobufCFieldDescriptor raft__client__v1__session_request__field_descriptors[3] =
 {
   {
@@ -4374,6 +4554,250 @@ const ProtobufCMessageDescriptor raft__client__v1__error_detail__descriptor =
   raft__client__v1__error_detail__field_indices_by_name,
   1,  raft__client__v1__error_detail__number_ranges,
   (ProtobufCMessageInit) raft__client__v1__error_detail__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor raft__client__v1__propose_request__field_descriptors[3] =
+{
+  {
+    "command",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BYTES,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Client__V1__ProposeRequest, command),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "session",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Client__V1__ProposeRequest, session),
+    &raft__client__v1__session_request__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "forward",
+    11,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Client__V1__ProposeRequest, forward),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned raft__client__v1__propose_request__field_indices_by_name[] = {
+  0,   /* field[0] = command */
+  2,   /* field[2] = forward */
+  1,   /* field[1] = session */
+};
+static const ProtobufCIntRange raft__client__v1__propose_request__number_ranges[2 + 1] =
+{
+  { 1, 0 },
+  { 11, 2 },
+  { 0, 3 }
+};
+const ProtobufCMessageDescriptor raft__client__v1__propose_request__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "raft.client.v1.ProposeRequest",
+  "ProposeRequest",
+  "Raft__Client__V1__ProposeRequest",
+  "raft.client.v1",
+  sizeof(Raft__Client__V1__ProposeRequest),
+  3,
+  raft__client__v1__propose_request__field_descriptors,
+  raft__client__v1__propose_request__field_indices_by_name,
+  2,  raft__client__v1__propose_request__number_ranges,
+  (ProtobufCMessageInit) raft__client__v1__propose_request__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor raft__client__v1__propose_response__field_descriptors[1] =
+{
+  {
+    "output",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BYTES,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Client__V1__ProposeResponse, output),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned raft__client__v1__propose_response__field_indices_by_name[] = {
+  0,   /* field[0] = output */
+};
+static const ProtobufCIntRange raft__client__v1__propose_response__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 1 }
+};
+const ProtobufCMessageDescriptor raft__client__v1__propose_response__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "raft.client.v1.ProposeResponse",
+  "ProposeResponse",
+  "Raft__Client__V1__ProposeResponse",
+  "raft.client.v1",
+  sizeof(Raft__Client__V1__ProposeResponse),
+  1,
+  raft__client__v1__propose_response__field_descriptors,
+  raft__client__v1__propose_response__field_indices_by_name,
+  1,  raft__client__v1__propose_response__number_ranges,
+  (ProtobufCMessageInit) raft__client__v1__propose_response__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor raft__client__v1__ask_request__field_descriptors[5] =
+{
+  {
+    "name",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Client__V1__AskRequest, name),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "query",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BYTES,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Client__V1__AskRequest, query),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "consistency",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_ENUM,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Client__V1__AskRequest, consistency),
+    &raft__client__v1__consistency__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "bound",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Client__V1__AskRequest, bound),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "known",
+    5,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BYTES,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Client__V1__AskRequest, known),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned raft__client__v1__ask_request__field_indices_by_name[] = {
+  3,   /* field[3] = bound */
+  2,   /* field[2] = consistency */
+  4,   /* field[4] = known */
+  0,   /* field[0] = name */
+  1,   /* field[1] = query */
+};
+static const ProtobufCIntRange raft__client__v1__ask_request__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 5 }
+};
+const ProtobufCMessageDescriptor raft__client__v1__ask_request__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "raft.client.v1.AskRequest",
+  "AskRequest",
+  "Raft__Client__V1__AskRequest",
+  "raft.client.v1",
+  sizeof(Raft__Client__V1__AskRequest),
+  5,
+  raft__client__v1__ask_request__field_descriptors,
+  raft__client__v1__ask_request__field_indices_by_name,
+  1,  raft__client__v1__ask_request__number_ranges,
+  (ProtobufCMessageInit) raft__client__v1__ask_request__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor raft__client__v1__ask_response__field_descriptors[2] =
+{
+  {
+    "answer",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BYTES,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Client__V1__AskResponse, answer),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "index",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Client__V1__AskResponse, index),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned raft__client__v1__ask_response__field_indices_by_name[] = {
+  0,   /* field[0] = answer */
+  1,   /* field[1] = index */
+};
+static const ProtobufCIntRange raft__client__v1__ask_response__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 2 }
+};
+const ProtobufCMessageDescriptor raft__client__v1__ask_response__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "raft.client.v1.AskResponse",
+  "AskResponse",
+  "Raft__Client__V1__AskResponse",
+  "raft.client.v1",
+  sizeof(Raft__Client__V1__AskResponse),
+  2,
+  raft__client__v1__ask_response__field_descriptors,
+  raft__client__v1__ask_response__field_indices_by_name,
+  1,  raft__client__v1__ask_response__number_ranges,
+  (ProtobufCMessageInit) raft__client__v1__ask_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
 static const ProtobufCEnumValue raft__client__v1__consistency__enum_values_by_number[5] =

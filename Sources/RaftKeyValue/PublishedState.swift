@@ -10,7 +10,7 @@ package final class PublishedState: Sendable {
     private let revisionOffset = Atomic<UInt64>(0)
     private let enforces = Atomic(false)
     private let currentPolicy = Locked(AccessPolicy())
-    private let observer = Locked<(@Sendable (_ hasNewRules: Bool) -> Void)?>(nil)
+    private let observer = LockedFunction<Bool>()
 
     /// The revision of the last applied entry.
     package var current: UInt64 { currentRevision.load(ordering: .sequentiallyConsistent) }
@@ -22,7 +22,7 @@ package final class PublishedState: Sendable {
     package var policy: AccessPolicy { currentPolicy.withLock { $0 } }
 
     /// Sets who is told after each batch, on the thread that applies commands.
-    package func observe(_ body: @escaping @Sendable (_ hasNewRules: Bool) -> Void) { observer.withLock { $0 = body } }
+    package func observe(_ body: @escaping @Sendable (_ hasNewRules: Bool) -> Void) { observer.set(body) }
 
     func update(_ head: StateHead) {
         let hasNewRules = currentPolicy.withLock { policy in
@@ -33,6 +33,6 @@ package final class PublishedState: Sendable {
         revisionOffset.store(head.offset, ordering: .releasing)
         lastChange.store(head.changeRevision(at: head.current), ordering: .releasing)
         currentRevision.store(head.current, ordering: .sequentiallyConsistent)
-        observer.withLock { $0 }?(hasNewRules)
+        observer(hasNewRules)
     }
 }

@@ -1,7 +1,8 @@
+internal import Glibc
 internal import Logging
-internal import NIOCore
-internal import NIOPosix
 internal import Raft
+internal import RaftApplication
+internal import RaftHosting
 internal import RaftStorage
 internal import RaftTransport
 
@@ -15,19 +16,86 @@ struct NodeSettings: Sendable {
     var logger: Logger
 }
 
-/// A node and everything that it stands on. Opened in order; closed in the reverse order.
+/// A program's node on its ``NodeHost``.
 final class DurableNode<Machine: StateMachine>: Sendable {
     let node: RaftNode<Machine>
-    private let server: RPCServer
-    private let certificates: CertificateWatcher
-    private let opened: Opened
+    private let host: NodeHost
+    private let snapshots: SnapshotReads
+    /// Returns the methods for clients, given the loop for their work; nil if there are no rules for them.
+    private let clients: (@Sendable (any Loop) -> ServiceTable)?
+    private let gauges: NodeHost.Gauges
+    private let clientLoop = Locked<ThreadLoop?>(nil)
 
-    /// Opens everything, and starts nothing yet.
-    ///
-    /// - Throws: what the first of them said that could not be opened. Then all that was opened before is closed again.
-    init(
-        _ settings: NodeSettings, machine: sending Machine, _ configure: (inout Configuration) -> Void
-    ) async throws(RaftError) {
+    private init(
+        _ node: RaftNode<Machine>, _ host: NodeHost, _ snapshots: SnapshotReads,
+        clients: (@Sendable (any Loop) -> ServiceTable)?, gauges: @escaping NodeHost.Gauges = { [:] }
+    ) {
+        self.node = node
+        self.host = host
+        self.snapshots = snapshots
+        self.clients = clients
+        self.gauges = gauges
+    }
+
+    /// Opens everything, and starts nothing yet. After an error all that was opened is closed again.
+    static func open(
+        _ settings: NodeSettings, machine: sending Machine, _ options: NodeOptions<Machine>,
+        _ configure: (inout Configuration) -> Void
+    ) async throws(RaftError) -> DurableNode {
+        if let application = Machine.self as? any Application.Type { throw application.needsHost }
+        // A recovery uses the machine first, and is done with it before the node gets it.
+        nonisolated(unsafe) let machine = machine
+        let host = try await makeHost(settings, options, configure) { machine }
+        do throws(RaftError) {
+            let (node, snapshots) = try host.makeNode(
+                machine, host.configuration, members: settings.members.configuration)
+            let clients = table(options.clients, of: node, host) {
+                node.state
+            } propose: { command, _, options, completion in
+                node.propose(command, options: options, completion: completion)
+            }
+            return DurableNode(node, host, snapshots, clients: clients)
+        } catch {
+            await host.close()
+            throw error
+        }
+    }
+
+    static func open<Hosted: Application>(
+        _ settings: NodeSettings, application: sending Hosted, _ options: NodeOptions<Hosted>,
+        _ configure: (inout Configuration) -> Void
+    ) async throws(RaftError) -> (DurableNode, ApplicationNode<Hosted>) where Machine == HostedApplication<Hosted> {
+        // The closure is called once, and nothing else refers to the application.
+        nonisolated(unsafe) let machine = HostedApplication(application)
+        let host = try await makeHost(settings, options, configure) { machine }
+        do throws(RaftError) {
+            var made: SnapshotReads?
+            let node = try ApplicationNode<Hosted>(
+                host.configuration, on: host.loop, wallClock: wallClock, logger: settings.logger
+            ) {
+                configuration throws(RaftError) in
+                let (node, snapshots) = try host.makeNode(
+                    machine, configuration, members: settings.members.configuration)
+                made = snapshots
+                return node
+            }
+            guard let made else { throw RaftError(.invariantViolated, "the application has no node") }
+            let clients = table(options.clients, of: node.raft, host) {
+                node.state
+            } propose: { command, caller, options, completion in
+                node.propose(command, for: caller.uri, options: options, completion: completion)
+            }
+            return (DurableNode(node.raft, host, made, clients: clients, gauges: { node.gauges }), node)
+        } catch {
+            await host.close()
+            throw error
+        }
+    }
+
+    private static func makeHost<Served>(
+        _ settings: NodeSettings, _ options: NodeOptions<Served>, _ configure: (inout Configuration) -> Void,
+        machine: () -> sending Machine
+    ) async throws(RaftError) -> NodeHost {
         let tls = try TLSContext(settings.tls)
         guard tls.principal.role == .peer, tls.principal.node == settings.id else {
             throw RaftError(
@@ -45,112 +113,95 @@ final class DurableNode<Machine: StateMachine>: Sendable {
         }
         configuration.isWitness = Machine.self is WitnessMachine.Type
         try configuration.validate()
-        let initial = try settings.members.configuration
-        var start = NodeStart(
-            configuration, in: settings.directory, settings.members.origin, members: initial, by: .program)
-        let mode = try start.directoryMode()
-        if let warning = TLSTransport.warning(for: configuration) { settings.logger.warning("\(warning)") }
-        // The log and snapshots need files beside up to a thousand connections.
-        _ = POSIXFileSystem.raiseOpenFileLimit()
-
-        let opened = Opened()
-        do throws(RaftError) {
-            let server = try RPCServer(
-                listen: settings.listen, tls: tls, group: opened.loop, handshakes: opened.handshakes)
-            let directory = try opened.open(settings.directory, configuration, mode)
-            let (log, recovered) = try opened.openLog(directory)
-            for note in try start.check(directory, recovered) {
-                settings.logger.log(level: note.isWarning ? .warning : .notice, "\(note.text)")
-            }
-            if !Machine.makesSnapshots {
-                settings.logger.warning(
-                    "\(Machine.self) makes no snapshots: the log in \(directory.path) grows for ever, and each start applies all of it. Make \(Machine.self) Codable and Sendable, or give it makesSnapshots, snapshot() and restore(_:through:)"
-                )
-            }
-            let loop = NIOLoop(opened.loop.next())
-            var loops = NodeLoops.with(loop)
-            loops.release = { [release = loops.release] in
-                release()
-                // Whoever drops a node that never ran has nobody who closes this; the node needs it until here.
-                withExtendedLifetime(opened) {}
-            }
-            node = try RaftNode(
-                configuration: start.settings, machine: machine, store: OpenedLog(log, recovered),
-                transport: TLSTransport(server: server, tls: tls, loop: loop, bulk: opened.bulk.next()), loops: loops,
-                bootstrap: recovered.last == .zero ? initial : nil,
-                snapshots: SnapshotDirectory(directory: directory), peers: try directory.peers(),
-                logger: settings.logger)
-            self.server = server
-        } catch {
-            await opened.close()
-            throw error
+        if let name = options.clients.ambiguousName {
+            throw RaftError(.invalidConfiguration, "two queries have the name \(name); give one another `queryName`")
         }
-        self.opened = opened
-        certificates = CertificateWatcher(tls, on: opened.files, logger: settings.logger)
-        certificates.start { [weak node] in node?.announceCertificates($0, isUsed: $1) }
+        guard Machine.makesSnapshots || options.backup == nil else {
+            throw RaftError(
+                .invalidConfiguration,
+                "backups are snapshots, and \(Served.self) makes none; make it Codable and Sendable")
+        }
+        if let order = try RecoveryOrder(for: settings.directory) {
+            settings.logger.notice("recovering from \(order.source), as \(order.path) says")
+            try order.carryOut(settings: configuration, machine: machine)
+        }
+        let start = NodeStart(
+            configuration, in: settings.directory, settings.members.origin, members: try settings.members.configuration,
+            by: .program)
+        var wanted = HostSettings(start, directory: settings.directory, listen: settings.listen, tls: tls)
+        (wanted.metrics, wanted.health, wanted.audit) = (options.metrics, options.health, options.audit)
+        (wanted.backup, wanted.limits) = (options.backup, options.limits)
+        let host = try await NodeHost(wanted, logger: settings.logger)
+        // On a full disk the node must start all the same; `raft` can also tell by the data.
+        if !configuration.isWitness { try? ProgramMark(in: settings.directory).leave("\(Served.self)") }
+        if !Machine.makesSnapshots {
+            settings.logger.warning(
+                "\(Served.self) makes no snapshots: the log in \(host.directory.path) grows for ever, and each start applies all of it. Make \(Served.self) Codable and Sendable, or give it makesSnapshots, snapshot() and restore(_:through:)"
+            )
+        }
+        return host
+    }
+
+    private static func table<Served>(
+        _ rules: ClientRules<Served>, of node: RaftNode<Machine>, _ host: NodeHost,
+        state: @escaping @Sendable () -> ReplicatedState<Served>, propose: @escaping MachineService<Served>.Propose
+    ) -> (@Sendable (any Loop) -> ServiceTable)? {
+        guard !rules.isEmpty else { return nil }
+        return { [audit = host.audit] loop in
+            MachineService(state: state(), propose: propose, audit: audit, loop: loop)
+                .table(rules, sessions: (node as? any ServesSessions)?.sessionTable ?? ServiceTable())
+        }
+    }
+
+    /// Offers the node to administrators and clients. Call it just before the node starts, and ``close()`` in the end.
+    func serve() {
+        if let clients {
+            let loop = ThreadLoop(name: "raft-clients")
+            clientLoop.withLock { $0 = loop }
+            host.server.serve(.client, clients(loop))
+        } else {
+            host.server.serve(.client, .refusingMachineCalls(at: node, isWitness: host.configuration.isWitness))
+        }
+        host.serve(node, snapshots, gauges: gauges)
     }
 
     /// Stops the node, if nobody has, and closes everything. The directory can be opened again when this returns, also when
     /// the calling task is cancelled.
     func close() async {
-        certificates.stop()
         await node.stop()
-        await server.stop()
-        await opened.close()
+        await host.close { clientLoop.withLock { $0.take() }?.stop() }
+    }
+
+    /// Runs the node for as long as `body` takes, and closes everything.
+    func run<Value: Sendable>(_ body: @escaping @Sendable (RaftNode<Machine>) async throws -> Value) async throws
+        -> Value
+    {
+        serve()
+        do {
+            let value = try await withRaftNode(node, body)
+            await close()
+            return value
+        } catch {
+            await close()
+            throw error
+        }
     }
 }
 
-/// What is closed last: files, threads and event loops.
-private final class Opened: Sendable {
-    /// Makes files for the log ahead of time, and reads certificates.
-    let files = ThreadLoop(name: "raft-files")
-    /// The node's loop, on which its connections live.
-    let loop = MultiThreadedEventLoopGroup(numberOfThreads: 1)
-    /// Strangers can make this thread busy, and no other one.
-    let handshakes = MultiThreadedEventLoopGroup(numberOfThreads: 1)
-    /// Sends and receives snapshots.
-    let bulk = MultiThreadedEventLoopGroup(numberOfThreads: 1)
-    private let state = Locked<(directory: DataDirectory?, log: SegmentedLog?, isClosed: Bool)>((nil, nil, false))
+private protocol ServesSessions {
+    var sessionTable: ServiceTable { get }
+}
 
-    init() { bulk.next().execute { ThreadLoop.lowerPriorityOfThisThread() } }
-
-    func open(
-        _ path: String, _ configuration: Configuration, _ mode: DataDirectory.Mode
-    ) throws(RaftError) -> DataDirectory {
-        var generator = SystemRandomNumberGenerator()
-        let directory = try DataDirectory.open(
-            path, cluster: configuration.cluster, node: configuration.id, mode: mode, using: &generator)
-        state.withLock { $0.directory = directory }
-        return directory
+extension RaftNode: ServesSessions where Machine.Output: ReplicatedOutput {
+    fileprivate var sessionTable: ServiceTable {
+        var table = ServiceTable()
+        SessionService(self).offer(&table)
+        return table
     }
+}
 
-    func openLog(_ directory: DataDirectory) throws(RaftError) -> (SegmentedLog, RecoveredLog) {
-        let log = try SegmentedLog(directory: directory, preparation: files)
-        state.withLock { $0.log = log }
-        do { return (log, try log.open()) } catch { throw RaftError(error, or: .storage) }
-    }
-
-    /// Called when nothing uses the log any more. Harmless when it is closed already.
-    func close() async {
-        guard closeFiles() else { return }
-        for group in [loop, handshakes, bulk] { try? await group.shutdownGracefully() }
-    }
-
-    deinit {
-        guard closeFiles() else { return }
-        for group in [loop, handshakes, bulk] { group.shutdownGracefully { _ in } }
-    }
-
-    /// False when that was done before.
-    private func closeFiles() -> Bool {
-        let (directory, log, wasClosed) = state.withLock { state in
-            defer { state = (nil, nil, true) }
-            return state
-        }
-        guard !wasClosed else { return false }
-        log?.close()
-        directory?.close()
-        files.stop()
-        return true
-    }
+@Sendable private func wallClock() -> LeaderTime {
+    var time = timespec()
+    clock_gettime(CLOCK_REALTIME, &time)
+    return LeaderTime(sinceEpoch: .seconds(time.tv_sec) + .nanoseconds(time.tv_nsec))
 }

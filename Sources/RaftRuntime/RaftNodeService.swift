@@ -1,5 +1,6 @@
 public import Logging
 public import Raft
+public import RaftApplication
 internal import RaftLifecycle
 public import RaftTransport
 public import ServiceLifecycle
@@ -29,25 +30,65 @@ public final class RaftNodeService<Machine: StateMachine>: Service {
     ///
     /// The parameters and errors are those of
     /// ``withRaftNode(id:directory:machine:listen:tls:members:configure:logger:_:)``.
-    public init(
+    public convenience init(
         id: NodeID, directory: String, machine: sending Machine, listen: String, tls: TLSFiles, members: InitialMembers,
         configure: (inout Configuration) -> Void = { _ in }, logger: Logger = Logger(label: "raft")
     ) async throws(RaftError) {
+        try await self.init(
+            id: id, directory: directory, machine: machine, listen: listen, tls: tls, members: members,
+            options: NodeOptions(),
+            configure: configure, logger: logger)
+    }
+
+    /// The same with clients, metrics or backups.
+    public init(
+        id: NodeID, directory: String, machine: sending Machine, listen: String, tls: TLSFiles, members: InitialMembers,
+        options: NodeOptions<Machine>, configure: (inout Configuration) -> Void = { _ in },
+        logger: Logger = Logger(label: "raft")
+    ) async throws(RaftError) {
         let settings = NodeSettings(
             id: id, directory: directory, listen: listen, tls: tls, members: members, logger: logger)
-        durable = try await DurableNode(settings, machine: machine, configure)
+        durable = try await DurableNode.open(settings, machine: machine, options, configure)
     }
 
     /// Runs the node until the group shuts down or the task is cancelled, and closes everything. Called once.
     ///
     /// - Throws: what kept the node from starting, or why it stopped by itself.
-    public func run() async throws {
+    public func run() async throws { try await durable.runAsService() }
+}
+
+/// Like ``RaftNodeService``, for an ``Application``.
+public final class ApplicationService<Machine: Application>: Service {
+    /// The node, for other services.
+    public let node: ApplicationNode<Machine>
+    private let durable: DurableNode<HostedApplication<Machine>>
+
+    /// The parameters and errors are those of
+    /// ``withRaftNode(id:directory:application:listen:tls:members:options:configure:logger:_:)``.
+    public init(
+        id: NodeID, directory: String, application: sending Machine, listen: String, tls: TLSFiles,
+        members: InitialMembers,
+        options: NodeOptions<Machine> = NodeOptions(), configure: (inout Configuration) -> Void = { _ in },
+        logger: Logger = Logger(label: "raft")
+    ) async throws(RaftError) {
+        let settings = NodeSettings(
+            id: id, directory: directory, listen: listen, tls: tls, members: members, logger: logger)
+        (durable, node) = try await DurableNode.open(settings, application: application, options, configure)
+    }
+
+    /// Runs the node until the group shuts down or the task is cancelled, and closes everything. Called once.
+    public func run() async throws { try await durable.runAsService() }
+}
+
+extension DurableNode {
+    fileprivate func runAsService() async throws {
+        serve()
         do {
             try await RaftService(node).run()
         } catch {
-            await durable.close()
+            await close()
             throw error
         }
-        await durable.close()
+        await close()
     }
 }

@@ -1,5 +1,6 @@
 public import Logging
 public import Raft
+public import RaftApplication
 public import RaftTransport
 
 /// Runs one durable member of a cluster for as long as `body` takes.
@@ -18,7 +19,8 @@ public import RaftTransport
 /// ```
 ///
 /// The log, snapshots, votes and the identities of the other members are in `directory`; nothing is acknowledged before it is
-/// on disk. Nodes speak mutual TLS 1.3. Certificates that change on disk are taken without a restart.
+/// on disk. Nodes speak mutual TLS 1.3. Certificates that change on disk are taken without a restart. With a
+/// certificate of role `admin`, the commands of `raft` work on the node's port: `status`, `member`, `snapshot` and so on.
 ///
 /// When `body` returns or throws, or the calling task is cancelled, the node passes leadership on, answers its callers and
 /// closes everything. Only then does this function return, so the directory can be opened again at once. When the node stops
@@ -47,15 +49,33 @@ public func withRaftNode<Machine: StateMachine, Value: Sendable>(
     configure: (inout Configuration) -> Void = { _ in }, logger: Logger = Logger(label: "raft"),
     _ body: @escaping @Sendable (RaftNode<Machine>) async throws -> Value
 ) async throws -> Value {
+    try await withRaftNode(
+        id: id, directory: directory, machine: machine, listen: listen, tls: tls, members: members,
+        options: NodeOptions(),
+        configure: configure, logger: logger, body)
+}
+
+/// Like ``withRaftNode(id:directory:machine:listen:tls:members:configure:logger:_:)``, with clients, metrics or backups.
+public func withRaftNode<Machine: StateMachine, Value: Sendable>(
+    id: NodeID, directory: String, machine: sending Machine, listen: String, tls: TLSFiles, members: InitialMembers,
+    options: NodeOptions<Machine>, configure: (inout Configuration) -> Void = { _ in },
+    logger: Logger = Logger(label: "raft"),
+    _ body: @escaping @Sendable (RaftNode<Machine>) async throws -> Value
+) async throws -> Value {
     let settings = NodeSettings(
         id: id, directory: directory, listen: listen, tls: tls, members: members, logger: logger)
-    let durable = try await DurableNode(settings, machine: machine, configure)
-    do {
-        let value = try await withRaftNode(durable.node, body)
-        await durable.close()
-        return value
-    } catch {
-        await durable.close()
-        throw error
-    }
+    return try await DurableNode.open(settings, machine: machine, options, configure).run(body)
+}
+
+/// Like ``withRaftNode(id:directory:machine:listen:tls:members:configure:logger:_:)``, for an ``Application``: a state machine
+/// with time, timers and effects.
+public func withRaftNode<Machine: Application, Value: Sendable>(
+    id: NodeID, directory: String, application: sending Machine, listen: String, tls: TLSFiles, members: InitialMembers,
+    options: NodeOptions<Machine> = NodeOptions(), configure: (inout Configuration) -> Void = { _ in },
+    logger: Logger = Logger(label: "raft"), _ body: @escaping @Sendable (ApplicationNode<Machine>) async throws -> Value
+) async throws -> Value {
+    let settings = NodeSettings(
+        id: id, directory: directory, listen: listen, tls: tls, members: members, logger: logger)
+    let (durable, node) = try await DurableNode.open(settings, application: application, options, configure)
+    return try await durable.run { _ in try await body(node) }
 }

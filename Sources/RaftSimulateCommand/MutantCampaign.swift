@@ -52,7 +52,7 @@ struct MutantOptions: ParsableArguments {
 struct MutantRun: Sendable {
     var events: Int
     var nodes: Int?
-    var profile = SimulationProfile.Name.swarm
+    var profile = RunKind.swarm
 
     /// - Throws: The violation that the seed found.
     func callAsFunction(_ seed: UInt64) throws {

@@ -1,4 +1,4 @@
-public import ArgumentParser
+internal import ArgumentParser
 import Foundation
 public import RaftSimulation
 
@@ -47,8 +47,8 @@ struct RaftSimulate: AsyncParsableCommand {
     var events = 10_000
     @Option(help: "The number of nodes, 1 to 7. By default the seed decides.")
     var nodes: Int?
-    @Option(help: "The kind of run: \(SimulationProfile.Name.allCases.map(\.rawValue).joined(separator: ", ")).")
-    var profile = SimulationProfile.Name.swarm
+    @Option(help: "The kind of run: \(RunKind.allCases.map(\.rawValue).joined(separator: ", ")).")
+    var profile = RunKind.swarm
     @Option(
         name: .customLong("with"),
         help: ArgumentHelp("Skip the seeds whose runs lack this. May be repeated.", valueName: "feature"))
@@ -102,6 +102,9 @@ struct RaftSimulate: AsyncParsableCommand {
             throw ValidationError("--with selects among the seeds of a campaign; use it with --seeds or --seed-file")
         }
         if save != nil, !shrink { throw ValidationError("--save writes the result of --shrink; pass both") }
+        if save != nil, profile == .application {
+            throw ValidationError("a run of an application cannot be saved; keep its seed")
+        }
         if let minutes, minutes <= 0 { throw ValidationError("--minutes \(minutes) is not above zero") }
     }
 
@@ -197,5 +200,5 @@ struct RaftSimulate: AsyncParsableCommand {
     }
 }
 
-extension SimulationProfile.Name: ExpressibleByArgument {}
+extension RunKind: ExpressibleByArgument {}
 extension SimulationProfile.Feature: ExpressibleByArgument {}

@@ -8,9 +8,9 @@ struct SeedRun: Hashable, Sendable {
     var seed: UInt64
     var nodes: Int?
     var events: Int
-    var profile: SimulationProfile.Name
+    var profile: RunKind
 
-    init(_ seed: UInt64, nodes: Int? = nil, events: Int = 10_000, profile: SimulationProfile.Name = .swarm) {
+    init(_ seed: UInt64, nodes: Int? = nil, events: Int = 10_000, profile: RunKind = .swarm) {
         self.seed = seed
         self.nodes = nodes
         self.events = events
@@ -18,25 +18,31 @@ struct SeedRun: Hashable, Sendable {
     }
 
     func simulation(onLine: (@Sendable (String) -> Void)? = nil) throws -> Simulation {
-        if profile == .keyvalue { return try KeyValueSimulation.make(seed: seed, nodeCount: nodes, onLine: onLine) }
-        return try Simulation(seed: seed, nodeCount: nodes, name: profile, onLine: onLine)
+        if profile == .application {
+            return try Simulation(
+                seed: seed, profile: SimulationProfile(ofApplicationRun: seed, nodeCount: nodes), onLine: onLine)
+        }
+        if profile.name == .keyvalue {
+            return try KeyValueSimulation.make(seed: seed, nodeCount: nodes, onLine: onLine)
+        }
+        return try Simulation(seed: seed, nodeCount: nodes, name: profile.name, onLine: onLine)
     }
 
     /// Creates a simulation with the given settings and faults, for any profile.
     static func again(
         seed: UInt64, profile: SimulationProfile, faults: [TimedFault], onLine: (@Sendable (String) -> Void)?
     ) throws -> Simulation {
-        guard profile.name == .keyvalue else {
+        guard profile.name == .keyvalue, !profile.runsApplication else {
             return try Simulation.again(seed: seed, profile: profile, faults: faults, onLine: onLine)
         }
         return try KeyValueSimulation.make(seed: seed, profile: profile, faults: faults, onLine: onLine)
     }
 
     /// The profiles `long` and `idle` run for half an hour of virtual time, regardless of the number of events.
-    var virtualTime: Duration? { profile == .long || profile == .idle ? .seconds(1800) : nil }
+    var virtualTime: Duration? { profile.name == .long || profile.name == .idle ? .seconds(1800) : nil }
 
     var features: Set<SimulationProfile.Feature> {
-        let drawn = SimulationProfile(ofRun: seed, nodeCount: nodes, name: profile)
+        let drawn = SimulationProfile(ofRun: seed, nodeCount: nodes, name: profile.name)
         return Set(SimulationProfile.Feature.allCases.filter(drawn.has))
     }
 
@@ -80,7 +86,7 @@ struct SeedRun: Hashable, Sendable {
                 }
                 events = count
             case "profile" where parts.count == 2:
-                guard let name = SimulationProfile.Name(rawValue: String(parts[1])) else {
+                guard let name = RunKind(rawValue: String(parts[1])) else {
                     throw ValidationError("\(place): \(word) does not exist")
                 }
                 profile = name

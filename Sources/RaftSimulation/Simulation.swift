@@ -57,6 +57,7 @@ public final class Simulation {
         onLine: (@Sendable (String) -> Void)? = nil
     ) throws {
         self.seed = seed
+        let guest = given?.runsApplication == true ? AlarmGuest() : guest
         self.guest = guest
         self.onLine = onLine
         var random = RandomSource(seed: seed)

@@ -21,6 +21,12 @@ extension SimulationProfile {
         self.init(seed: random.next(), nodeCount: nodeCount, name: name)
     }
 
+    /// The settings of a run with timers and effects.
+    package init(ofApplicationRun seed: UInt64, nodeCount: Int? = nil) {
+        self.init(ofRun: seed, nodeCount: nodeCount, name: .keyvalue)
+        runsApplication = true
+    }
+
     package func has(_ feature: Feature) -> Bool {
         switch feature {
         case .zones: layout.zoneCount > 0

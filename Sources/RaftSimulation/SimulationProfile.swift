@@ -149,6 +149,9 @@ public struct SimulationProfile: Sendable {
     /// Whether a healthy follower is cut off once more at the end, and must return without disturbing the leader (L8).
     public var hasReturn = false
 
+    /// Whether the nodes run an application with timers and effects. Only with the faults of ``Name/keyvalue``.
+    package var runsApplication = false
+
     /// - Parameter nodeCount: 1 to 7. If nil, it is drawn from the seed.
     public init(seed: UInt64, nodeCount given: Int? = nil, name: Name = .swarm) {
         var random = RandomSource(seed: seed)

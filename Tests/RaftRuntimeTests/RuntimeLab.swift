@@ -23,11 +23,12 @@ struct Forgetful: StateMachine {
 /// Certificates and directories of nodes that run in this process.
 struct RuntimeLab {
     let directory: TemporaryDirectory
+    let authority: CertificateAuthority
     let warnings = Locked<[String]>([])
 
     init(nodes: ClosedRange<UInt64> = 1...1) throws {
         directory = try TemporaryDirectory()
-        let authority = try CertificateAuthority(name: "test")
+        authority = try CertificateAuthority(name: "test")
         try authority.write(certificate: directory.file("ca.pem"), key: directory.file("ca-key.pem"))
         for id in nodes {
             try authority.issue(Principal(cluster: "test", node: NodeID(id)))

@@ -12,7 +12,7 @@ struct SeedRunTests {
     func roundTrip() throws {
         for run in [
             SeedRun(7), SeedRun(7, nodes: 3), SeedRun(.max, nodes: 7, events: 1, profile: .disk),
-            SeedRun(1, profile: .long),
+            SeedRun(1, profile: RunKind(.long)),
         ] {
             #expect(try SeedRun(parsing: run.line[...], "here") == run)
         }
@@ -59,7 +59,7 @@ struct SeedRunTests {
     @Test("The features of a seed are those of its run", arguments: [SimulationProfile.Name.swarm, .churn])
     func features(profile: SimulationProfile.Name) throws {
         var seen: Set<SimulationProfile.Feature> = []
-        for run in (0..<60).map({ SeedRun($0, profile: profile) }) {
+        for run in (0..<60).map({ SeedRun($0, profile: RunKind(profile)) }) {
             let drawn = try run.simulation().profile
             #expect(run.features == Set(SimulationProfile.Feature.allCases.filter(drawn.has)))
             seen.formUnion(run.features)

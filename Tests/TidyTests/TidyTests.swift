@@ -119,6 +119,15 @@ struct TidyTests {
         }
     }
 
+    @Test("No lock holds a function directly")
+    func lockedFunctions() {
+        for file in Self.sources {
+            for (number, text) in file.code where text.contains(/Locked<\(*@Sendable/) {
+                breach(file.path, number, "each access wraps the function again", cure: "Use `LockedFunction`.")
+            }
+        }
+    }
+
     @Test("No source file is longer than 500 lines")
     func lengths() {
         for file in Self.sources where file.lines.count > 500 {

@@ -55,6 +55,10 @@ typedef struct Raft__Client__V1__ReadTraceRequest Raft__Client__V1__ReadTraceReq
 typedef struct Raft__Client__V1__Span Raft__Client__V1__Span;
 typedef struct Raft__Client__V1__ReadTraceResponse Raft__Client__V1__ReadTraceResponse;
 typedef struct Raft__Client__V1__ErrorDetail Raft__Client__V1__ErrorDetail;
+typedef struct Raft__Client__V1__ProposeRequest Raft__Client__V1__ProposeRequest;
+typedef struct Raft__Client__V1__ProposeResponse Raft__Client__V1__ProposeResponse;
+typedef struct Raft__Client__V1__AskRequest Raft__Client__V1__AskRequest;
+typedef struct Raft__Client__V1__AskResponse Raft__Client__V1__AskResponse;
 
 
 /* --- enums --- */
@@ -818,6 +822,71 @@ struct  Raft__Client__V1__ErrorDetail
     , (char *)protobuf_c_empty_string, RAFT__CLIENT__V1__OUTCOME__NOTHING_HAPPENED, 0, (char *)protobuf_c_empty_string, 0 }
 
 
+/*
+ * A command of a program's own state machine, in that machine's encoding.
+ */
+struct  Raft__Client__V1__ProposeRequest
+{
+  ProtobufCMessage base;
+  ProtobufCBinaryData command;
+  Raft__Client__V1__SessionRequest *session;
+  /*
+   * Whether a node that is not the leader forwards the request to it.
+   */
+  protobuf_c_boolean forward;
+};
+#define RAFT__CLIENT__V1__PROPOSE_REQUEST__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&raft__client__v1__propose_request__descriptor) \
+    , {0,NULL}, NULL, 0 }
+
+
+struct  Raft__Client__V1__ProposeResponse
+{
+  ProtobufCMessage base;
+  ProtobufCBinaryData output;
+};
+#define RAFT__CLIENT__V1__PROPOSE_RESPONSE__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&raft__client__v1__propose_response__descriptor) \
+    , {0,NULL} }
+
+
+/*
+ * A named query of such a state machine. Queries and answers are CBOR.
+ */
+struct  Raft__Client__V1__AskRequest
+{
+  ProtobufCMessage base;
+  char *name;
+  ProtobufCBinaryData query;
+  Raft__Client__V1__Consistency consistency;
+  uint64_t bound;
+  /*
+   * For AwaitChange: the answer that the client has. The node responds when it differs, or after five seconds.
+   */
+  ProtobufCBinaryData known;
+};
+#define RAFT__CLIENT__V1__ASK_REQUEST__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&raft__client__v1__ask_request__descriptor) \
+    , (char *)protobuf_c_empty_string, {0,NULL}, RAFT__CLIENT__V1__CONSISTENCY__LINEARIZABLE, 0, {0,NULL} }
+
+
+struct  Raft__Client__V1__AskResponse
+{
+  ProtobufCMessage base;
+  /*
+   * Empty if it is still the known one.
+   */
+  ProtobufCBinaryData answer;
+  /*
+   * The last entry that was applied to the state.
+   */
+  uint64_t index;
+};
+#define RAFT__CLIENT__V1__ASK_RESPONSE__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&raft__client__v1__ask_response__descriptor) \
+    , {0,NULL}, 0 }
+
+
 /* Raft__Client__V1__SessionRequest methods */
 void   raft__client__v1__session_request__init
                      (Raft__Client__V1__SessionRequest         *message);
@@ -1578,6 +1647,82 @@ Raft__Client__V1__ErrorDetail *
 void   raft__client__v1__error_detail__free_unpacked
                      (Raft__Client__V1__ErrorDetail *message,
                       ProtobufCAllocator *allocator);
+/* Raft__Client__V1__ProposeRequest methods */
+void   raft__client__v1__propose_request__init
+                     (Raft__Client__V1__ProposeRequest         *message);
+size_t raft__client__v1__propose_request__get_packed_size
+                     (const Raft__Client__V1__ProposeRequest   *message);
+size_t raft__client__v1__propose_request__pack
+                     (const Raft__Client__V1__ProposeRequest   *message,
+                      uint8_t             *out);
+size_t raft__client__v1__propose_request__pack_to_buffer
+                     (const Raft__Client__V1__ProposeRequest   *message,
+                      ProtobufCBuffer     *buffer);
+Raft__Client__V1__ProposeRequest *
+       raft__client__v1__propose_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   raft__client__v1__propose_request__free_unpacked
+                     (Raft__Client__V1__ProposeRequest *message,
+                      ProtobufCAllocator *allocator);
+/* Raft__Client__V1__ProposeResponse methods */
+void   raft__client__v1__propose_response__init
+                     (Raft__Client__V1__ProposeResponse         *message);
+size_t raft__client__v1__propose_response__get_packed_size
+                     (const Raft__Client__V1__ProposeResponse   *message);
+size_t raft__client__v1__propose_response__pack
+                     (const Raft__Client__V1__ProposeResponse   *message,
+                      uint8_t             *out);
+size_t raft__client__v1__propose_response__pack_to_buffer
+                     (const Raft__Client__V1__ProposeResponse   *message,
+                      ProtobufCBuffer     *buffer);
+Raft__Client__V1__ProposeResponse *
+       raft__client__v1__propose_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   raft__client__v1__propose_response__free_unpacked
+                     (Raft__Client__V1__ProposeResponse *message,
+                      ProtobufCAllocator *allocator);
+/* Raft__Client__V1__AskRequest methods */
+void   raft__client__v1__ask_request__init
+                     (Raft__Client__V1__AskRequest         *message);
+size_t raft__client__v1__ask_request__get_packed_size
+                     (const Raft__Client__V1__AskRequest   *message);
+size_t raft__client__v1__ask_request__pack
+                     (const Raft__Client__V1__AskRequest   *message,
+                      uint8_t             *out);
+size_t raft__client__v1__ask_request__pack_to_buffer
+                     (const Raft__Client__V1__AskRequest   *message,
+                      ProtobufCBuffer     *buffer);
+Raft__Client__V1__AskRequest *
+       raft__client__v1__ask_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   raft__client__v1__ask_request__free_unpacked
+                     (Raft__Client__V1__AskRequest *message,
+                      ProtobufCAllocator *allocator);
+/* Raft__Client__V1__AskResponse methods */
+void   raft__client__v1__ask_response__init
+                     (Raft__Client__V1__AskResponse         *message);
+size_t raft__client__v1__ask_response__get_packed_size
+                     (const Raft__Client__V1__AskResponse   *message);
+size_t raft__client__v1__ask_response__pack
+                     (const Raft__Client__V1__AskResponse   *message,
+                      uint8_t             *out);
+size_t raft__client__v1__ask_response__pack_to_buffer
+                     (const Raft__Client__V1__AskResponse   *message,
+                      ProtobufCBuffer     *buffer);
+Raft__Client__V1__AskResponse *
+       raft__client__v1__ask_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   raft__client__v1__ask_response__free_unpacked
+                     (Raft__Client__V1__AskResponse *message,
+                      ProtobufCAllocator *allocator);
 /* --- per-message closures --- */
 
 typedef void (*Raft__Client__V1__SessionRequest_Closure)
@@ -1700,6 +1845,18 @@ typedef void (*Raft__Client__V1__ReadTraceResponse_Closure)
 typedef void (*Raft__Client__V1__ErrorDetail_Closure)
                  (const Raft__Client__V1__ErrorDetail *message,
                   void *closure_data);
+typedef void (*Raft__Client__V1__ProposeRequest_Closure)
+                 (const Raft__Client__V1__ProposeRequest *message,
+                  void *closure_data);
+typedef void (*Raft__Client__V1__ProposeResponse_Closure)
+                 (const Raft__Client__V1__ProposeResponse *message,
+                  void *closure_data);
+typedef void (*Raft__Client__V1__AskRequest_Closure)
+                 (const Raft__Client__V1__AskRequest *message,
+                  void *closure_data);
+typedef void (*Raft__Client__V1__AskResponse_Closure)
+                 (const Raft__Client__V1__AskResponse *message,
+                  void *closure_data);
 
 /* --- services --- */
 
@@ -1748,6 +1905,10 @@ extern const ProtobufCMessageDescriptor raft__client__v1__read_trace_request__de
 extern const ProtobufCMessageDescriptor raft__client__v1__span__descriptor;
 extern const ProtobufCMessageDescriptor raft__client__v1__read_trace_response__descriptor;
 extern const ProtobufCMessageDescriptor raft__client__v1__error_detail__descriptor;
+extern const ProtobufCMessageDescriptor raft__client__v1__propose_request__descriptor;
+extern const ProtobufCMessageDescriptor raft__client__v1__propose_response__descriptor;
+extern const ProtobufCMessageDescriptor raft__client__v1__ask_request__descriptor;
+extern const ProtobufCMessageDescriptor raft__client__v1__ask_response__descriptor;
 
 PROTOBUF_C__END_DECLS
 

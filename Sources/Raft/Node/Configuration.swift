@@ -51,6 +51,10 @@ public struct Configuration: Sendable {
     public var usesFastPath = isFastPathTested
     /// Set by the node if its commands or its state are `Encodable`.
     var dataForm: DataForm?
+    /// Whether the state machine encodes `Codable` values, although neither it nor its commands are `Codable`.
+    package var codesValues = false
+    /// Lets the leader change a command that another member has forwarded. It gets the payload, and where the command begins.
+    package var amendForwarded: (@Sendable (inout [UInt8], Int) -> Void)?
     /// Whether the transport needs addresses of the form `host:port`.
     package var needsPorts = false
     var versions: SupportedVersions {

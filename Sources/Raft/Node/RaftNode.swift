@@ -14,7 +14,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
     let mailbox: MessageQueue<Message>
     let applier: any ApplierProtocol
     private let bootstrap: ClusterConfiguration?
-    let loop: any Loop
+    package let loop: any Loop
     let deadlines: Deadlines
     /// Stored because each write would otherwise look up the generic type's metadata.
     let pendingCallType = PendingOutput<Machine.Output>.self
@@ -24,6 +24,8 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
     let replicatedOutputType = Machine.Output.self as? any ReplicatedOutput.Type
     let hasTracer: Bool
     let usesFastPath: Bool
+    /// What a module above this one keeps for the node.
+    package let attachment = Locked<(any Sendable)?>(nil)
 
     /// Creates a node. It does nothing until ``start()`` is called.
     ///
@@ -54,7 +56,8 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
         var configuration = configuration
         if Machine.self is WitnessMachine.Type { configuration.isWitness = true }
         let types: [Any.Type] = [Machine.self, Machine.Command.self]
-        configuration.dataForm = types.contains { $0 is any Encodable.Type } ? DataForm() : nil
+        configuration.dataForm =
+            configuration.codesValues || types.contains { $0 is any Encodable.Type } ? DataForm() : nil
         try configuration.validate()
         if let window = bootstrap?.leaseWindow, let reason = configuration.unfitness(ofLeaseWindow: window) {
             throw RaftError(.invalidConfiguration, reason)
@@ -154,7 +157,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
         post(PendingStateAccess(body: body, failure: failure), consistency, timeout)
     }
 
-    private func post(_ call: PendingStateRead<Machine>, _ consistency: ReadConsistency, _ timeout: Duration?) {
+    func post(_ call: PendingStateRead<Machine>, _ consistency: ReadConsistency, _ timeout: Duration?) {
         if consistency == .local {
             applier.serve([call], at: .zero)
         } else {
@@ -282,7 +285,7 @@ private final class PendingStateAccess<Machine: StateMachine>: PendingStateRead<
         failure = nil
         callback?(error)
     }
-    override func serve(_ machine: borrowing Machine) {
+    override func serve(_ machine: borrowing Machine, at applied: LogIndex) {
         let run = body
         body = nil
         failure = nil

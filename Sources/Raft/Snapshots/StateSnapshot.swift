@@ -55,11 +55,15 @@ public struct SnapshotContents {
 
     /// Removes the client sessions from the beginning. They are not part of the state machine's state.
     mutating func takeSessions() throws -> SessionTable {
-        let count = Int(clamping: reader.manifest.sessionBytes)
+        try SessionTable(decoding: try take(Int(clamping: reader.manifest.sessionBytes)))
+    }
+
+    /// Returns the next `count` bytes, or fewer at the end. With `keeping`, they are also returned by the next read.
+    package mutating func take(_ count: Int, keeping: Bool = false) throws -> [UInt8] {
         var bytes: [UInt8] = []
         while bytes.count < count, let piece = try next() { bytes += piece }
-        held = Array(bytes.dropFirst(count))
-        return try SessionTable(decoding: Array(bytes.prefix(count)))
+        if keeping || bytes.count > count { held = Array(bytes.dropFirst(keeping ? 0 : count)) }
+        return Array(bytes.prefix(count))
     }
 
     /// Returns all remaining bytes, for a state machine that decodes them at once.

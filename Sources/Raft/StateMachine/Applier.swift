@@ -372,7 +372,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
             } else if index <= lastApplied {
                 WakeupBatch.begin()
                 for call in calls where call.claim() {
-                    unsafeDowncast(call, to: PendingStateRead<Machine>.self).serve(machine)
+                    unsafeDowncast(call, to: PendingStateRead<Machine>.self).serve(machine, at: lastApplied)
                 }
             } else {
                 later.append((index, calls))

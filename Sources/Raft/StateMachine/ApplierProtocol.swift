@@ -56,7 +56,7 @@ struct ApplierStart: Sendable {
 class PendingStateRead<Machine: StateMachine>: PendingCall, @unchecked Sendable {
     // @unchecked: as its superclass.
     /// Reads the state machine and resumes the caller. Subclasses override this. Call it only after claiming the call.
-    func serve(_ machine: borrowing Machine) {}
+    func serve(_ machine: borrowing Machine, at applied: LogIndex) {}
 }
 
 /// A caller that proposed a command and waits for its output.

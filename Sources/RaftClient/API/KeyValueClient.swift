@@ -69,6 +69,7 @@ public final class KeyValueClient: Sendable {
     let executor: (any TaskExecutor)?
     /// The position of the endpoint that was used for the last read, with ``Options/spreadsReads``.
     private let turn = Locked(0)
+    private let hasClosed = Locked(false)
 
     /// - Parameters:
     ///   - endpoints: the addresses of the nodes to ask first; at least one.
@@ -117,8 +118,11 @@ public final class KeyValueClient: Sendable {
     /// If the cluster does not end the sessions within half a second, they expire later.
     public func close() async {
         await closeSessions()
+        hasClosed.withLock { $0 = true }
         await pool.close()
     }
+
+    package var isClosed: Bool { hasClosed.withLock { $0 } }
 
     // MARK: Calls
 

@@ -26,6 +26,12 @@ package enum ClientMethods {
     package static let readTrace = client(20, "ReadTrace", roles: readers)
     package static let reportWrites = client(21, "ReportWrites")
     package static let raiseRevision = client(22, "RaiseRevision")
+    package static let propose = client(23, "Propose", of: "Machine")
+    package static let ask = client(24, "Ask", of: "Machine", roles: readers)
+    package static let awaitChange = client(25, "AwaitChange", of: "Machine", roles: readers)
+    /// How long a node waits before it answers ``awaitChange`` without a change. The client then asks again, so it leaves a
+    /// node that is cut off from the others.
+    package static let longestPoll = Duration.seconds(5)
     package static let readAccess = Method(
         id: 18, name: "raft.admin.v1.Node/ReadAccess", purpose: .admin, roles: [.admin])
     /// Members forward its command for administrators who use etcd's protocol.
@@ -58,7 +64,7 @@ package enum ClientMethods {
         put, delete, compareAndSwap, txn, compact, grantLease, revokeLease, registerSession, keepSession, closeSession,
     ]
 
-    private static let forwardedBits = forwarded.reduce(UInt64(0)) { $0 | 1 << UInt64($1.id) }
+    private static let forwardedBits = (forwarded + [propose]).reduce(UInt64(0)) { $0 | 1 << UInt64($1.id) }
 
     /// Whether a node can forward a call of this method.
     package static func canForward(_ method: Method) -> Bool {
@@ -76,8 +82,10 @@ package enum ClientMethods {
     /// The roles that may call methods that change nothing.
     private static let readers: Set<Role> = [.client, .clientRead]
 
-    private static func client(_ id: UInt16, _ name: String, roles: Set<Role> = [.client]) -> Method {
-        Method(id: id, name: "raft.client.v1.KeyValue/\(name)", purpose: .client, roles: roles)
+    private static func client(
+        _ id: UInt16, _ name: String, of service: String = "KeyValue", roles: Set<Role> = [.client]
+    ) -> Method {
+        Method(id: id, name: "raft.client.v1.\(service)/\(name)", purpose: .client, roles: roles)
     }
 
     /// The memory that decoding a message may use: enough for the largest frame and its unpacked fields.

@@ -70,7 +70,7 @@ extension KeyValueClient {
             let request = place.forwards ? ClientMethods.forwarding(request) : request
             let bytes = try await place.channel.call(
                 method, span.map { TraceField.adding($0.context, to: request) } ?? request,
-                timeout: isRepeatable ? min(left, options.readAttemptTimeout) : left,
+                timeout: isRepeatable ? min(left, attemptTimeout(of: method)) : left,
                 endsInDoubt: isRepeatable && endpoints.count > 1 && request.count <= Self.maximumBytesToRepeatEarly)
             note(place, served: method, isRead: isRead)
             try take(bytes)

@@ -7,8 +7,12 @@ struct EntryView {
     let entry: Entry
     private let content: Result<EntryContent, RaftError>
 
-    init(_ entry: Entry) {
+    private let isKeyValue: Bool
+
+    /// - Parameter isKeyValue: false for another state machine's entry, whose bytes may look like a command by chance.
+    init(_ entry: Entry, isKeyValue: Bool = true) {
         self.entry = entry
+        self.isKeyValue = isKeyValue
         content = Result { () throws(RaftError) in try EntryContent(entry) }
     }
 
@@ -27,17 +31,21 @@ struct EntryView {
         switch content {
         case .failure(let error): "unreadable: \(error.message)"
         case .success(.blank): "start of a term"
-        case .success(.command(let bytes)): Self.text(bytes)
+        case .success(.command(let bytes)): text(bytes)
         case .success(.sessionCommand(let request, let bytes)):
-            "session \(request.session), command \(request.sequence): \(Self.text(bytes))"
+            "session \(request.session), command \(request.sequence): \(text(bytes))"
         case .success(.session(let text)): text
         case .success(.configuration(let configuration)): "\(configuration)"
         }
     }
 
     /// A command as text. Commands of another state machine are shown as bytes.
-    private static func text(_ bytes: ArraySlice<UInt8>) -> String {
-        (try? KeyValueCommand(decoding: bytes)).map(text) ?? ByteText.shown(Array(bytes))
+    private func text(_ bytes: ArraySlice<UInt8>) -> String {
+        command(bytes).map(Self.text) ?? ByteText.shown(Array(bytes))
+    }
+
+    private func command(_ bytes: ArraySlice<UInt8>) -> KeyValueCommand? {
+        isKeyValue ? try? KeyValueCommand(decoding: bytes) : nil
     }
 
     private static func text(_ command: KeyValueCommand) -> String {
@@ -69,15 +77,15 @@ struct EntryView {
     }
 
     var json: JSON {
-        let fields: [JSON.Field] =
+        let own: [JSON.Field] =
             switch content {
             case .failure(let error): [.init("unreadable", .string(error.message))]
             case .success(.blank): []
-            case .success(.command(let bytes)): Self.fields(bytes)
+            case .success(.command(let bytes)): fields(bytes)
             case .success(.sessionCommand(let request, let bytes)):
                 [
                     .init("session", .number(request.session.rawValue)), .init("sequence", .number(request.sequence)),
-                ] + Self.fields(bytes)
+                ] + fields(bytes)
             case .success(.session(let text)): [.init("text", .string(text))]
             case .success(.configuration(let configuration)): [.init("text", .string("\(configuration)"))]
             }
@@ -85,11 +93,11 @@ struct EntryView {
             [
                 .init("index", .number(entry.id.index.rawValue)), .init("term", .number(entry.id.term.rawValue)),
                 .init("kind", .string(kind)), .init("bytes", .number(UInt64(entry.payload.count))),
-            ] + fields)
+            ] + own)
     }
 
-    private static func fields(_ bytes: ArraySlice<UInt8>) -> [JSON.Field] {
-        (try? KeyValueCommand(decoding: bytes)).map(fields) ?? [JSON.bytes("payload", Array(bytes))]
+    private func fields(_ bytes: ArraySlice<UInt8>) -> [JSON.Field] {
+        command(bytes).map(Self.fields) ?? [JSON.bytes("payload", Array(bytes))]
     }
 
     private static func fields(_ command: KeyValueCommand) -> [JSON.Field] {

@@ -42,6 +42,7 @@ struct LogDump: ParsableCommand {
     }
 
     func run() throws {
+        let isKeyValue = OwnData.isKeyValue(directory: data)
         let log: OfflineLog
         do throws(RaftError) { log = try OfflineLog(data) } catch { throw Failure(error) }
         defer { log.close() }
@@ -62,7 +63,7 @@ struct LogDump: ParsableCommand {
             } catch {
                 throw Failure(RaftError(error, or: .storage))
             }
-            let views = (0..<batch.count).map { EntryView(batch[$0]) }
+            let views = (0..<batch.count).map { EntryView(batch[$0], isKeyValue: isKeyValue) }
             try Console.out(
                 views.map { output == .table ? table.row($0) : $0.json.text + "\n" }.joined())
             next = batch.lastIndex.next

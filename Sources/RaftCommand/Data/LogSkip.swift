@@ -8,7 +8,7 @@ struct LogSkip: ParsableCommand {
         commandName: "skip",
         abstract: "Skip a log entry that no member can apply.",
         discussion: """
-            Use this only for a command that no version of raft can read or apply. Every node that reaches such an entry \
+            Use this only for a command that no version of raft, or of the program with its own state machine, can read or apply. Every node that reaches such an entry \
             stops, also after each restart, and names the entry. First try the version that wrote it, or a later one.
 
             Stop all members, run this command on the data directory of each, and start them again. The skipped command has \
@@ -25,17 +25,18 @@ struct LogSkip: ParsableCommand {
     @Option(help: ArgumentHelp("The node's data directory.", valueName: "dir")) var data: String
 
     func run() throws {
-        let (node, left) = try skip()
+        let isKeyValue = OwnData.isKeyValue(directory: data)
+        let (node, left) = try skip(isKeyValue)
         try Console.out(
-            "node \(node) skips entry \(entry.id): \(EntryView(left).text)\nrun this command for every other member before you start any of them\n"
+            "node \(node) skips entry \(entry.id): \(EntryView(left, isKeyValue: isKeyValue).text)\nrun this command for every other member before you start any of them\n"
         )
     }
 
-    private func skip() throws(Failure) -> (NodeID, Entry) {
+    private func skip(_ isKeyValue: Bool) throws(Failure) -> (NodeID, Entry) {
         do throws(RaftError) {
             let log = try OfflineLog(data)
             defer { log.close() }
-            let applied = try KeyValueMachine.applied(in: log.path + "/state")
+            let applied = isKeyValue ? try KeyValueMachine.applied(in: log.path + "/state") : nil
             return (log.identity.node, try log.skip(entry.id, applied: applied))
         } catch {
             throw Failure(error)

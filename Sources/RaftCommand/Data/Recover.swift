@@ -79,6 +79,9 @@ struct RecoverApply: ParsableCommand {
             finish: there is always one usable directory. Then start the node on the new directory, with its old \
             certificate, and add the other nodes with --join and empty data directories.
 
+            For a program with its own state machine, only that program can apply the log. The command then writes the file \
+            DIR.recover beside the new directory, and the program does the rest when it is started on DIR.
+
             \(Failure.exitCodeHelp)
             """)
 
@@ -99,11 +102,13 @@ struct RecoverApply: ParsableCommand {
                 "\(into) has already been recovered from \(options.data); nothing is left to do\n",
                 orExitWith: .unwritten)
         }
+        let isKeyValue = OwnData.isKeyValue(directory: options.data)
         let recovery = try options.load()
         defer { recovery.close() }
         let (plan, options) = (recovery.plan, options)
         try Console.out(RecoverView(plan: plan, data: options.data).text)
         try confirm(plan.survivor.cluster)
+        guard isKeyValue else { return try order(for: plan.survivor.node) }
         let progress = ProgressLine()
         do throws(RaftError) {
             // The old directory names the new one, and that is read in any working directory.
@@ -122,6 +127,18 @@ struct RecoverApply: ParsableCommand {
             """
             done. Start this node first, alone: raft serve --id \(plan.survivor.node) --cluster \(plan.survivor.cluster) --data \(into) --listen \(listen) …
             Then start each other node with --join and an empty data directory, and add it: raft member add ID HOST:PORT --promote
+
+            """, orExitWith: .unwritten)
+    }
+
+    private func order(for node: NodeID) throws {
+        let order = RecoveryOrder(
+            from: RecoverOptions.absolute(options.data), into: RecoverOptions.absolute(into), address: options.address)
+        do throws(RaftError) { try order.write() } catch { throw Failure(error) }
+        try Console.out(
+            """
+            \(options.data) holds a program's own state machine. Start that program as node \(node), alone, on the directory \(into): it completes the recovery, as \(order.path) says.
+            Then start each other node with `members: .join` and an empty directory, and add it: raft member add ID HOST:PORT --promote
 
             """, orExitWith: .unwritten)
     }

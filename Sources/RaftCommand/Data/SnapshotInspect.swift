@@ -9,7 +9,7 @@ struct SnapshotInspect: ParsableCommand {
         commandName: "inspect",
         abstract: "Show what a backup or the snapshots of a node hold, and whether they are undamaged.",
         discussion: """
-            With FILE, reads all of it, verifies its checksums, and counts its keys. With --data, lists the snapshots in a \
+            With FILE, reads all of it, verifies its checksums, and counts its keys if it is a backup of the server. With --data, lists the snapshots in a \
             data directory; the node may be running.
 
             Changes nothing. The exit code is 1 if something is damaged, or if FILE is from a witness and so is no backup.
@@ -43,13 +43,17 @@ struct SnapshotInspect: ParsableCommand {
 
     private func show(_ file: String) throws {
         let manifest: SnapshotManifest
-        let summary: KeyValueSummary
+        var summary: KeyValueSummary?
         do throws(RaftError) {
             let snapshot = try SavedSnapshot(file)
             manifest = snapshot.manifest
             let progress = ProgressLine()
-            summary = try KeyValueSummary(of: snapshot.reader) {
-                progress.show("read \($0) of \(manifest.byteCount) bytes")
+            if try OwnData.isKeyValue(snapshot.reader) {
+                summary = try KeyValueSummary(of: snapshot.reader) {
+                    progress.show("read \($0) of \(manifest.byteCount) bytes")
+                }
+            } else {
+                try snapshot.verify()
             }
             progress.end()
         } catch {
@@ -57,17 +61,21 @@ struct SnapshotInspect: ParsableCommand {
         }
         switch output {
         case .table:
-            let table = Table(rows: [
-                ["through", "\(manifest.last)"], ["members", "\(manifest.configuration)"],
-                ["keys", "\(summary.keyCount)"], ["leases", "\(summary.leaseCount)"],
-                ["bytes", "\(manifest.byteCount); \(summary.byteCount) in keys and values"],
-            ])
+            let contents = summary.map {
+                [
+                    ["keys", "\($0.keyCount)"], ["leases", "\($0.leaseCount)"],
+                    ["bytes", "\(manifest.byteCount); \($0.byteCount) in keys and values"],
+                ]
+            }
+            let table = Table(
+                rows: [["through", "\(manifest.last)"], ["members", "\(manifest.configuration)"]]
+                    + (contents ?? [["bytes", "\(manifest.byteCount), of a program's own state machine"]]))
             try Console.out("\(file) is complete and undamaged\n" + table.text(color: false))
         case .json:
             let counts = [
-                JSON.Field("keys", .number(UInt64(summary.keyCount))),
-                .init("keyValueBytes", .number(UInt64(summary.byteCount))),
-                .init("leases", .number(UInt64(summary.leaseCount))),
+                JSON.Field("keys", .number(summary.map { UInt64($0.keyCount) })),
+                .init("keyValueBytes", .number(summary.map { UInt64($0.byteCount) })),
+                .init("leases", .number(summary.map { UInt64($0.leaseCount) })),
             ]
             try Console.out(JSON.object(Self.fields(file, manifest) + counts).text + "\n")
         }

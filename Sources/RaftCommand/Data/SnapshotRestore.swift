@@ -9,7 +9,7 @@ struct SnapshotRestore: ParsableCommand {
         abstract: "Create a new cluster from a saved snapshot, one member at a time.",
         discussion: """
             Run this once for each member, with the same file, cluster name and members. Then start each member with `raft \
-            serve`, without --bootstrap and --join. The new cluster has the state and client sessions of the file, the \
+            serve`, without --bootstrap and --join, or with the program whose state it is. The new cluster has the state and client sessions of the file, the \
             members of the list, and its own cluster generation id. Members with another generation id refuse each other: \
             those restored from another file or list, and those of the original cluster. If the original cluster is still \
             running, give the new one another name, so that clients cannot confuse them. Revisions, sessions and leases \
@@ -61,26 +61,39 @@ struct SnapshotRestore: ParsableCommand {
         var generator = SystemRandomNumberGenerator()
         let progress = ProgressLine()
         let plan: RestorePlan
+        let isKeyValue: Bool
         do throws(RaftError) {
             let restore = try OfflineRestore(
                 path, cluster: cluster, node: NodeID(id), members: members, attempt: attempt, using: &generator)
             plan = restore.plan
-            try KeyValueRecovery.apply(restore, into: data) { step in
+            isKeyValue = try OwnData.isKeyValue(SavedSnapshot(path).reader)
+            let show = { @Sendable (step: OfflineRestore.Progress) in
                 switch step {
                 case .checking(let count, let all): progress.show("checked \(count) of \(all) bytes")
                 case .writing(let count, let all): progress.show("wrote \(count) of \(all) bytes")
                 }
+            }
+            if isKeyValue {
+                try KeyValueRecovery.apply(restore, into: data, progress: show)
+            } else {
+                // That machine takes any bytes, so they are only verified and copied.
+                try restore.apply(into: data, machine: { WitnessMachine() }, progress: show)
+                try ProgramMark(in: data).leave("of a program")
             }
         } catch {
             throw Failure(.refused, file == "-" ? error.message.replacing(path, with: "standard input") : error.message)
         }
         progress.end()
         let mark = String(plan.mark, radix: 16)
+        let start =
+            isKeyValue
+            ? "raft serve --id \(id) --cluster \(cluster) --data \(data) --listen \(members.address(of: NodeID(id)) ?? "") …"
+            : "it holds a program's own state machine, so run that program on \(data)"
         try Console.out(
             """
             node \(id) of cluster \(cluster) is restored in \(data), through entry \(plan.source.last) (\(plan.source.byteCount) bytes)
             cluster generation id \(mark), which must be the same on each member: \(members)
-            When all members are restored, start this one: raft serve --id \(id) --cluster \(cluster) --data \(data) --listen \(members.address(of: NodeID(id)) ?? "") …
+            When all members are restored, start this one: \(start)
 
             """, orExitWith: .unwritten)
     }

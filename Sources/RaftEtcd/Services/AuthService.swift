@@ -19,9 +19,10 @@ struct AuthService {
     /// A client may read its own user and roles, as in etcd.
     private func offerReads(_ calls: inout CallTable) {
         typealias Write = @Sendable (AccessRules, _ name: String, inout WireWriter) throws(RPCStatus) -> Void
+        typealias IsOwn = @Sendable (AccessRules, _ name: String, _ caller: String) -> Bool
         func offer(
             _ method: String, _ page: String, _ request: MessageShape, _ response: MessageShape,
-            isOwn: (@Sendable (AccessRules, _ name: String, _ caller: String) -> Bool)? = nil, _ write: @escaping Write
+            isOwn: IsOwn? = nil, _ write: @escaping Write
         ) {
             calls.register(
                 "etcdserverpb.Auth/\(method)", isOwn == nil ? Callers.administrators : Callers.all,
@@ -43,9 +44,10 @@ struct AuthService {
                 })
         }
         let (nothing, roles) = (MessageShape(etcd__nothing__init), MessageShape(etcd__auth_roles_response__init))
-        offer(
-            "AuthStatus", "status", nothing, MessageShape(etcd__auth_status_response__init), isOwn: { _, _, _ in true }
-        ) {
+        let isAnybodys: IsOwn = { _, _, _ in true }
+        let isOwnUser: IsOwn = { _, name, caller in name == caller }
+        let isOwnRole: IsOwn = { rules, name, caller in rules.users[caller]?.roles.contains(name) == true }
+        offer("AuthStatus", "status", nothing, MessageShape(etcd__auth_status_response__init), isOwn: isAnybodys) {
             rules, _, writer in
             writer.put(2, rules.isEnforced)
             writer.put(3, rules.version)
@@ -56,14 +58,14 @@ struct AuthService {
         offer("RoleList", "role/list", nothing, roles) { rules, _, writer in
             for role in rules.roles.keys.sorted() { writer.put(2, role) }
         }
-        offer("UserGet", "user/get", MessageShape(etcd__auth_user_request__init), roles, isOwn: { $1 == $2 }) {
+        offer("UserGet", "user/get", MessageShape(etcd__auth_user_request__init), roles, isOwn: isOwnUser) {
             rules, name, writer throws(RPCStatus) in
             guard let user = rules.users[name] else { throw EtcdError.userNotFound }
             for role in user.roles.sorted() { writer.put(2, role) }
         }
         offer(
             "RoleGet", "role/get", MessageShape(etcd__auth_role_request__init),
-            MessageShape(etcd__auth_role_get_response__init), isOwn: { $0.users[$2]?.roles.contains($1) == true }
+            MessageShape(etcd__auth_role_get_response__init), isOwn: isOwnRole
         ) { rules, name, writer throws(RPCStatus) in
             let all = [AccessRules.Permission(KeyRange(), .readWrite)]
             guard let permissions = name == AccessRules.rootRole ? all : rules.roles[name] else {

@@ -11,11 +11,11 @@ package struct DamagedState: Error, CustomStringConvertible {
 /// Remembers the first damage that a reader or the writer of a state has found, on any thread.
 final class DamageAlarm: Sendable {
     private let first = Locked<DamagedState?>(nil)
-    private let handler = Locked<(@Sendable (DamagedState) -> Void)?>(nil)
+    private let handler = LockedFunction<DamagedState>()
 
     var damage: DamagedState? { first.withLock { $0 } }
 
-    func onFirst(_ body: @escaping @Sendable (DamagedState) -> Void) { handler.withLock { $0 = body } }
+    func onFirst(_ body: @escaping @Sendable (DamagedState) -> Void) { handler.set(body) }
 
     /// Returns the error to throw.
     func raise(_ reason: String) -> DamagedState {
@@ -24,7 +24,7 @@ final class DamageAlarm: Sendable {
             defer { first = first ?? damage }
             return first == nil
         }
-        if isFirst { handler.withLock { $0 }?(damage) }
+        if isFirst { handler(damage) }
         return damage
     }
 }

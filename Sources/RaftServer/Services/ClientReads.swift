@@ -33,8 +33,7 @@ protocol ClientRead: Sendable {
 final class ClientReads: Sendable {
     /// What a read may visit between two commands: about 200 small keys, in some tens of microseconds.
     static let shortBytes = 64 << 10
-    /// The timeout of a read whose caller gives none. Otherwise reads of callers that have given up would accumulate.
-    static let longestRead = Duration.seconds(60)
+    static let longestRead = ServerCall.longestWait
 
     private struct LongReads {
         var queue = FairQueue<@Sendable (ReadView) -> Void>()

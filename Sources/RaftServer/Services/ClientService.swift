@@ -41,7 +41,7 @@ struct ClientService: Sendable {
         table.register(ClientMethods.reportWrites) { reportWrites($0) }
         watches.offer(&table)
         offerLeases(&table)
-        offerSessions(&table)
+        SessionService(node).offer(&table)
         table.onRefusal = audit?.recordRefusal(of:_:)
         return table
     }
@@ -124,18 +124,14 @@ struct ClientService: Sendable {
         let call: ServerCall
         let session: SessionRequest?
         let forwarding: Forwarding
+        let timeout: Duration?
 
         init(_ call: ServerCall, _ session: SessionRequest?, _ forwards: Bool = false) {
+            let options = ProposalOptions(call, forwards: forwards)
             self.call = call
             self.session = session
-            forwarding =
-                forwards
-                ? .toLeader(for: ForwardedCaller(identity: call.principal.uri, method: call.method.name)) : .never
+            (forwarding, timeout) = (options.forwarding, options.timeout)
         }
-
-        /// The time left for the call. If the caller gave no timeout, the call waits as long as the leader leads, or,
-        /// if it is forwarded, as long as a read.
-        var timeout: Duration? { call.timeout ?? (forwarding == .never ? nil : ClientReads.longestRead) }
     }
 
     /// - Parameters:
@@ -253,14 +249,7 @@ struct ClientService: Sendable {
         _ consistency: Consistency, _ call: ServerCall, at revision: UInt64? = nil,
         _ body: @escaping @Sendable (StateReader) throws -> [UInt8]
     ) {
-        let promise: ReadConsistency =
-            switch consistency {
-            case .linearizable: .linearizable
-            case .lease: .lease
-            case .noOlderThan(let age): .noOlderThan(age)
-            case .atLeast(let revision): .atLeast(LogIndex(revision - min(revision, published.offset)))
-            case .local: .local
-            }
+        let promise = consistency.atNode(offset: published.offset)
         let read = Read(call: call, revision: revision, body: body)
         node.look(promise, timeout: call.timeout ?? ClientReads.longestRead) { [reads] machine in
             reads.run(read, on: machine)

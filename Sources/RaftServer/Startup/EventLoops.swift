@@ -3,45 +3,35 @@ internal import NIOPosix
 internal import Raft
 internal import RaftTransport
 
-/// The event loops of one node. No work whose size a client chooses runs on the one that sends heartbeats.
+/// The server's event loops besides those of its host. No work whose size a client chooses runs on the one that sends
+/// heartbeats.
 struct EventLoops: Sendable {
-    /// Runs the node and its connections to other members.
-    let node: any EventLoop
     /// The connections of etcd's clients. One read from such a connection can bring many thousands of frames or
     /// messages, so they never share the node's loop.
     let clients: MultiThreadedEventLoopGroup
-    /// The connections of our own clients. With few processors they share the node's loop, because the threads for the
+    /// The connections of our own clients. With few processors they share the node's loop (nil), because the threads for the
     /// disk and the state already keep two of them busy. (With two processors, puts of 64 clients then cost 12 % less.)
     /// Their number of calls is limited, and their large transactions and watches run elsewhere.
-    let ownProtocol: any EventLoopGroup
+    let ownProtocol: (any EventLoopGroup)?
     /// Sends the events of watches, and cleans up after them.
     let watches: any EventLoop
     let largeWork: LargeWork
     /// Reads many keys while commands are applied.
     let longReads: LargeWork
-    /// Performs the TLS handshakes, so that a flood of them uses at most one thread and delays no other calls. Its
-    /// priority is not lowered, because reconnecting members use it too.
-    let handshakes = MultiThreadedEventLoopGroup(numberOfThreads: 1)
-    /// Sends and receives snapshots, with a lower priority than the other threads.
-    let bulk = MultiThreadedEventLoopGroup(numberOfThreads: 1)
-    /// The threads of `node`, `watches`, `largeWork` and `longReads`.
-    private let singles = MultiThreadedEventLoopGroup(numberOfThreads: 4)
+    /// The threads of `watches`, `largeWork` and `longReads`.
+    private let singles = MultiThreadedEventLoopGroup(numberOfThreads: 3)
 
     init(processorCount: Int = System.coreCount) {
-        node = singles.next()
         watches = singles.next()
         largeWork = LargeWork(on: singles.next())
         longReads = LargeWork(on: singles.next())
         clients = MultiThreadedEventLoopGroup(numberOfThreads: processorCount >= 4 ? 2 : 1)
-        ownProtocol = processorCount >= 4 ? clients : node
-        bulk.next().execute { ThreadLoop.lowerPriorityOfThisThread() }
+        ownProtocol = processorCount >= 4 ? clients : nil
     }
 
     func shutDown() async {
         // In this order, because large work returns to the loop of its connection.
         try? await singles.shutdownGracefully()
         try? await clients.shutdownGracefully()
-        try? await handshakes.shutdownGracefully()
-        try? await bulk.shutdownGracefully()
     }
 }

@@ -1,7 +1,5 @@
-internal import CoreMetrics
 public import Logging
 internal import NIOCore
-internal import NIOPosix
 public import Raft
 internal import RaftClient
 internal import RaftEtcd
@@ -9,51 +7,42 @@ internal import RaftKeyValue
 internal import RaftStorage
 package import RaftTransport
 
-/// One node as a service. Owns the data directory, the log, the key-value state, the listener and the Raft node.
+/// One node as a service: the key-value state machine and its clients' protocols, on the host that every durable node has.
 ///
 /// A start first checks everything that can be checked without creating anything. A failed start closes everything that
 /// it has opened.
 public final class NodeService: Sendable {
     /// The port on which the node listens.
     public let port: Int
-    private let node: RaftNode<KeyValueMachine>
-    private let listeners: Listeners
     /// The port for metrics; nil if they are not served.
-    public var metricsPort: Int? { listeners.metrics?.port }
-    private let directory: DataDirectory
+    public var metricsPort: Int? { host.metricsPort }
+    private let host: NodeHost
+    private let node: RaftNode<KeyValueMachine>
+    private let front: KeyValueFrontend
     private let loops: EventLoops
-    private let preparation: ThreadLoop
-    private let certificates: Certificates
     private let ended: EndSignal
-    private let periodicTasks: PeriodicTasks
     private let traces: TraceFile?
-    private let audit: AuditLog
     private let damage: DamageResponse
 
     private init(
-        node: RaftNode<KeyValueMachine>, listeners: Listeners, directory: DataDirectory, loops: EventLoops,
-        preparation: ThreadLoop, certificates: Certificates, ended: EndSignal, periodicTasks: PeriodicTasks,
-        traces: TraceFile?, audit: AuditLog, damage: DamageResponse
+        _ host: NodeHost, _ node: RaftNode<KeyValueMachine>, _ front: KeyValueFrontend, _ loops: EventLoops,
+        _ ended: EndSignal, _ traces: TraceFile?, _ damage: DamageResponse
     ) {
-        self.audit = audit
-        self.damage = damage
-        port = listeners.server.port
-        self.traces = traces
-        self.certificates = certificates
+        port = host.server.port
+        self.host = host
         self.node = node
-        self.listeners = listeners
-        self.directory = directory
+        self.front = front
         self.loops = loops
-        self.preparation = preparation
         self.ended = ended
-        self.periodicTasks = periodicTasks
+        self.traces = traces
+        self.damage = damage
     }
 
     /// The node's current status.
     public var status: NodeStatus { node.status }
 
     /// All methods that the node serves, for members, clients and administrators.
-    package var methods: [Method] { listeners.server.methods }
+    package var methods: [Method] { host.server.methods }
 
     /// Starts a node, and returns once it is running.
     ///
@@ -75,38 +64,37 @@ public final class NodeService: Sendable {
             )
         }
         try StartupChecks.identity(tls.principal, configuration)
-        let mode = try NodeStart(configuration, settings).directoryMode()
+        try ProgramMark(in: configuration.data).refuseServer()
         if let path = configuration.traces { try LineFile.check(path, of: "traces") }
-        if let path = configuration.audit { try LineFile.check(path, of: AuditLog.contents) }
-        if let warning = TLSTransport.warning(for: settings) { logger.warning("\(warning)") }
-        let limits = ContainerMemory.fit(connectionLimits(configuration.limits, logger), into: ContainerMemory.limit())
 
-        let eventLoops = EventLoops()
-        let listeners: Listeners
-        do throws(RaftError) {
-            listeners = try await Listeners(configuration, tls, limits, eventLoops)
-        } catch {
-            await eventLoops.shutDown()
+        let loops = EventLoops()
+        var wanted = HostSettings(
+            NodeStart(configuration, settings), directory: configuration.data, listen: configuration.listen, tls: tls)
+        (wanted.limits, wanted.clientLoops, wanted.backup) = (
+            configuration.limits, loops.ownProtocol, configuration.backup
+        )
+        (wanted.metrics, wanted.health, wanted.audit) = (
+            configuration.metrics, configuration.health, configuration.audit
+        )
+        wanted.segmentBytes = { DiskBudget(of: $0).segmentBytes }
+        let host: NodeHost
+        do throws(RaftError) { host = try await NodeHost(wanted, logger: logger) } catch {
+            await loops.shutDown()
             throw error
         }
-        do throws(RaftError) {
-            return try await start(configuration, settings, mode, tls, listeners, eventLoops, logger)
+        var traces: TraceFile?
+        do {
+            if let path = configuration.traces {
+                traces = try TraceFile(path, cluster: configuration.cluster, node: configuration.id, logger: logger)
+            }
+            return try await start(configuration, on: host, loops, traces, logger)
         } catch {
-            await listeners.stop()
-            await eventLoops.shutDown()
-            throw error
+            await host.close { [traces] in
+                await traces?.close()
+                await loops.shutDown()
+            }
+            throw RaftError(error, or: .storage)
         }
-    }
-
-    private static func connectionLimits(_ wanted: TransportLimits, _ logger: Logger) -> TransportLimits {
-        guard let openFiles = POSIXFileSystem.raiseOpenFileLimit() else { return wanted }
-        let limits = ConnectionBudget.fit(wanted, into: openFiles)
-        if limits.maximumConnections < wanted.maximumConnections {
-            logger.warning(
-                "accepting at most \(limits.maximumConnections) connections instead of \(wanted.maximumConnections): this process may have only \(openFiles) files open, and needs some of them for its data; raise the hard limit (ulimit -Hn, LimitNOFILE)"
-            )
-        }
-        return limits
     }
 
     private static func settings(_ configuration: ServerConfiguration) throws(RaftError) -> Configuration {
@@ -142,166 +130,88 @@ public final class NodeService: Sendable {
     }
 
     private static func start(
-        _ configuration: ServerConfiguration, _ settings: Configuration, _ mode: DataDirectory.Mode,
-        _ tls: TLSContext, _ listeners: Listeners, _ eventLoops: EventLoops, _ logger: Logger
-    ) async throws(RaftError) -> NodeService {
-        let (server, metrics) = (listeners.server, listeners.metrics)
-        var generator = SystemRandomNumberGenerator()
-        let activity = NodeActivity()
-        let measured = TimedFileSystem(POSIXFileSystem()) { [metrics = metrics?.metrics] in
-            activity.noteSync($0)
-            metrics?.noteSync($0)
-        }
-        let directory = try DataDirectory.open(
-            configuration.data, cluster: configuration.cluster, node: configuration.id, mode: mode,
-            fileSystem: measured, using: &generator)
-        var start = NodeStart(configuration, settings)
-        let budget = DiskBudget(of: directory.path)
-        let preparation = ThreadLoop(name: "raft-files")
-        let certificates = Certificates(tls, logger: logger)
-        var traces: TraceFile?
-        var openAudit: AuditLog?
-        var backups: RegularBackups?
-        let loop = NIOLoop(eventLoops.node)
-        do {
-            let audit = try AuditLog(configuration.audit, node: configuration.id, logger: logger) { loop.now }
-            openAudit = audit
-            server.onRefusal(audit.recordRefusal(ofConnectionFrom:_:))
-            if let path = configuration.traces {
-                traces = try TraceFile(path, cluster: configuration.cluster, node: configuration.id, logger: logger)
-            }
-            let log = try SegmentedLog(
-                directory: directory, segmentBytes: budget.segmentBytes, preparation: preparation)
-            let recovered: RecoveredLog
-            let machine: KeyValueMachine
-            do {
-                recovered = try log.open()
-                for note in try start.check(directory, recovered) {
-                    logger.log(level: note.isWarning ? .warning : .notice, "\(note.text)")
-                }
-                let state = configuration.data + "/state"
-                // A witness may still have keys from before it was recorded.
-                if start.snapshot?.byteCount == 0 { try KeyValueMachine.erase(directory: state) }
-                machine = try KeyValueMachine(
-                    directory: state, initialMapBytes: budget.initialMapBytes, background: preparation)
-                machine.isWitness = configuration.isWitness
-                try machine.discard(ifAbove: recovered.last)
-            } catch {
-                log.close()
-                throw error
-            }
-            if let reason = machine.discardReason { logger.notice("rebuilding the key-value state: \(reason)") }
+        _ configuration: ServerConfiguration, on host: NodeHost, _ loops: EventLoops, _ traces: TraceFile?,
+        _ logger: Logger
+    ) async throws -> NodeService {
+        let (loop, isWitness, budget) = (host.loop, configuration.isWitness, DiskBudget(of: host.directory.path))
+        let state = configuration.data + "/state"
+        // A witness may still have keys from before it was recorded.
+        if host.snapshot?.byteCount == 0 { try KeyValueMachine.erase(directory: state) }
+        let machine = try KeyValueMachine(
+            directory: state, initialMapBytes: budget.initialMapBytes, background: host.preparation)
+        machine.isWitness = isWitness
+        try machine.discard(ifAbove: host.recovered.last)
+        if let reason = machine.discardReason { logger.notice("rebuilding the key-value state: \(reason)") }
 
-            let spans = SpanRecorder(
-                seed: generator.next(), sampleInterval: traces == nil ? nil : .seconds(1), now: { loop.now },
-                onEnd: traces?.add)
-            var settings = start.settings
-            settings.tracer = spans
-            budget.fit(&settings)
-            if machine.wasDamaged { settings.leadsAfterApplying = recovered.last.index }
-            let damage = DamageResponse(logger: logger)
-            machine.onDamage = { damage.note($0) }
-            let ended = EndSignal()
-            var loops = NodeLoops.with(loop)
-            let release = loops.release
-            loops.release = {
-                release()
-                ended.signal()
-            }
-            let isNew = recovered.last == .zero
-            let snapshots = SnapshotDirectory(directory: directory)
-            let snapshotReads = SnapshotReads(snapshots, on: loops.reads)
-            let published = machine.published
-            let relay = StateEventRelay()
-            machine.observer = { relay.notify($0) }
-            let transport = TLSTransport(
-                server: server, tls: tls, loop: loop, bulk: eventLoops.bulk.next(), limits: configuration.limits)
-            let placement = configuration.followsWritesAfter.map {
-                LeaderPlacement(period: $0, steadyInterval: configuration.steadyInterval, logger: logger)
-            }
-            let node = try RaftNode(
-                configuration: settings, machine: machine, store: OpenedLog(log, recovered),
-                transport: transport, loops: loops,
-                bootstrap: isNew && configuration.firstStart == .bootstrap ? configuration.members : nil,
-                snapshots: snapshots, peers: try directory.peers(),
-                refusesForwarded: { [callers = ForwardedCallers(cluster: configuration.cluster)] member, caller in
-                    if caller == StateKeeper.caller { return nil }
-                    placement?.noteWrites(1, near: member)
-                    guard let caller else { return "the forwarded write does not name its client" }
-                    return callers.refusal(identity: caller.identity, method: caller.method)
-                },
-                logger: logger)
-            let forwardToLeader: ForwardToLeader = { [weak transport] call, leader, refusal in
-                guard let transport, let address = leader.address else { return call.fail(refusal) }
-                transport.forwardToLeader(call, to: leader.id, at: address, or: refusal)
-            }
-            damage.set(node)
-            var limits = KeyValueFrontend.Limits(configuration)
-            budget.fit(&limits.history)
-            if !configuration.hasOwnHistory { limits.clientHistoryBytes = budget.clientHistoryBytes }
-            let front = KeyValueFrontend(
-                node: node, published, limits, audit: audit, forwardToLeader: forwardToLeader, spans: spans,
-                placement: placement, watchLoop: eventLoops.watches, largeWork: eventLoops.largeWork,
-                longReads: eventLoops.longReads
-            ) {
-                loop.now
-            }
-            relay.set(front)
-            let isWitness = configuration.isWitness
-            server.serve(.client, isWitness ? Witness.refusing(front.table, of: node) : front.table)
-            if isWitness {
-                server.refuseEtcd()
-            } else {
-                let store = EtcdStore(
-                    node: node, front, cluster: configuration.cluster,
-                    maximumValueBytes: configuration.maximumValueBytes,
-                    // An answer exists twice while its connection takes it.
-                    maximumAnswerBytes: server.limits.maximumMemoryBytes / 2, snapshots: snapshotReads,
-                    on: eventLoops.watches
-                ) { [weak transport] method, request, caller, leader, completion in
-                    guard let transport, let address = leader.address else {
-                        return completion(.failure(EtcdError.notLeader))
-                    }
-                    transport.call(
-                        method, as: caller.principal, request, of: leader.id, at: address,
-                        timeout: caller.timeout ?? EtcdStore.longestCall, completion: completion)
-                }
-                server.serveEtcd(
-                    store, maximumTransactionCount: configuration.maximumTransactionCount, on: eventLoops.clients,
-                    largeWork: eventLoops.largeWork)
-            }
-            let turns = BackupTurns()
-            backups = (isWitness ? nil : configuration.backup).map {
-                RegularBackups($0, configuration, node, snapshots, transport, turns, loop: loop, logger: logger)
-            }
-            AdminService(
-                node: node, snapshots: snapshotReads, audit: audit, tls: tls,
-                certificates: certificates.watcher,
-                activity: { [weak server] in server.map { activity.report($0, directory) } },
-                backups: backups?.maker, backupTurns: turns, isWitness: isWitness,
-                holdsVersion: !configuration.raisesClusterVersion, now: { loop.now }
-            ).offer(on: server)
-            try await node.start()
-            let keeper = StateKeeper(node: node, budget, chosenQuota: configuration.quota, logger: logger) {
-                [path = directory.path] in isWitness ? nil : DiskBudget(of: path).quota
-            }
-            let periodicTasks = PeriodicTasks(front, keeper, backups, placement, node, on: loop)
-            certificates.watcher.start { [weak node] in node?.announceCertificates($0, isUsed: $1) }
-            metrics?.open(node, server, tls, directory, keeper, backups?.maker)
-            listeners.health?.open(Readiness(node, isWitness: isWitness).check)
-            return NodeService(
-                node: node, listeners: listeners, directory: directory, loops: eventLoops, preparation: preparation,
-                certificates: certificates, ended: ended, periodicTasks: periodicTasks, traces: traces, audit: audit,
-                damage: damage)
-        } catch {
-            backups?.stop()
-            await traces?.close()
-            await openAudit?.close()
-            certificates.stop()
-            preparation.stop()
-            directory.close()
-            throw RaftError(error, or: .storage)
+        let spans = SpanRecorder(
+            seed: .random(in: .min ... .max), sampleInterval: traces == nil ? nil : .seconds(1), now: { loop.now },
+            onEnd: traces?.add)
+        var settings = host.configuration
+        settings.tracer = spans
+        budget.fit(&settings)
+        if machine.wasDamaged { settings.leadsAfterApplying = host.recovered.last.index }
+        let (damage, relay, ended) = (DamageResponse(logger: logger), StateEventRelay(), EndSignal())
+        machine.onDamage = { damage.note($0) }
+        machine.observer = { relay.notify($0) }
+        let published = machine.published
+        let placement = configuration.followsWritesAfter.map {
+            LeaderPlacement(period: $0, steadyInterval: configuration.steadyInterval, logger: logger)
         }
+        let (node, snapshots) = try host.makeNode(
+            machine, settings, members: configuration.firstStart == .bootstrap ? configuration.members : nil,
+            refusesForwarded: { [callers = ForwardedCallers(cluster: configuration.cluster)] member, caller in
+                if caller == StateKeeper.caller { return nil }
+                placement?.noteWrites(1, near: member)
+                guard let caller else { return "the forwarded write does not name its client" }
+                return callers.refusal(identity: caller.identity, method: caller.method)
+            }, ended: { ended.signal() })
+        damage.set(node)
+        let forwardToLeader: ForwardToLeader = { [weak transport = host.transport] call, leader, refusal in
+            guard let transport, let address = leader.address else { return call.fail(refusal) }
+            transport.forwardToLeader(call, to: leader.id, at: address, or: refusal)
+        }
+        var limits = KeyValueFrontend.Limits(configuration)
+        budget.fit(&limits.history)
+        if !configuration.hasOwnHistory { limits.clientHistoryBytes = budget.clientHistoryBytes }
+        let front = KeyValueFrontend(
+            node: node, published, limits, audit: host.audit, forwardToLeader: forwardToLeader, spans: spans,
+            placement: placement, watchLoop: loops.watches, largeWork: loops.largeWork, longReads: loops.longReads,
+            now: { loop.now })
+        relay.set(front)
+        host.server.serve(.client, isWitness ? Witness.refusing(front.table, of: node) : front.table)
+        if isWitness { host.server.refuseEtcd() } else { serveEtcd(configuration, host, node, front, snapshots, loops) }
+        let keeper = StateKeeper(node: node, budget, chosenQuota: configuration.quota, logger: logger) {
+            [path = host.directory.path] in isWitness ? nil : DiskBudget(of: path).quota
+        }
+        host.serve(
+            node, snapshots, admin: AccessService(node: node, audit: host.audit, isWitness: isWitness).table,
+            gauges: { keeper.gauges })
+        try await node.start()
+        host.every(KeyValueFrontend.interval) { front.check() }
+        host.every(KeyValueFrontend.leaseInterval) { front.checkLeases() }
+        host.every(KeyValueFrontend.historyInterval) { front.checkHistory() }
+        host.every(StateKeeper.tick, atOnce: true) { keeper.check() }
+        if let placement { host.every(LeaderPlacement.tick) { placement.check(node, now: loop.now) } }
+        return NodeService(host, node, front, loops, ended, traces, damage)
+    }
+
+    private static func serveEtcd(
+        _ configuration: ServerConfiguration, _ host: NodeHost, _ node: RaftNode<KeyValueMachine>,
+        _ front: KeyValueFrontend, _ snapshots: SnapshotReads, _ loops: EventLoops
+    ) {
+        let store = EtcdStore(
+            node: node, front, cluster: configuration.cluster, maximumValueBytes: configuration.maximumValueBytes,
+            // An answer exists twice while its connection takes it.
+            maximumAnswerBytes: host.server.limits.maximumMemoryBytes / 2, snapshots: snapshots, on: loops.watches
+        ) { [weak transport = host.transport] method, request, caller, leader, completion in
+            guard let transport, let address = leader.address else { return completion(.failure(EtcdError.notLeader)) }
+            transport.call(
+                method, as: caller.principal, request, of: leader.id, at: address,
+                timeout: caller.timeout ?? EtcdStore.longestCall, completion: completion)
+        }
+        host.server.serveEtcd(
+            store, maximumTransactionCount: configuration.maximumTransactionCount, on: loops.clients,
+            largeWork: loops.largeWork)
     }
 
     /// Waits until the node has stopped, and closes everything that it used.
@@ -309,14 +219,11 @@ public final class NodeService: Sendable {
     /// - Returns: the error that stopped the node; nil if it was asked to stop.
     public func untilEnded() async -> RaftError? {
         await ended.wait()
-        periodicTasks.stop()
-        certificates.stop()
-        await listeners.stop()
-        directory.close()
-        preparation.stop()
-        await traces?.close()
-        await audit.close()
-        await loops.shutDown()
+        front.stop()
+        await host.close {
+            await traces?.close()
+            await loops.shutDown()
+        }
         return damage.error ?? node.status.stopReason
     }
 
@@ -327,67 +234,16 @@ public final class NodeService: Sendable {
     /// change. The result is in the log and in the status.
     ///
     /// - Parameter cause: the reason for the reload, for the log.
-    public func reloadCertificates(_ cause: String) { certificates.watcher.reload(cause) }
+    public func reloadCertificates(_ cause: String) { host.reloadCertificates(cause) }
 
     /// Opens the file for traces again, after another program has moved it.
     public func reopenTraces() { traces?.reopen() }
 
     /// Opens the audit log again, after another program has moved it.
-    public func reopenAuditLog() { audit.reopen() }
+    public func reopenAuditLog() { host.audit.reopen() }
 
     /// Shuts the node down: it transfers its leadership, answers pending calls and syncs its state.
     public func stop() async { await node.stop() }
-}
-
-/// The sockets at which one node answers: for members and clients, for metrics, and for health checks.
-private struct Listeners: Sendable {
-    let server: RPCServer
-    let metrics: MetricsServer?
-    let health: HealthServer?
-
-    /// Binds all of them, or none.
-    init(
-        _ configuration: ServerConfiguration, _ tls: TLSContext, _ limits: TransportLimits, _ eventLoops: EventLoops
-    ) async throws(RaftError) {
-        var metrics: MetricsServer?
-        var health: HealthServer?
-        do throws(RaftError) {
-            if let endpoint = configuration.metrics {
-                metrics = try MetricsServer(listen: endpoint, tls: tls, group: eventLoops.handshakes)
-            }
-            if let path = configuration.health { health = try await HealthServer.start(at: path, on: eventLoops.node) }
-            server = try RPCServer(
-                listen: configuration.listen, tls: tls, group: eventLoops.ownProtocol,
-                handshakes: eventLoops.handshakes,
-                limits: limits, metrics: metrics?.metrics.backend ?? MetricsSystem.factory)
-        } catch {
-            await metrics?.stop()
-            await health?.stop()
-            throw error
-        }
-        self.metrics = metrics
-        self.health = health
-    }
-
-    func stop() async {
-        await metrics?.stop()
-        await server.stop()
-        await health?.stop()
-    }
-}
-
-/// Reads and verifies certificates on a separate thread, so that neither a slow disk nor the check of a thousand
-/// connections delays anything else.
-private struct Certificates: Sendable {
-    let watcher: CertificateWatcher
-    private let loop = ThreadLoop(name: "raft-certificates")
-
-    init(_ tls: TLSContext, logger: Logger) { watcher = CertificateWatcher(tls, on: loop, logger: logger) }
-
-    func stop() {
-        watcher.stop()
-        loop.stop()
-    }
 }
 
 /// A one-time event. Waiting for it returns immediately if it has already happened.

@@ -20,9 +20,4 @@ package enum Witness {
                 .notLeader, "node \(status?.id ?? 0) is a witness and holds no data; ask another member",
                 leader: status?.leader))
     }
-
-    /// The answer to a request for a backup.
-    static func refusalOfBackup(by id: NodeID) -> RPCStatus {
-        RPCStatus(RaftError(.snapshotFailed, "node \(id) is a witness and holds no data; save from another member"))
-    }
 }

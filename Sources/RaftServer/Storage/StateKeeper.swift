@@ -40,6 +40,14 @@ final class StateKeeper: Sendable {
         state.withLock { ($0.usage, [$0.usage.quota, $0.ownQuota].compactMap { $0 }.min()) }
     }
 
+    var gauges: [String: Double] {
+        let (usage, quota) = report
+        return [
+            "state_bytes": Double(usage.byteCount), "history_bytes": Double(usage.historyBytes),
+            "state_file_bytes": Double(usage.fileBytes), "quota_bytes": quota.map(Double.init) ?? .nan,
+        ]
+    }
+
     /// Call this every ``tick``.
     func check() {
         let wasBusy = state.withLock { state in

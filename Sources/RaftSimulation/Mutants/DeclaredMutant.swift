@@ -13,7 +13,7 @@ package struct DeclaredMutant: Sendable, Hashable {
     /// What the code does not have yet, so that there is nothing to break; nil when there is.
     package let needs: String?
     /// What the runs that are to notice it are drawn from.
-    package let profile: SimulationProfile.Name
+    package let profile: RunKind
     /// What a run must have to notice it. The search skips other seeds.
     package let features: Set<SimulationProfile.Feature>
     /// Which text under `Tests/Scenarios` notices it, where no seed does: it breaks no promise, or needs what no run draws.
@@ -21,7 +21,7 @@ package struct DeclaredMutant: Sendable, Hashable {
 
     init(
         _ number: String, _ name: String, _ fault: String, from source: String, in files: String...,
-        needs: String? = nil, profile: SimulationProfile.Name = .swarm,
+        needs: String? = nil, profile: RunKind = .swarm,
         with features: Set<SimulationProfile.Feature> = [], scenario: String? = nil
     ) {
         self.number = number
@@ -43,7 +43,7 @@ package struct DeclaredMutant: Sendable, Hashable {
         all.first { $0.number == wanted || $0.name == wanted }
     }
 
-    package static let all = ofRaft + ofAddedRules
+    package static let all = ofRaft + ofAddedRules + ofApplications
 
     private static let ofRaft: [DeclaredMutant] = [
         .init(

@@ -6,6 +6,7 @@ import RaftTransport
 import TestSupport
 import Testing
 
+@testable import RaftHosting
 @testable import RaftServer
 
 @Suite("The audit log", .live, .timeLimit(.minutes(10)))

@@ -4,6 +4,7 @@ import RaftStorage
 import TestSupport
 import Testing
 
+@testable import RaftHosting
 @testable import RaftServer
 
 @Suite("The folder with regular backups")

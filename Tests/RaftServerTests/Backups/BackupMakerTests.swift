@@ -5,6 +5,7 @@ import RaftClient
 import TestSupport
 import Testing
 
+@testable import RaftHosting
 @testable import RaftServer
 
 @Suite("Making regular backups")

@@ -2,6 +2,7 @@ import RaftClient
 import Testing
 
 @testable import Raft
+@testable import RaftHosting
 @testable import RaftServer
 
 @Suite("Turns to make backups")

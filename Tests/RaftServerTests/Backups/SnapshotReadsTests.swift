@@ -2,6 +2,7 @@ import Raft
 import RaftClient
 import Testing
 
+@testable import RaftHosting
 @testable import RaftServer
 
 @Suite("Reading snapshots as an operator")

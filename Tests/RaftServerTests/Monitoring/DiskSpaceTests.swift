@@ -1,6 +1,7 @@
 import Glibc
 import Testing
 
+@testable import RaftHosting
 @testable import RaftServer
 
 @Suite("The space of a file system")

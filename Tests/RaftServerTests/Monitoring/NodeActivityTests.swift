@@ -4,6 +4,7 @@ import TestSupport
 import Testing
 
 @testable import RaftEtcd
+@testable import RaftHosting
 @testable import RaftServer
 
 @Suite("What a node reports about its work", .live, .timeLimit(.minutes(10)))

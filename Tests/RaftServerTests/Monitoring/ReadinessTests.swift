@@ -1,6 +1,7 @@
 import Raft
 import Testing
 
+@testable import RaftHosting
 @testable import RaftServer
 
 @Suite("Whether a member is ready")

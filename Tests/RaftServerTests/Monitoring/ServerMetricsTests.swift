@@ -3,6 +3,7 @@ import RaftClient
 import Testing
 
 @testable import Raft
+@testable import RaftHosting
 @testable import RaftServer
 @testable import RaftTransport
 

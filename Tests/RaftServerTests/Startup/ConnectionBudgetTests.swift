@@ -1,6 +1,7 @@
 import RaftTransport
 import Testing
 
+@testable import RaftHosting
 @testable import RaftServer
 
 @Suite("Connection limits and open files")

@@ -1,6 +1,7 @@
 import RaftTransport
 import Testing
 
+@testable import RaftHosting
 @testable import RaftServer
 
 @Suite("The memory for clients in a container")

@@ -79,7 +79,7 @@ struct ApplierTests {
             self.seen = seen
             self.caller = caller
         }
-        override func serve(_ machine: borrowing Recorder) {
+        override func serve(_ machine: borrowing Recorder, at applied: LogIndex) {
             let words = machine.words
             seen.withLock { $0 = words }
             caller.note(Result<Void, RaftError>.success(()))
@@ -205,7 +205,7 @@ struct ApplierTests {
     final class SlowLook: PendingStateRead<Slow>, @unchecked Sendable {
         // @unchecked: like its superclass; its one property is immutable.
         let seen = Locked<Int?>(nil)
-        override func serve(_ machine: borrowing Slow) {
+        override func serve(_ machine: borrowing Slow, at applied: LogIndex) {
             let count = machine.count
             seen.withLock { $0 = count }
         }

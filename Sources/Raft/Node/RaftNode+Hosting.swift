@@ -1,0 +1,45 @@
+// What the modules above this one need to serve a node's state.
+
+extension RaftNode {
+    /// Reads the state machine, and the index of the last entry that it has applied.
+    package typealias IndexedRead = @Sendable (borrowing Machine, LogIndex) -> Void
+
+    /// Like ``look(_:timeout:_:failure:)``, with the index.
+    package func lookWithIndex(
+        _ consistency: ReadConsistency, timeout: Duration?, _ body: @escaping IndexedRead,
+        failure: @escaping @Sendable (RaftError) -> Void
+    ) {
+        post(PendingIndexedRead(body, failure), consistency, timeout)
+    }
+
+    /// Reads the state machine as soon as it has applied an entry after `index`. The node's own loop has no work with it.
+    package func look(
+        after index: LogIndex, _ body: @escaping IndexedRead, failure: @escaping @Sendable (RaftError) -> Void
+    ) {
+        applier.serve([PendingIndexedRead(body, failure)], at: index.next)
+    }
+
+    /// Calls `body` once the node has stopped.
+    package func onEnd(_ body: @escaping @Sendable () -> Void) {
+        supervisor.succeedAtEnd(PendingCompletion { _ in body() })
+    }
+
+    /// Like ``Sessions/list(completion:)``, for any type of output.
+    package func listSessions(_ completion: @escaping @Sendable ([SessionSummary]) -> Void) {
+        applier.listSessions(completion)
+    }
+}
+
+private final class PendingIndexedRead<Machine: StateMachine>: PendingStateRead<Machine>, @unchecked Sendable {
+    // @unchecked: as its superclass.
+    private let body: RaftNode<Machine>.IndexedRead
+    private let failure: @Sendable (RaftError) -> Void
+
+    init(_ body: @escaping RaftNode<Machine>.IndexedRead, _ failure: @escaping @Sendable (RaftError) -> Void) {
+        self.body = body
+        self.failure = failure
+    }
+
+    override func failed(_ error: RaftError) { failure(error) }
+    override func serve(_ machine: borrowing Machine, at applied: LogIndex) { body(machine, applied) }
+}

@@ -1,0 +1,59 @@
+public import Raft
+
+/// A state machine that can also read the time, set timers, and ask for work outside the cluster.
+///
+/// ```swift
+/// struct Reminders: Application, Codable {
+///     struct Command: ReplicatedCommand, Codable { var text: String, seconds: Int }
+///
+///     mutating func apply(_ command: Command, in context: inout Context) -> Bool {
+///         context.setTimer(command.text, after: .seconds(command.seconds))
+///         return true
+///     }
+///     mutating func fire(_ text: String, in context: inout Context) { context.request(text) }
+///     typealias Effect = String
+/// }
+/// ```
+///
+/// It lives in memory, and is as deterministic as any ``StateMachine``. Its timers and effects are replicated with it, and
+/// are part of its snapshots. So their types must stay decodable, like the commands.
+public protocol Application: StateMachine where Output: ReplicatedOutput {
+    override associatedtype Command
+    override associatedtype Output
+    /// What a timer is for. Equal values are the same timer.
+    associatedtype Timer: Codable & Hashable & Sendable = Never
+    /// Work outside the cluster, such as a mail to send.
+    associatedtype Effect: Codable & Sendable = Never
+    /// What a command or a timer can use.
+    typealias Context = ApplicationContext<Self>
+
+    /// Applies one committed command.
+    ///
+    /// - Throws: Only if the application cannot continue, as for ``StateMachine/apply(_:at:)``.
+    mutating func apply(_ command: Command, in context: inout ApplicationContext<Self>) throws -> Output
+
+    /// Called once for a timer that is due, on every member at the same entry. Timers fire in the order of their times.
+    mutating func fire(_ timer: Timer, in context: inout ApplicationContext<Self>) throws
+
+    /// The ``Configuration/applicationVersion`` in which a plain state machine became this application; 0 (the default) if
+    /// it always was one.
+    ///
+    /// Until every member has that version, commands and snapshots are written as before. So only commands with at least
+    /// this ``ReplicatedCommand/requiredVersion`` may use the time, the caller, timers and effects.
+    static var firstVersion: UInt32 { get }
+}
+
+extension Application {
+    public static var firstVersion: UInt32 { 0 }
+
+    public mutating func apply(_ command: Command, at id: LogID) throws -> Output { throw Self.needsHost }
+
+    package static var needsHost: RaftError {
+        RaftError(
+            .invalidConfiguration, "\(Self.self) is an Application; pass it as `application:` instead of `machine:`")
+    }
+}
+
+extension Application where Timer == Never {
+    public mutating func fire(_ timer: Never, in context: inout ApplicationContext<Self>) {}
+}

@@ -1,0 +1,51 @@
+public import Raft
+
+/// The time, the timers and the effects of an ``Application``, while it applies a command or fires a timer.
+public struct ApplicationContext<Machine: Application>: Sendable {
+    /// The entry that is being applied.
+    public private(set) var entry = LogID.zero
+    /// The time at which the leader accepted the entry. It is the same on every member, and never goes backwards.
+    public private(set) var now = LeaderTime(sinceEpoch: .zero)
+    /// The identity of the client that has sent the command, such as `raft://prod/client/shop`. Nil for a timer, and for a
+    /// command of the program itself.
+    public private(set) var caller: String?
+
+    var timers = TimerTable<Machine.Timer>()
+    var effects = PendingEffects<Machine.Effect>()
+    private var requestCount: UInt32 = 0
+
+    /// Sets a timer, or moves it if it is set. It never fires early, and fires late while there is no leader.
+    public mutating func setTimer(_ timer: Machine.Timer, at time: LeaderTime) { timers.set(timer, at: time) }
+
+    /// Sets a timer for `delay` after ``now``.
+    public mutating func setTimer(_ timer: Machine.Timer, after delay: Duration) { setTimer(timer, at: now + delay) }
+
+    /// Removes a timer, if it is set.
+    public mutating func cancelTimer(_ timer: Machine.Timer) { timers.cancel(timer) }
+
+    /// When a timer is due; nil if it is not set.
+    public func dueTime(of timer: Machine.Timer) -> LeaderTime? { timers.dueTime(of: timer) }
+
+    /// Asks for work outside the cluster. The leader does it at least once, with
+    /// ``ApplicationNode/performEffects(maximumConcurrent:timeout:_:)``.
+    ///
+    /// - Returns: the id that every attempt gets.
+    @discardableResult
+    public mutating func request(_ effect: Machine.Effect) -> EffectID {
+        let id = EffectID(index: entry.index, number: requestCount)
+        requestCount += 1
+        effects.append(effect, id)
+        return id
+    }
+
+    /// The number of effects that are not known to be done. They take memory on every member, so refuse new work while
+    /// there are too many.
+    public var pendingEffectCount: Int { effects.count }
+
+    mutating func begin(_ entry: LogID, at time: LeaderTime, for caller: String?) {
+        self.entry = entry
+        self.caller = caller
+        now = max(now, time)
+        requestCount = 0
+    }
+}

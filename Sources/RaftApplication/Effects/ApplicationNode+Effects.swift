@@ -1,0 +1,66 @@
+public import Raft
+
+extension ApplicationNode {
+    /// Runs the effects that the application asks for, whenever this node leads. Call it on every member. Returns when the
+    /// task is cancelled or the node has stopped.
+    ///
+    /// An effect runs only after its entry is committed, and at least once. It is tried again with the same id after an error,
+    /// with pauses from 0.1 to 30 seconds, and by the next leader if its end was not yet in the log. Effects begin in the
+    /// order in which they were requested, and one that fails does not hold up the others.
+    ///
+    /// - Parameters:
+    ///   - maximumConcurrent: how many attempts may run at once.
+    ///   - timeout: after this time an attempt is cancelled, as it is when the node no longer leads.
+    ///   - perform: does the work. To give up on an effect, return without an error.
+    /// - Throws: ``RaftError/Code/invalidConfiguration`` for a limit that is not above zero, or a second call at once.
+    public func performEffects(
+        maximumConcurrent: Int = 16, timeout: Duration = .seconds(60),
+        _ perform: @escaping @Sendable (Machine.Effect, EffectID) async throws -> Void
+    ) async throws(RaftError) {
+        guard maximumConcurrent > 0, timeout > .zero else {
+            throw RaftError(
+                .invalidConfiguration,
+                "maximumConcurrent is \(maximumConcurrent) and timeout \(timeout); both must be above zero")
+        }
+        let (attempts, queue) = AsyncStream.makeStream(of: Attempt.self)
+        let performer = EffectPerformer<Machine.Effect>(maximumConcurrent: maximumConcurrent) {
+            effect, id, term, ended in
+            let attempt = Attempt(term: term, run: { try await perform(effect, id) }, ended: ended)
+            if case .terminated = queue.yield(attempt) { ended(CancellationError()) }
+        }
+        guard setPerformer(performer) else {
+            throw RaftError(.invalidConfiguration, "performEffects is already running on this node; call it once")
+        }
+        defer { setPerformer(nil) }
+        await withDiscardingTaskGroup { [raft] group in
+            group.addTask {
+                _ = try? await raft.until { _ in false }
+                queue.finish()
+            }
+            for await attempt in attempts { group.addTask { await attempt.make(on: raft, within: timeout) } }
+        }
+    }
+}
+
+private struct Attempt: Sendable {
+    let term: Term
+    let run: @Sendable () async throws -> Void
+    let ended: @Sendable ((any Error)?) -> Void
+
+    func make(on node: RaftNode<some StateMachine>, within timeout: Duration) async {
+        await withTaskGroup { group in
+            group.addTask {
+                do {
+                    try Task.checkCancellation()
+                    try await run()
+                    ended(nil)
+                } catch {
+                    ended(error)
+                }
+            }
+            group.addTask { _ = try? await node.until(within: timeout) { !$0.leads(in: term) } }
+            await group.next()
+            group.cancelAll()
+        }
+    }
+}

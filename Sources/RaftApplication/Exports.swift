@@ -1,0 +1,3 @@
+// An application is a `Codable` state machine.
+@_exported public import Raft
+@_exported public import RaftCodable

@@ -1,0 +1,104 @@
+public import Raft
+internal import RaftCodable
+
+/// The state machine that holds an ``Application`` with its time, timers and effects. ``ApplicationNode`` hides it.
+public struct HostedApplication<Machine: Application>: StateMachine {
+    /// The application's own state.
+    public private(set) var application: Machine
+    var context = ApplicationContext<Machine>()
+
+    /// So that one entry does not hold up the commands behind it.
+    static var maximumTimersPerEntry: Int { 1000 }
+
+    package init(_ application: Machine) { self.application = application }
+
+    package var timerCount: Int { context.timers.count }
+    package var pendingEffectCount: Int { context.effects.count }
+
+    public static var execution: StateMachineExecution { Machine.execution }
+    public static var makesSnapshots: Bool { Machine.makesSnapshots }
+    public var stateDigest: UInt64? { application.stateDigest }
+    public mutating func close() throws { try application.close() }
+
+    public mutating func open(logEnd: LogID) throws {
+        try application.open(logEnd: logEnd)
+        guard application.lastApplied == nil, Machine.sessions != .kept else {
+            throw RaftError(
+                .invalidConfiguration,
+                "\(Machine.self) keeps its state in files of its own, which cannot hold timers and effects; make it a plain StateMachine"
+            )
+        }
+    }
+
+    public func localProperties() -> LocalProperties<Self> {
+        let own = application.localProperties()
+        var properties = LocalProperties<Self> { own.restore(&$0.application) }
+        properties.warnings = own.warnings
+        return properties
+    }
+
+    // MARK: Entries
+
+    public mutating func apply(_ entry: HostedCommand<Machine.Command>, at id: LogID) throws -> HostedOutput<
+        Machine.Output
+    > {
+        switch entry.content {
+        case .bare(let command):
+            context.begin(id, at: context.now, for: nil)
+            return HostedOutput(content: .bare(try application.apply(command, in: &context)))
+        case .command(let command, let time, let caller):
+            context.begin(id, at: time, for: caller)
+            return HostedOutput(content: .output(try application.apply(command, in: &context), caller: caller))
+        case .upkeep(let time, let done):
+            context.begin(id, at: time, for: nil)
+            for id in done { context.effects.remove(id) }
+            // A timer that is set now waits for the next entry, so none can keep this one from ending.
+            let mark = context.timers.mark
+            for _ in 0..<Self.maximumTimersPerEntry {
+                guard let timer = context.timers.takeDue(at: context.now, setBefore: mark) else { break }
+                try application.fire(timer, in: &context)
+            }
+            return HostedOutput(content: .upkeep)
+        }
+    }
+
+    // MARK: Snapshots
+
+    /// A snapshot has this header, the length and the CBOR of an ``Agenda``, and then the application's own bytes.
+    private static var header: [UInt8] { Array("RAFTAPP1".utf8) }
+
+    private struct Agenda: Codable {
+        var time: Int64
+        var timers: [TimerTable<Machine.Timer>.Record]
+        var effects: [PendingEffects<Machine.Effect>.Record]
+    }
+
+    public mutating func snapshot() throws -> StateSnapshot { try snapshot(for: .max) }
+
+    public mutating func snapshot(for applicationVersion: UInt32) throws -> StateSnapshot {
+        let own = try application.snapshot(for: applicationVersion)
+        if applicationVersion < Machine.firstVersion, timerCount + pendingEffectCount == 0 { return own }
+        return StateSnapshot { [context] sink in
+            let agenda = Agenda(
+                time: context.now.nanoseconds, timers: context.timers.records, effects: context.effects.records)
+            let bytes = try CodedValue.state(agenda)
+            var front = Self.header
+            front.put(UInt64(bytes.count))
+            try sink((front + bytes)[...])
+            try own.write(to: sink)
+        }
+    }
+
+    public mutating func restore(_ contents: inout SnapshotContents, through last: LogID) throws {
+        context = ApplicationContext()
+        if try contents.take(Self.header.count, keeping: true) == Self.header {
+            var front = ByteReader(
+                try contents.take(Self.header.count + 8).dropFirst(Self.header.count), of: "snapshot")
+            let agenda = try CodedValue.state(Agenda.self, from: contents.take(Int(clamping: front.take(UInt64.self))))
+            context.begin(last, at: LeaderTime(nanoseconds: agenda.time), for: nil)
+            context.timers = TimerTable(agenda.timers)
+            context.effects = PendingEffects(agenda.effects)
+        }
+        try application.restore(&contents, through: last)
+    }
+}

@@ -1,0 +1,152 @@
+public import Raft
+
+/// How the commands and outputs of an application begin. No CBOR value does.
+enum Envelope {
+    static let mark: [UInt8] = [0xFE, 0x52, 0x41, 0xFE]
+    enum Kind: UInt8 {
+        case command = 1
+        case upkeep = 2
+    }
+
+    /// Returns the kind and a reader of what follows it; nil for bytes without the mark.
+    static func open(_ bytes: ArraySlice<UInt8>) throws -> (Kind, ByteReader)? {
+        guard bytes.starts(with: mark) else { return nil }
+        var rest = ByteReader(bytes.dropFirst(mark.count), of: "entry of an application")
+        let number = try rest.take(UInt8.self)
+        guard let kind = Kind(rawValue: number) else {
+            throw RaftError(.corrupt, "kind \(number) of an application's entries needs a later release")
+        }
+        return (kind, rest)
+    }
+
+    static func begin(_ kind: Kind, in bytes: inout [UInt8]) {
+        bytes += mark
+        bytes.append(kind.rawValue)
+    }
+
+    static func put(caller: String?, into bytes: inout [UInt8]) {
+        let text = Array((caller ?? "").utf8.prefix(Int(UInt16.max)))
+        bytes.put(UInt16(text.count))
+        bytes += text
+    }
+
+    static func caller(from rest: inout ByteReader) throws -> String? {
+        let text = try rest.take(count: Int(rest.take(UInt16.self)))
+        return text.isEmpty ? nil : String(decoding: text, as: UTF8.self)
+    }
+
+    /// Replaces the time of the valid command that begins at `start`.
+    static func setTime(_ time: LeaderTime, in payload: inout [UInt8], at start: Int) {
+        guard payload[start...].starts(with: mark) else { return }
+        var bytes: [UInt8] = []
+        bytes.put(time.nanoseconds)
+        let place = start + mark.count + 1
+        payload.replaceSubrange(place..<place + bytes.count, with: bytes)
+    }
+}
+
+/// An entry of a ``HostedApplication``.
+public struct HostedCommand<Command: ReplicatedCommand>: ReplicatedCommand {
+    enum Content {
+        /// As the state machine wrote it before it became an application.
+        case bare(Command)
+        case command(Command, LeaderTime, caller: String?)
+        /// Fires the timers that are due, and forgets effects.
+        case upkeep(LeaderTime, done: [EffectID])
+    }
+
+    let content: Content
+    public let requiredVersion: UInt32
+
+    init(_ content: Content, requiredVersion: UInt32) {
+        self.content = content
+        self.requiredVersion = requiredVersion
+    }
+
+    public var isCertainlyDecodable: Bool {
+        switch content {
+        case .bare(let command), .command(let command, _, _): command.isCertainlyDecodable
+        case .upkeep: true
+        }
+    }
+
+    public func encode(into bytes: inout [UInt8]) {
+        switch content {
+        case .bare(let command): command.encode(into: &bytes)
+        case .command(let command, let time, let caller):
+            Envelope.begin(.command, in: &bytes)
+            bytes.put(time.nanoseconds)
+            Envelope.put(caller: caller, into: &bytes)
+            command.encode(into: &bytes)
+        case .upkeep(let time, let done):
+            Envelope.begin(.upkeep, in: &bytes)
+            bytes.put(time.nanoseconds)
+            for id in done {
+                bytes.put(id.index.rawValue)
+                bytes.put(id.number)
+            }
+        }
+    }
+
+    public init(decoding bytes: ArraySlice<UInt8>) throws {
+        requiredVersion = 0
+        guard case (let kind, var rest)? = try Envelope.open(bytes) else {
+            content = .bare(try Command(decoding: bytes))
+            return
+        }
+        let time = LeaderTime(nanoseconds: try rest.take(Int64.self))
+        switch kind {
+        case .command:
+            let caller = try Envelope.caller(from: &rest)
+            content = .command(try Command(decoding: rest.rest), time, caller: caller)
+        case .upkeep:
+            var done: [EffectID] = []
+            while !rest.rest.isEmpty {
+                done.append(EffectID(index: LogIndex(try rest.take(UInt64.self)), number: try rest.take(UInt32.self)))
+            }
+            content = .upkeep(time, done: done)
+        }
+    }
+}
+
+/// The result of an entry of a ``HostedApplication``.
+public struct HostedOutput<Output: ReplicatedOutput>: ReplicatedOutput {
+    enum Content {
+        case bare(Output)
+        /// With its caller, because a session returns a stored reply to whoever knows its numbers.
+        case output(Output, caller: String?)
+        case upkeep
+    }
+
+    let content: Content
+
+    init(content: Content) { self.content = content }
+
+    func output(for caller: String?) throws(RaftError) -> Output {
+        switch content {
+        case .bare(let output), .output(let output, caller): return output
+        case .output, .upkeep: throw RaftError(.notAuthorized, "the session belongs to another caller")
+        }
+    }
+
+    public func encode(into bytes: inout [UInt8]) {
+        switch content {
+        case .bare(let output): output.encode(into: &bytes)
+        case .output(let output, let caller):
+            Envelope.begin(.command, in: &bytes)
+            Envelope.put(caller: caller, into: &bytes)
+            output.encode(into: &bytes)
+        case .upkeep: Envelope.begin(.upkeep, in: &bytes)
+        }
+    }
+
+    public init(decoding bytes: ArraySlice<UInt8>) throws {
+        switch try Envelope.open(bytes) {
+        case nil: content = .bare(try Output(decoding: bytes))
+        case (.upkeep, _)?: content = .upkeep
+        case (.command, var rest)?:
+            let caller = try Envelope.caller(from: &rest)
+            content = .output(try Output(decoding: rest.rest), caller: caller)
+        }
+    }
+}

@@ -1,0 +1,25 @@
+internal import Raft
+
+/// Values other than commands, outputs and whole states, in the same CBOR.
+package enum CodedValue {
+    /// Encodes a value for a client or for a node that it calls. Both can read `Data` as bytes.
+    package static func message(_ value: some Encodable) throws -> [UInt8] {
+        try DataForm.$allowsBytes.withValue({ true }, operation: { try encoded(value, as: .output) })
+    }
+
+    /// - Parameter isStrict: whether a field that the type does not have is an error.
+    package static func message<Value: Decodable>(_: Value.Type, from bytes: [UInt8], isStrict: Bool) throws -> Value {
+        try read(Value.self, as: isStrict ? .command : .output, from: bytes[...])
+    }
+
+    /// Encodes a part of a snapshot, and checks that it can be decoded.
+    package static func state<Value: Codable>(_ value: Value) throws -> [UInt8] {
+        let bytes = try encoded(value, as: .state)
+        _ = try state(Value.self, from: bytes)
+        return bytes
+    }
+
+    package static func state<Value: Decodable>(_: Value.Type, from bytes: [UInt8]) throws -> Value {
+        try read(Value.self, as: .state, from: bytes[...])
+    }
+}

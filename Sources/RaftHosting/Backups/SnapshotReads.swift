@@ -1,0 +1,106 @@
+package import Raft
+package import RaftClient
+
+/// Serves snapshots to operators, piece by piece.
+///
+/// A snapshot can be read to its end even if the node replaces and removes it meanwhile, because its file stays open
+/// until it has not been requested for a while. The number of open snapshots is therefore limited.
+///
+/// Reads run on the given loop, which may block.
+package final class SnapshotReads: Sendable {
+    static let maximumOpenCount = 4
+    static let maximumPause = Duration.seconds(60)
+    package static let pieceBytes = 1 << 20
+
+    private struct Reading {
+        let reader: any SnapshotReader
+        var lastAsked: Instant
+    }
+
+    private let store: any SnapshotStore
+    private let loop: any Loop
+    private let readings = Locked<[SnapshotID: Reading]>([:])
+
+    /// - Parameter store: a store that is open before the first call of ``read(_:at:done:)``.
+    init(_ store: any SnapshotStore, on loop: any Loop) {
+        self.store = store
+        self.loop = loop
+    }
+
+    /// The number of open snapshot files.
+    var openCount: Int { readings.withLock { $0.count } }
+
+    /// Reads one piece of up to ``pieceBytes`` bytes. At or after the end of the snapshot, the piece is empty.
+    ///
+    /// - Parameter done: called on the loop, with nil if the snapshot does not exist; its errors are `.overloaded`,
+    ///   `.corrupt` and `.storage`. Never called if the loop has ended.
+    package func read(
+        _ id: SnapshotID, at offset: UInt64, done: @escaping @Sendable (Result<SnapshotPiece, RaftError>?) -> Void
+    ) {
+        loop.post(
+            Block { [self] in
+                do throws(RaftError) {
+                    guard let reader = try reader(of: id) else { return done(nil) }
+                    done(.success(try Self.piece(of: reader, at: offset)))
+                } catch {
+                    done(.failure(error))
+                }
+            })
+    }
+
+    private static func piece(of reader: any SnapshotReader, at offset: UInt64) throws(RaftError) -> SnapshotPiece {
+        do {
+            let bytes = try reader.read(at: offset, maximumBytes: pieceBytes)
+            return SnapshotPiece(manifest: reader.manifest, offset: offset, bytes: bytes)
+        } catch {
+            throw RaftError(error, or: .storage)
+        }
+    }
+
+    private func reader(of id: SnapshotID) throws(RaftError) -> (any SnapshotReader)? {
+        closeIdle()
+        let now = loop.now
+        let known = readings.withLock { readings in
+            readings[id]?.lastAsked = now
+            return readings[id]?.reader
+        }
+        if let known { return known }
+        guard openCount < Self.maximumOpenCount else {
+            throw RaftError(
+                .overloaded,
+                "\(openCount) snapshots are being read from this node, which is the limit; try again later")
+        }
+        guard let reader = try opened(id) else { return nil }
+        readings.withLock { $0[id] = Reading(reader: reader, lastAsked: now) }
+        watch(id)
+        return reader
+    }
+
+    /// Opens a snapshot. Returns nil if it does not exist.
+    private func opened(_ id: SnapshotID) throws(RaftError) -> (any SnapshotReader)? {
+        do {
+            return try store.reader(of: id)
+        } catch {
+            if let error = error as? RaftError, error.code == .corrupt { throw error }
+            return nil
+        }
+    }
+
+    /// Schedules checks that close the snapshot when it has been idle for ``maximumPause``.
+    private func watch(_ id: SnapshotID) {
+        loop.after(
+            Self.maximumPause,
+            Block { [weak self] in
+                guard let self else { return }
+                self.closeIdle()
+                if self.readings.withLock({ $0[id] != nil }) { self.watch(id) }
+            })
+    }
+
+    private func closeIdle() {
+        let now = loop.now
+        readings.withLock { readings in
+            readings = readings.filter { now - $0.value.lastAsked < Self.maximumPause }
+        }
+    }
+}

@@ -1,0 +1,72 @@
+internal import Glibc
+internal import NIOCore
+internal import NIOPosix
+internal import Raft
+
+/// Answers `raft health` on this machine, at a Unix socket. Whoever may write to the socket may ask; no certificate is
+/// needed.
+///
+/// Each connection gets one line and is closed: `ready`, or `not ready: ` and the reason. It runs on the node's event loop,
+/// so an answer also shows that this loop is not stuck.
+final class HealthServer: Sendable {
+    /// Checks whether the node is ready. The result is nil if it is, or else the reason.
+    typealias Check = @Sendable (_ done: @escaping @Sendable (String?) -> Void) -> Void
+
+    fileprivate typealias CurrentCheck = LockedFunction<@Sendable (String?) -> Void>
+
+    private let path: String
+    private let channel: any Channel
+    private let check: CurrentCheck
+
+    private init(_ path: String, _ channel: any Channel, _ check: CurrentCheck) {
+        self.path = path
+        self.channel = channel
+        self.check = check
+    }
+
+    /// Listens at `path`, and answers that the node is starting until ``open(_:)`` is called. A socket that an earlier
+    /// process has left is replaced.
+    static func start(at path: String, on eventLoop: any EventLoop) async throws(RaftError) -> HealthServer {
+        let check = CurrentCheck()
+        let bootstrap = ServerBootstrap(group: eventLoop).childChannelInitializer { channel in
+            channel.eventLoop.makeCompletedFuture {
+                try channel.pipeline.syncOperations.addHandler(HealthHandler(check))
+            }
+        }
+        do {
+            let channel = try await bootstrap.bind(unixDomainSocketPath: path, cleanupExistingSocketFile: true).get()
+            return HealthServer(path, channel, check)
+        } catch {
+            throw RaftError(
+                .transport,
+                "cannot answer health checks at \(path): \(error); it must be a socket of up to 107 bytes in an existing directory"
+            )
+        }
+    }
+
+    /// Starts to use `check`.
+    func open(_ check: @escaping Check) { self.check.set(check) }
+
+    /// Must be called before the event loop ends.
+    func stop() async {
+        try? await channel.close().get()
+        check.set(nil)
+        unlink(path)
+    }
+}
+
+private final class HealthHandler: ChannelInboundHandler {
+    typealias InboundIn = ByteBuffer
+
+    private let check: HealthServer.CurrentCheck
+    init(_ check: HealthServer.CurrentCheck) { self.check = check }
+
+    func channelActive(context: ChannelHandlerContext) {
+        let channel = context.channel
+        let answer = { @Sendable (reason: String?) in
+            let line = reason.map { "not ready: \($0)\n" } ?? "ready\n"
+            channel.writeAndFlush(ByteBuffer(string: line)).whenComplete { _ in channel.close(promise: nil) }
+        }
+        if !check(answer) { answer("the node is starting") }
+    }
+}

@@ -1,0 +1,76 @@
+internal import Glibc
+package import Logging
+package import Raft
+
+/// A file to which lines are appended. A failure costs lines, and nothing else.
+package final class LineFile: @unchecked Sendable {
+    // @unchecked: its owner uses it on one thread, apart from `init`, before that thread does.
+    private let path: String
+    /// What the file holds, for messages.
+    private let contents: String
+    private let logger: Logger
+    private var file: CInt
+    package private(set) var byteCount: Int
+    private var hasFailed = false
+
+    /// - Throws: ``RaftError/Code/invalidConfiguration`` if the file cannot be written.
+    package init(_ path: String, of contents: String, logger: Logger) throws(RaftError) {
+        self.path = path
+        self.contents = contents
+        self.logger = logger
+        file = try Self.open(path, of: contents)
+        byteCount = Int(lseek(file, 0, SEEK_END))
+    }
+
+    private static func open(_ path: String, of contents: String) throws(RaftError) -> CInt {
+        let file = Glibc.open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o640)
+        guard file >= 0 else {
+            throw RaftError(
+                .invalidConfiguration, "cannot write \(contents) to \(path): \(String(cString: strerror(errno)))")
+        }
+        return file
+    }
+
+    /// Checks that the file can be written. A start does so before it creates a data directory.
+    package static func check(_ path: String, of contents: String) throws(RaftError) {
+        Glibc.close(try open(path, of: contents))
+    }
+
+    /// - Returns: whether all bytes were written.
+    @discardableResult
+    package func write(_ bytes: [UInt8]) -> Bool {
+        let count = bytes.withUnsafeBytes { Glibc.write(file, $0.baseAddress, $0.count) }
+        byteCount += max(count, 0)
+        if count < bytes.count, !hasFailed {
+            let reason = count < 0 ? String(cString: strerror(errno)) : "the disk is full"
+            logger.warning(
+                "cannot write \(contents) to \(path): \(reason); they are missing there until it works again")
+        }
+        hasFailed = count < bytes.count
+        return !hasFailed
+    }
+
+    func sync() { fdatasync(file) }
+
+    /// Renames the file to `….1`, which replaces the previous one, and continues in a new one.
+    package func rotate() {
+        // The file may have been moved away.
+        if rename(path, path + ".1") == 0 || errno == ENOENT { try? openAgain() }
+    }
+
+    /// Continues in the file that has the path now, or in a new one.
+    package func reopen() {
+        do throws(RaftError) { try openAgain() } catch { logger.warning("\(error.message)") }
+    }
+
+    private func openAgain() throws(RaftError) {
+        let new = try Self.open(path, of: contents)
+        Glibc.close(file)
+        (file, byteCount) = (new, Int(lseek(new, 0, SEEK_END)))
+    }
+
+    package func close() {
+        Glibc.close(file)
+        file = -1
+    }
+}

@@ -1,0 +1,52 @@
+internal import CoreMetrics
+internal import NIOCore
+internal import Raft
+internal import RaftStorage
+internal import RaftTransport
+
+/// A separate listener for metrics, over mutual TLS, for certificates of role `metrics` or `admin`.
+///
+/// It shares only the thread for TLS handshakes with the listener of members and clients.
+final class MetricsServer: Sendable {
+    let metrics = ServerMetrics()
+    private let server: RPCServer
+    var port: Int { server.port }
+
+    static let path = "/metrics"
+    static let roles: Set<Role> = [.metrics, .admin]
+
+    /// Low limits: a metrics collector makes only a few requests per minute.
+    private static let limits = {
+        var limits = TransportLimits()
+        limits.maximumConnections = 64
+        limits.reservedPeerConnections = 0
+        limits.maximumConnectionsPerAddress = 32
+        limits.maximumHandshakes = 32
+        limits.maximumHandshakesPerAddress = 16
+        return limits
+    }()
+
+    init(listen endpoint: String, tls: TLSContext, group: any EventLoopGroup) throws(RaftError) {
+        server = try RPCServer(
+            listen: endpoint, tls: tls, group: group, limits: Self.limits, metrics: metrics.backend,
+            label: "raft.metrics")
+    }
+
+    /// Starts to answer requests.
+    func open(
+        _ node: RaftNode<some StateMachine>, _ main: RPCServer, _ tls: TLSContext, _ directory: DataDirectory,
+        _ backups: BackupMaker?, _ gauges: @escaping NodeHost.Gauges
+    ) {
+        server.servePage(Self.path, to: Self.roles) { [metrics, weak main] in
+            if let main { metrics.noteMemory(main.memoryUse) }
+            metrics.note(gauges())
+            return metrics.page(
+                node.status, tls.status, connectionCount: main?.connectionCount ?? 0,
+                logBytes: try? directory.logBytes(), disk: DiskSpace(of: directory.path), backups: backups?.status,
+                now: TLSContext.now)
+        }
+        server.start()
+    }
+
+    func stop() async { await server.stop() }
+}

@@ -1,0 +1,55 @@
+internal import Raft
+internal import RaftClient
+internal import RaftStorage
+internal import RaftTransport
+
+/// Collects what a node reports about its work: see ``MemberStatus/Activity``.
+final class NodeActivity: Sendable {
+    /// The methods of etcd's clients that change keys or leases. Some transactions only read.
+    private static let etcdWrites: Set<String> = [
+        "etcdserverpb.KV/Put", "etcdserverpb.KV/DeleteRange", "etcdserverpb.KV/Txn", "etcdserverpb.KV/Compact",
+        "etcdserverpb.Lease/LeaseGrant", "etcdserverpb.Lease/LeaseRevoke", "v3lockpb.Lock/Unlock",
+        "v3electionpb.Election/Proclaim", "v3electionpb.Election/Resign",
+    ]
+
+    private static let etcdReads: Set<String> = [
+        "etcdserverpb.KV/Range", "etcdserverpb.Lease/LeaseTimeToLive", "etcdserverpb.Lease/LeaseLeases",
+        "v3electionpb.Election/Leader",
+    ]
+    /// Their duration says nothing about the node.
+    private static let streams: Set<UInt16> = [
+        ClientMethods.watch.id, ClientMethods.watchWithOptions.id, ClientMethods.awaitChange.id,
+    ]
+
+    private let start = ContinuousClock.now
+    private let syncs = Locked(LatencyCounts())
+
+    /// Records the duration of a sync of the log. Can be called from any thread.
+    func noteSync(_ time: Duration) { syncs.withLock { $0.record(time) } }
+
+    static func isWrite(_ method: Method) -> Bool {
+        ClientMethods.canForward(method) || etcdWrites.contains(method.name)
+    }
+
+    /// Clients of etcd also ask for the members and their state, and wait for locks and elections. Like administrators'
+    /// calls, these do not count.
+    static func isRead(_ method: Method) -> Bool {
+        if !method.name.hasPrefix("raft.") { return etcdReads.contains(method.name) }
+        return method.purpose == .client && !isWrite(method) && !streams.contains(method.id)
+    }
+
+    func report(_ server: RPCServer, _ directory: DataDirectory) -> MemberStatus.Activity {
+        var activity = MemberStatus.Activity(uptime: ContinuousClock.now - start)
+        let writes = server.calls(where: Self.isWrite)
+        let reads = server.calls(where: Self.isRead)
+        (activity.writeCount, activity.writes) = (writes.answeredCount, writes.latencies)
+        (activity.readCount, activity.reads) = (reads.answeredCount, reads.latencies)
+        activity.failureCount = writes.failureCount + reads.failureCount
+        activity.syncs = syncs.withLock { $0 }
+        activity.connectionCount = UInt64(server.connectionCount)
+        activity.logBytes = UInt64(clamping: (try? directory.logBytes()) ?? 0)
+        let space = DiskSpace(of: directory.path)
+        (activity.diskBytes, activity.freeDiskBytes) = (space?.byteCount ?? 0, space?.freeByteCount ?? 0)
+        return activity
+    }
+}

@@ -1,0 +1,106 @@
+internal import CoreMetrics
+internal import Raft
+internal import RaftClient
+internal import RaftMetrics
+internal import RaftTransport
+
+/// All metrics of a server: those of the node, its disk and its certificates, and those that its listeners record.
+final class ServerMetrics: Sendable {
+    let backend = PrometheusMetrics()
+    private let node: NodeMetrics
+    private let syncs: CoreMetrics.Timer
+    private let logBytes, diskBytes, freeDiskBytes, connections, reloads, failedReloads, dropped: Meter
+    private let backupInterval, backupAge, backupCount, backupFails: Meter
+    private let requestMemory, answerMemory, memoryLimit: Meter
+    private let start: Int64
+    private let certificate: [(end: Meter, days: Meter)]
+
+    /// The things that expire: the node's certificate, the authority that expires first, and the revocation list that
+    /// does.
+    private static let kinds = ["node", "authority", "revocation-list"]
+
+    /// - Parameter now: the wall clock, in seconds since 1970-01-01 UTC.
+    init(now: Int64 = TLSContext.now) {
+        let backend = backend
+        func meter(_ name: String, _ dimensions: [(String, String)] = []) -> Meter {
+            Meter(label: "raft_" + name, dimensions: dimensions, factory: backend)
+        }
+        node = NodeMetrics(factory: backend)
+        syncs = Timer(label: "raft_log_sync_seconds", factory: backend)
+        start = now
+        meter("start_time_seconds").set(Double(now))
+        logBytes = meter("log_bytes")
+        diskBytes = meter("disk_bytes")
+        freeDiskBytes = meter("disk_free_bytes")
+        backupInterval = meter("backup_interval_seconds")
+        backupAge = meter("backup_age_seconds")
+        backupCount = meter("backups")
+        backupFails = meter("backup_is_failing")
+        connections = meter("connections")
+        requestMemory = meter("client_memory_bytes", [("kind", "requests")])
+        answerMemory = meter("client_memory_bytes", [("kind", "answers")])
+        memoryLimit = meter("client_memory_limit_bytes")
+        reloads = meter("certificate_reloads")
+        failedReloads = meter("certificate_reload_failures")
+        dropped = meter("certificate_dropped_connections")
+        certificate = Self.kinds.map { kind in
+            (
+                meter("certificate_not_after_seconds", [("kind", kind)]),
+                meter("certificate_days_left", [("kind", kind)])
+            )
+        }
+    }
+
+    /// Records the duration of a sync of the log. Can be called from any thread.
+    func noteSync(_ time: Duration) {
+        let (seconds, attoseconds) = time.components
+        syncs.recordNanoseconds(seconds * 1_000_000_000 + attoseconds / 1_000_000_000)
+    }
+
+    /// Records the state of the memory account for the next page.
+    func noteMemory(_ use: (requestBytes: Int, answerBytes: Int, maximumBytes: Int)) {
+        requestMemory.set(use.requestBytes)
+        answerMemory.set(use.answerBytes)
+        memoryLimit.set(use.maximumBytes)
+    }
+
+    /// Records the state machine's own figures for the next page.
+    func note(_ gauges: [String: Double]) {
+        for (name, value) in gauges { Meter(label: "raft_" + name, factory: backend).set(value) }
+    }
+
+    /// Updates all metrics, and returns them as text.
+    ///
+    /// - Parameters:
+    ///   - logBytes: the size of the log's files; nil if it cannot be determined.
+    ///   - disk: the file system with the data directory; nil if it is unknown.
+    ///   - backups: nil if this node makes no regular backups.
+    ///   - now: the wall clock, in seconds since 1970-01-01 UTC.
+    func page(
+        _ status: NodeStatus, _ tls: TLSStatus, connectionCount: Int, logBytes: Int?, disk: DiskSpace? = nil,
+        backups: MemberStatus.Backups? = nil, now: Int64
+    ) -> String {
+        node.report(status)
+        self.logBytes.set(logBytes.map(Double.init) ?? .nan)
+        diskBytes.set(disk.map { Double($0.byteCount) } ?? .nan)
+        freeDiskBytes.set(disk.map { Double($0.freeByteCount) } ?? .nan)
+        report(backups, now)
+        connections.set(connectionCount)
+        reloads.set(tls.reloadCount)
+        failedReloads.set(tls.failureCount)
+        dropped.set(tls.droppedCount)
+        for (meters, end) in zip(certificate, [tls.notAfter, tls.authorityNotAfter, tls.listNextUpdate]) {
+            meters.end.set(end.map(Double.init) ?? .nan)
+            meters.days.set(end.map { Double(TLSStatus.days(until: $0, from: now)) } ?? .nan)
+        }
+        return backend.text
+    }
+
+    private func report(_ backups: MemberStatus.Backups?, _ now: Int64) {
+        backupInterval.set(backups.map { $0.interval / .seconds(1) } ?? .nan)
+        // Before the first backup, the age is that of the process, so that an alert also notices backups that never begin.
+        backupAge.set(backups.map { $0.newest.map { $0.age / .seconds(1) } ?? Double(max(now - start, 0)) } ?? .nan)
+        backupCount.set(backups.map { Double($0.count) } ?? .nan)
+        backupFails.set(backups.map { $0.problem == nil ? 0 : 1 } ?? .nan)
+    }
+}

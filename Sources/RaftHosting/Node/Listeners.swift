@@ -1,0 +1,39 @@
+internal import CoreMetrics
+internal import NIOCore
+internal import Raft
+internal import RaftTransport
+
+/// The sockets at which one node answers: for members and clients, for metrics, and for health checks.
+struct Listeners: Sendable {
+    let server: RPCServer
+    let metrics: MetricsServer?
+    let health: HealthServer?
+
+    /// Binds all of them, or none.
+    init(_ settings: HostSettings, _ limits: TransportLimits, _ loops: HostLoops) async throws(RaftError) {
+        var metrics: MetricsServer?
+        var health: HealthServer?
+        do throws(RaftError) {
+            if let endpoint = settings.metrics {
+                metrics = try MetricsServer(listen: endpoint, tls: settings.tls, group: loops.handshakes)
+            }
+            if let path = settings.health { health = try await HealthServer.start(at: path, on: loops.node) }
+            server = try RPCServer(
+                listen: settings.listen, tls: settings.tls, group: settings.clientLoops ?? loops.node,
+                handshakes: loops.handshakes, limits: limits,
+                metrics: metrics?.metrics.backend ?? MetricsSystem.factory)
+        } catch {
+            await metrics?.stop()
+            await health?.stop()
+            throw error
+        }
+        self.metrics = metrics
+        self.health = health
+    }
+
+    func stop() async {
+        await metrics?.stop()
+        await server.stop()
+        await health?.stop()
+    }
+}

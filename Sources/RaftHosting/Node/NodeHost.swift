@@ -1,0 +1,185 @@
+package import Logging
+internal import NIOCore
+package import Raft
+internal import RaftClient
+package import RaftStorage
+package import RaftTransport
+
+/// Everything around a durable node that does not depend on its state machine: the directory and the log, listeners and
+/// certificates, administration, metrics, health checks, backups and the audit log.
+///
+/// `raft serve` and `withRaftNode` both open a host, make its node, serve it, and close the host after the node has stopped.
+package final class NodeHost: Sendable {
+    /// Returns the state machine's own metrics, by their names without `raft_`.
+    package typealias Gauges = @Sendable () -> [String: Double]
+
+    /// The node's settings, with what the directory adds.
+    package let configuration: Configuration
+    package let directory: DataDirectory
+    package let recovered: RecoveredLog
+    /// The newest snapshot when the host was opened.
+    package let snapshot: SnapshotManifest?
+    package let audit: AuditLog
+    package let loop: NIOLoop
+    package let transport: TLSTransport
+    package var server: RPCServer { listeners.server }
+    package var metricsPort: Int? { listeners.metrics?.port }
+    /// A thread for work on files that nobody waits for.
+    package var preparation: ThreadLoop { resources.preparation }
+
+    private let resources: HostResources
+    private let listeners: Listeners
+    private let log: SegmentedLog
+    private let snapshots: SnapshotDirectory
+    private let tls: TLSContext
+    private let certificates: CertificateWatcher
+    private let activity = NodeActivity()
+    private let backup: BackupSettings?
+    private let logger: Logger
+    private let running = Locked<(tasks: [RepeatedTask], backups: RegularBackups?)>(([], nil))
+
+    /// First checks everything that can be checked without creating anything. After an error nothing is left open.
+    package init(_ settings: HostSettings, logger: Logger) async throws(RaftError) {
+        var start = settings.start
+        let mode = try start.directoryMode()
+        try settings.backup?.validate()
+        if let path = settings.audit { try LineFile.check(path, of: AuditLog.contents) }
+        if let warning = TLSTransport.warning(for: start.settings) { logger.warning("\(warning)") }
+        let limits = ContainerMemory.fit(Self.fitToOpenFiles(settings.limits, logger), into: ContainerMemory.limit())
+        let resources = HostResources()
+        let loop = NIOLoop(resources.loops.node)
+        var bound: Listeners?
+        do throws(RaftError) {
+            let listeners = try await Listeners(settings, limits, resources.loops)
+            bound = listeners
+            let measured = TimedFileSystem(POSIXFileSystem()) { [activity, metrics = listeners.metrics?.metrics] in
+                activity.noteSync($0)
+                metrics?.noteSync($0)
+            }
+            var generator = SystemRandomNumberGenerator()
+            let directory = try DataDirectory.open(
+                settings.directory, cluster: start.settings.cluster, node: start.settings.id, mode: mode,
+                fileSystem: measured, using: &generator)
+            resources.keep { $0.directory = directory }
+            let audit = try AuditLog(settings.audit, node: start.settings.id, logger: logger) { loop.now }
+            resources.keep { $0.audit = audit }
+            listeners.server.onRefusal(audit.recordRefusal(ofConnectionFrom:_:))
+            let log = try SegmentedLog(
+                directory: directory,
+                segmentBytes: settings.segmentBytes?(directory.path) ?? SegmentedLog.defaultSegmentBytes,
+                preparation: resources.preparation)
+            resources.keep { $0.log = log }
+            let recovered: RecoveredLog
+            do { recovered = try log.open() } catch { throw RaftError(error, or: .storage) }
+            for note in try start.check(directory, recovered) {
+                logger.log(level: note.isWarning ? .warning : .notice, "\(note.text)")
+            }
+            (self.listeners, self.directory, self.audit, self.log, self.recovered) = (
+                listeners, directory, audit, log, recovered
+            )
+        } catch {
+            await bound?.stop()
+            await resources.close()
+            throw error
+        }
+        self.resources = resources
+        self.loop = loop
+        self.logger = logger
+        (configuration, snapshot, tls, backup) = (start.settings, start.snapshot, settings.tls, settings.backup)
+        snapshots = SnapshotDirectory(directory: directory)
+        certificates = CertificateWatcher(settings.tls, on: resources.certificates, logger: logger)
+        transport = TLSTransport(
+            server: listeners.server, tls: settings.tls, loop: loop, bulk: resources.loops.bulk, limits: settings.limits
+        )
+    }
+
+    private static func fitToOpenFiles(_ wanted: TransportLimits, _ logger: Logger) -> TransportLimits {
+        guard let openFiles = POSIXFileSystem.raiseOpenFileLimit() else { return wanted }
+        let limits = ConnectionBudget.fit(wanted, into: openFiles)
+        if limits.maximumConnections < wanted.maximumConnections {
+            logger.warning(
+                "accepting at most \(limits.maximumConnections) connections instead of \(wanted.maximumConnections): this process may have only \(openFiles) files open, and needs some of them for its data; raise the hard limit (ulimit -Hn, LimitNOFILE)"
+            )
+        }
+        return limits
+    }
+
+    /// Creates the host's only node.
+    ///
+    /// - Parameters:
+    ///   - members: those that begin the cluster if the log is empty.
+    ///   - ended: called when the node has ended.
+    /// - Returns: the node, and the reader of its snapshots for operators.
+    package func makeNode<Machine: StateMachine>(
+        _ machine: sending Machine, _ configuration: Configuration, members: ClusterConfiguration?,
+        refusesForwarded: @escaping @Sendable (NodeID, ForwardedCaller?) -> String? = { _, _ in nil },
+        ended: @escaping @Sendable () -> Void = {}
+    ) throws(RaftError) -> (RaftNode<Machine>, SnapshotReads) {
+        let peers = try directory.peers()
+        var loops = NodeLoops.with(loop)
+        loops.release = { [release = loops.release, resources] in
+            release()
+            ended()
+            // Whoever drops a node that never ran has nobody who closes this; the node needs it until here.
+            withExtendedLifetime(resources) {}
+        }
+        let node = try RaftNode(
+            configuration: configuration, machine: machine, store: OpenedLog(log, recovered), transport: transport,
+            loops: loops, bootstrap: recovered.last == .zero ? members : nil, snapshots: snapshots, peers: peers,
+            refusesForwarded: refusesForwarded, logger: logger)
+        return (node, SnapshotReads(snapshots, on: loops.reads))
+    }
+
+    /// Offers the node to operators. Call it just before the node starts. It keeps the node until ``close(_:)``.
+    ///
+    /// - Parameter own: further methods for administrators.
+    package func serve<Machine>(
+        _ node: RaftNode<Machine>, _ reads: SnapshotReads, admin own: ServiceTable = ServiceTable(),
+        gauges: @escaping Gauges = { [:] }
+    ) {
+        let (isWitness, turns) = (configuration.isWitness, BackupTurns())
+        let backups = (isWitness ? nil : backup).map {
+            RegularBackups($0, directory, node, snapshots, transport, turns, loop: loop, logger: logger)
+        }
+        running.withLock { $0.backups = backups }
+        AdminService(
+            node: node, snapshots: reads, audit: audit, tls: tls, certificates: certificates,
+            activity: { [weak server, activity, directory] in server.map { activity.report($0, directory) } },
+            backups: backups?.maker, backupTurns: turns, isWitness: isWitness,
+            holdsVersion: !configuration.raisesClusterVersion, now: { [loop] in loop.now }
+        ).offer(on: server, besides: own)
+        // At once, because whoever has just started the node wants to know whether the folder is wrong.
+        if let maker = backups?.maker { every(maker.interval, atOnce: true) { maker.check() } }
+        every(AuditLog.tick) { [audit] in audit.check() }
+        certificates.start { [weak node] in node?.announceCertificates($0, isUsed: $1) }
+        listeners.metrics?.open(node, server, tls, directory, backups?.maker, gauges)
+        listeners.health?.open(Readiness(node, isWitness: isWitness).check)
+    }
+
+    /// Repeats work on the node's loop until the host is closed.
+    package func every(_ interval: Duration, atOnce: Bool = false, _ body: @escaping @Sendable () -> Void) {
+        let amount = TimeAmount.milliseconds(Int64(interval / .milliseconds(1)))
+        let task = loop.eventLoop.scheduleRepeatedTask(initialDelay: atOnce ? .zero : amount, delay: amount) { _ in
+            body()
+        }
+        running.withLock { $0.tasks.append(task) }
+    }
+
+    /// - Parameter cause: the reason for the reload, for the log.
+    package func reloadCertificates(_ cause: String) { certificates.reload(cause) }
+
+    /// Closes everything, once the node has stopped. The directory can then be opened again.
+    ///
+    /// - Parameter last: ends the owner's threads, which may still post to those of the host.
+    package func close(_ last: () async -> Void = {}) async {
+        let (tasks, backups) = running.withLock { running in
+            defer { running = ([], nil) }
+            return running
+        }
+        for task in tasks { task.cancel() }
+        backups?.stop()
+        certificates.stop()
+        await listeners.stop()
+        await resources.close(last)
+    }
+}

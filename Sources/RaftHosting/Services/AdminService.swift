@@ -1,0 +1,229 @@
+internal import Raft
+internal import RaftClient
+internal import RaftTransport
+
+/// Implements the methods of Protos/admin.proto.
+struct AdminService<Machine: StateMachine>: Sendable {
+    let node: RaftNode<Machine>
+    let snapshots: SnapshotReads
+    let audit: AuditLog
+    let tls: TLSContext
+    let certificates: CertificateWatcher
+    let activity: @Sendable () -> MemberStatus.Activity?
+    /// Nil if this node makes no regular backups.
+    let backups: BackupMaker?
+    /// Gives the other members their turns to make a backup.
+    let backupTurns: BackupTurns
+    let isWitness: Bool
+    let holdsVersion: Bool
+    let now: @Sendable () -> Instant
+
+    /// - Parameter own: the methods of the state machine's service.
+    func offer(on server: RPCServer, besides own: ServiceTable) {
+        var table = own
+        table.register(ClientMethods.status) { call in
+            do throws(RPCStatus) {
+                _ = try StatusRequest(decoding: call.request)
+                var status = MemberStatus(node.status)
+                status.certificates = MemberStatus.Certificates(tls.status)
+                status.release = Release.description
+                status.holdsVersion = holdsVersion
+                status.activity = activity()
+                status.backups = backups?.status
+                call.respond(status.encoded())
+            } catch {
+                call.fail(error)
+            }
+        }
+        // Members forward it for clients of etcd, which do not look for the leader.
+        table.registerForwardable(ClientMethods.changeMembership) { call in
+            do throws(RPCStatus) {
+                let change = try ChangeMembershipRequest(decoding: call.request)
+                let request = Self.recordable(change.request, in: node.status.configuration)
+                let recordsPlace = if case .add = request { true } else { false }
+                node.membership.perform(
+                    request, blocking: change.waiting, forced: change.forced, ifUnchangedSince: change.seen,
+                    timeout: call.timeout
+                ) { result in
+                    let action = request.action + (change.forced ? ", by force" : "")
+                    audit.record(.members, by: call.principal, action, failure: result.failure)
+                    switch result {
+                    case .success: call.respond(ChangeMembershipResponse(hasRecordedPlace: recordsPlace).encoded())
+                    case .failure(let error): call.fail(RPCStatus(error))
+                    }
+                }
+            } catch {
+                call.fail(error)
+            }
+        }
+        table.register(ClientMethods.triggerSnapshot) { call in
+            do throws(RPCStatus) {
+                _ = try TriggerSnapshotRequest(decoding: call.request)
+                node.triggerSnapshot { Self.answer(call, $0) }
+            } catch {
+                call.fail(error)
+            }
+        }
+        table.register(ClientMethods.pushSnapshot) { call in
+            do throws(RPCStatus) {
+                let request = try PushSnapshotRequest(decoding: call.request)
+                node.pushSnapshot(to: request.peer) { Self.answer(call, $0) }
+            } catch {
+                call.fail(error)
+            }
+        }
+        table.register(ClientMethods.readSnapshot) { call in
+            do throws(RPCStatus) {
+                let request = try ReadSnapshotRequest(decoding: call.request)
+                guard !isWitness else {
+                    throw RPCStatus(
+                        RaftError(
+                            .snapshotFailed,
+                            "node \(node.status.id) is a witness and holds no data; save from another member"))
+                }
+                if request.offset == 0 { audit.record(.backup, by: call.principal, "read snapshot \(request.id)") }
+                snapshots.read(request.id, at: request.offset) { result in
+                    switch result {
+                    case .success(let piece): call.respond(piece.encoded())
+                    case .failure(let error): call.fail(RPCStatus(error))
+                    case nil:
+                        call.fail(
+                            RPCStatus(
+                                .notFound, "node \(node.status.id) has no snapshot \(request.id); save a newer one"))
+                    }
+                }
+            } catch {
+                call.fail(error)
+            }
+        }
+        table.register(ClientMethods.reloadCertificates) { call in
+            do throws(RPCStatus) {
+                _ = try ReloadCertificatesRequest(decoding: call.request)
+                certificates.reload("requested by \(call.principal)") { [tls] result in
+                    switch result {
+                    case .success(let dropped):
+                        let response = ReloadCertificatesResponse(
+                            certificates: .init(tls.status), droppedCount: UInt64(dropped.count))
+                        call.respond(response.encoded())
+                    case .failure(let error):
+                        call.fail(RPCStatus(refusing: "kept the certificates in use: \(error.message)"))
+                    }
+                }
+            } catch {
+                call.fail(error)
+            }
+        }
+        table.register(ClientMethods.listSessions) { call in
+            do throws(RPCStatus) {
+                _ = try ListSessionsRequest(decoding: call.request)
+                let status = node.status
+                node.listSessions { sessions in
+                    let list = SessionList(
+                        sessions: sessions, applied: status.lastApplied, repeatedCount: status.sessions.repeated,
+                        refusedCount: status.sessions.refused, expiredCount: status.sessions.expired)
+                    call.respond(list.encoded())
+                }
+            } catch {
+                call.fail(error)
+            }
+        }
+        table.registerForwardable(ClientMethods.requestBackupTurn) { call in
+            do throws(RPCStatus) {
+                let request = try RequestBackupTurnRequest(decoding: call.request)
+                let through = call.principal.node.flatMap {
+                    backupTurns.request(by: $0, request, node.status, now: now())
+                }
+                call.respond(RequestBackupTurnResponse(through: through).encoded())
+            } catch {
+                call.fail(error)
+            }
+        }
+        table.register(ClientMethods.transferLeadership) { call in
+            do throws(RPCStatus) {
+                let request = try TransferLeadershipRequest(decoding: call.request)
+                node.leadership.transfer(to: request.target) { result in
+                    switch result {
+                    case .success: call.respond(TransferLeadershipResponse().encoded())
+                    case .failure(let error): call.fail(RPCStatus(error))
+                    }
+                }
+            } catch {
+                call.fail(error)
+            }
+        }
+        table.onRefusal = audit.recordRefusal(of:_:)
+        server.serve(.admin, table)
+    }
+}
+
+extension AdminService {
+    /// A cluster of the first version can add a member, but cannot record its place. The answer says so.
+    private static func recordable(
+        _ request: ConfigurationRequest, in configuration: ClusterConfiguration?
+    ) -> ConfigurationRequest {
+        guard let configuration, configuration.policy.version < .places else { return request }
+        return request.membership.map { .membership($0) } ?? request
+    }
+
+    private static func answer(_ call: ServerCall, _ result: Result<SnapshotManifest, RaftError>) {
+        switch result {
+        case .success(let manifest):
+            call.respond(
+                SnapshotSummary(id: manifest.id, last: manifest.last, byteCount: manifest.byteCount).encoded())
+        case .failure(let error): call.fail(RPCStatus(error))
+        }
+    }
+}
+
+extension MemberStatus.Certificates {
+    init(_ status: TLSStatus) {
+        let now = TLSContext.now
+        self.init(
+            identity: status.principal.uri, notAfter: status.notAfter,
+            daysLeft: TLSStatus.days(until: status.notAfter, from: now), authorityNotAfter: status.authorityNotAfter,
+            listNextUpdate: status.listNextUpdate, revokedCount: UInt64(status.revokedCount),
+            reloadCount: UInt64(status.reloadCount), failureCount: UInt64(status.failureCount),
+            droppedCount: UInt64(status.droppedCount), problem: status.problem(now: now))
+    }
+}
+
+extension MemberStatus {
+    init(_ status: NodeStatus) {
+        let configuration = status.configuration
+        self.init(
+            id: status.id, cluster: status.cluster, role: status.role.rawValue, term: status.currentTerm,
+            leader: status.leader, last: status.last, commit: status.commitIndex, applied: status.lastApplied,
+            snapshot: status.snapshot?.last.index ?? .zero,
+            members: configuration?.members.map { member in
+                var shown = Member(
+                    id: member.id, address: member.address, isVoter: configuration?.isVoter(member.id) ?? false,
+                    incarnation: member.incarnation, preference: member.preference,
+                    isPromotedWhenReady: member.isPromotedWhenReady)
+                shown.zone = member.zone
+                shown.isWitness = member.isWitness
+                return shown
+            } ?? [],
+            configuration: status.configurationID, isJoint: configuration?.isJoint ?? false,
+            isRemoved: status.isRemoved,
+            peers: status.peers.map {
+                var peer = Peer(
+                    id: $0.id, matchIndex: $0.matchIndex, isReachable: $0.isReachable, heardBefore: $0.sinceHeard,
+                    steadyFor: $0.steadyFor)
+                peer.failure = $0.lastFailure
+                peer.roundTrip = $0.roundTrip
+                peer.incompatibility = $0.incompatibility
+                peer.stall = $0.stall
+                return peer
+            },
+            failureTolerance: status.failureTolerance,
+            transfer: status.transfer.map { Transfer(target: $0.target, isTold: $0.isTold, lag: $0.lag) },
+            logShortage: status.logShortage?.message, stopReason: status.stopReason?.message)
+        copies = status.copies
+        differingMembers = status.differingMembers
+        comparedIndex = status.comparedIndex
+        noLeaderReason = status.noLeaderReason
+        policy = configuration?.policy ?? .init()
+        leaseWindow = configuration?.leaseWindow
+        supportedVersion = .newest
+    }
+}

@@ -1,0 +1,71 @@
+package import Raft
+internal import RaftClient
+package import RaftTransport
+
+/// Implements the methods of Protos/client.proto for sessions.
+package struct SessionService<Machine: StateMachine>: Sendable where Machine.Output: ReplicatedOutput {
+    private let node: RaftNode<Machine>
+
+    package init(_ node: RaftNode<Machine>) { self.node = node }
+
+    package func offer(_ table: inout ServiceTable) {
+        table.register(ClientMethods.registerSession) { call in
+            call.answering { () throws(RPCStatus) in
+                let options = ProposalOptions(
+                    call, forwards: try RegisterSessionRequest(decoding: call.request).forwards)
+                node.sessions.register(forwarding: options.forwarding, within: options.timeout) {
+                    call.answer($0) { RegisterSessionResponse(session: $0).encoded() }
+                }
+            }
+        }
+        table.register(ClientMethods.keepSession) { call in
+            call.answering { () throws(RPCStatus) in
+                let request = try KeepSessionRequest(decoding: call.request)
+                let options = ProposalOptions(call, forwards: request.forwards)
+                node.sessions.keepAlive(
+                    request.session, lowestUnanswered: request.lowestUnanswered, forwarding: options.forwarding,
+                    within: options.timeout
+                ) {
+                    call.answer($0) { _ in SessionResponse().encoded() }
+                }
+            }
+        }
+        table.register(ClientMethods.closeSession) { call in
+            call.answering { () throws(RPCStatus) in
+                let request = try CloseSessionRequest(decoding: call.request)
+                let options = ProposalOptions(call, forwards: request.forwards)
+                node.sessions.close(request.session, forwarding: options.forwarding, within: options.timeout) {
+                    call.answer($0) { _ in SessionResponse().encoded() }
+                }
+            }
+        }
+    }
+}
+
+extension ProposalOptions {
+    /// The options for a client's write. Without a timeout it waits as long as the leader leads, or, if it is forwarded, as
+    /// long as a read.
+    package init(_ call: ServerCall, forwards: Bool, session: SessionRequest? = nil) {
+        self.init(timeout: call.timeout ?? (forwards ? ServerCall.longestWait : nil), session: session)
+        if forwards {
+            forwarding = .toLeader(for: ForwardedCaller(identity: call.principal.uri, method: call.method.name))
+        }
+    }
+}
+
+extension ServerCall {
+    /// The timeout of a call that has none. Otherwise those of callers that have given up would accumulate.
+    package static let longestWait = Duration.seconds(60)
+
+    /// Runs `body`, and fails the call with its error.
+    package func answering(_ body: () throws(RPCStatus) -> Void) {
+        do throws(RPCStatus) { try body() } catch { fail(error) }
+    }
+
+    package func answer<Value>(_ result: Result<Value, RaftError>, _ encode: (Value) -> [UInt8]) {
+        switch result {
+        case .success(let value): respond(encode(value))
+        case .failure(let error): fail(RPCStatus(error))
+        }
+    }
+}

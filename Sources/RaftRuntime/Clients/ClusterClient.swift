@@ -1,0 +1,177 @@
+internal import NIOPosix
+public import Raft
+public import RaftApplication
+public import RaftClient
+internal import RaftCodable
+public import RaftTransport
+
+/// Calls a cluster's state machine from a program that is no member, over mutual TLS. Any number of tasks can share it.
+///
+/// It finds the leader, and repeats calls through elections and lost connections. A command is applied at most once, however
+/// often it is sent. The nodes decide what they accept: see ``ClientRules``.
+public final class ClusterClient<Machine: StateMachine>: Sendable {
+    /// The settings of a client.
+    public struct Options: Sendable {
+        /// The default timeout of a call, including repetitions.
+        public var timeout: Duration = .seconds(10)
+        /// Whether commands are sent in sessions. Without them, a command whose result is lost cannot be repeated. Turn it
+        /// off for a state machine without ``StateMachine/sessions``.
+        public var usesSessions = true
+        /// Whether queries go to all endpoints in turn, instead of the leader or the nearest node.
+        public var spreadsReads = false
+        public init() {}
+    }
+
+    private let client: KeyValueClient
+    private let timeout: Duration
+
+    /// Connects with the first call. Call ``close()`` in the end, or use ``withClusterClient(_:endpoints:tls:options:_:)``.
+    ///
+    /// - Parameters:
+    ///   - endpoints: `host:port` of some members; any one of them is enough.
+    ///   - tls: a certificate of role `client`, or `client-read` for queries. Changed files are read again.
+    /// - Throws: ``RaftError/Code/transport`` for a certificate that cannot be used, ``RaftError/Code/invalidConfiguration``
+    ///   without endpoints.
+    public init(endpoints: [String], tls: TLSFiles, options: Options = Options()) throws(RaftError) {
+        guard !endpoints.isEmpty else {
+            throw RaftError(.invalidConfiguration, "no endpoints; name at least one member of the cluster as host:port")
+        }
+        var all = KeyValueClient.Options()
+        (all.timeout, all.usesSessions, all.spreadsReads) = (
+            options.timeout, options.usesSessions, options.spreadsReads
+        )
+        all.reloadsCertificates = true
+        timeout = options.timeout
+        client = KeyValueClient(
+            endpoints: endpoints, tls: try TLSContext(tls), group: MultiThreadedEventLoopGroup.singleton, options: all)
+    }
+
+    /// Closes the client's sessions and connections. Pending calls fail.
+    public func close() async { await client.close() }
+
+    /// Replicates a command, and returns its output.
+    ///
+    /// - Throws: ``RaftClientError/Code/outcomeUnknown`` if no result arrived in time, but the command may be applied. After
+    ///   any other error it had no effect.
+    @discardableResult
+    public func propose(_ command: Machine.Command, timeout: Duration? = nil) async throws(RaftClientError)
+        -> Machine.Output
+    where Machine.Output: ReplicatedOutput {
+        var bytes: [UInt8] = []
+        DataForm.$allowsBytes.withValue({ true }, operation: { command.encode(into: &bytes) })
+        let output = try await client.propose(bytes, timeout: timeout)
+        do { return try Machine.Output(decoding: output[...]) } catch {
+            throw RaftClientError(.outcomeUnknown, "the command was applied, but its output cannot be read: \(error)")
+        }
+    }
+
+    /// Returns the answer to a query.
+    public func read<Asked: Query>(
+        _ query: Asked, _ consistency: ReadConsistency = .linearizable, timeout: Duration? = nil
+    ) async throws(RaftClientError) -> Asked.Answer where Asked.Machine == Machine {
+        try Self.answer(to: query, in: try await client.ask(Self.request(query, consistency), timeout: timeout)).value
+    }
+
+    /// Waits until the answer to a query meets a condition. The node sends an answer only when it has changed.
+    ///
+    /// - Parameter timeout: the longest time to wait. With nil the call also outlasts any time without a cluster.
+    /// - Throws: ``RaftClientError/Code/unavailable`` after the timeout, ``RaftClientError/Code/cancelled``, or a refusal.
+    @discardableResult
+    public func until<Asked: Query>(
+        _ query: Asked, _ consistency: ReadConsistency = .linearizable, within timeout: Duration? = nil,
+        _ condition: (Asked.Answer) -> Bool
+    ) async throws(RaftClientError) -> Observed<Asked.Answer> where Asked.Machine == Machine {
+        let deadline = timeout.map { client.clock.now + $0 }
+        var last: AskResponse?
+        while true {
+            let next = try await change(of: Self.request(query, consistency), after: last, until: deadline)
+            let answer = try Self.answer(to: query, in: next)
+            if condition(answer.value) { return answer }
+            last = next
+        }
+    }
+
+    /// The answer to a query, and then each one that differs from the one before. A slow reader gets only the newest.
+    ///
+    /// The stream continues at other nodes, never with an older state. It ends when its task is cancelled.
+    public func changes<Asked: Query>(
+        _ consistency: ReadConsistency = .linearizable, of query: Asked
+    ) -> AsyncThrowingStream<Observed<Asked.Answer>, any Error> where Asked.Machine == Machine {
+        let last = Locked<AskResponse?>(nil)
+        return AsyncThrowingStream { [self] in
+            do throws(RaftClientError) {
+                let next = try await change(
+                    of: Self.request(query, consistency), after: last.withLock { $0 }, until: nil)
+                last.withLock { $0 = next }
+                return try Self.answer(to: query, in: next)
+            } catch {
+                guard error.code == .cancelled else { throw error }
+                return nil
+            }
+        }
+    }
+
+    /// Returns the first answer that differs from `last`.
+    private func change(
+        of request: AskRequest, after last: AskResponse?, until deadline: Duration?
+    ) async throws(RaftClientError) -> AskResponse {
+        var request = request
+        request.known = last?.answer ?? []
+        if let last, ![.linearizable, .lease].contains(request.consistency) {
+            request.consistency = .atLeast(last.index)
+        }
+        var reason = "the answer was not the wanted one in time"
+        while true {
+            guard !Task.isCancelled else { throw RaftClientError(.cancelled, "the calling task was cancelled") }
+            let longest = timeout + ClientMethods.longestPoll
+            let left = deadline.map { $0 - client.clock.now } ?? longest
+            guard left > .zero else { throw RaftClientError(.unavailable, reason) }
+            do throws(RaftClientError) {
+                let response = try await client.ask(request, timeout: min(left, longest))
+                if !response.answer.isEmpty { return response }
+            } catch {
+                guard error.code == .unavailable, !client.isClosed else { throw error }
+                if last == nil { reason = error.message }
+            }
+        }
+    }
+
+    private static func request<Asked: Query>(_ query: Asked, _ consistency: ReadConsistency) throws(RaftClientError)
+        -> AskRequest
+    {
+        do {
+            return AskRequest(name: Asked.queryName, query: try CodedValue.message(query), consistency: consistency)
+        } catch {
+            throw RaftClientError(.refused, "the query cannot be encoded: \(error)")
+        }
+    }
+
+    private static func answer<Asked: Query>(to _: Asked, in response: AskResponse) throws(RaftClientError) -> Observed<
+        Asked.Answer
+    > {
+        do {
+            return Observed(
+                try CodedValue.message(Asked.Answer.self, from: response.answer, isStrict: false), at: response.index)
+        } catch {
+            throw RaftClientError(.refused, "the answer to \(Asked.queryName) cannot be read: \(error)")
+        }
+    }
+}
+
+/// Calls a cluster for as long as `body` takes, and closes the client.
+///
+/// The parameters and errors are those of ``ClusterClient/init(endpoints:tls:options:)``.
+public func withClusterClient<Machine: StateMachine, Value>(
+    _: Machine.Type, endpoints: [String], tls: TLSFiles, options: ClusterClient<Machine>.Options = .init(),
+    _ body: (ClusterClient<Machine>) async throws -> Value
+) async throws -> Value {
+    let client = try ClusterClient<Machine>(endpoints: endpoints, tls: tls, options: options)
+    do {
+        let value = try await body(client)
+        await client.close()
+        return value
+    } catch {
+        await client.close()
+        throw error
+    }
+}

@@ -1,0 +1,21 @@
+public import Raft
+public import RaftHosting
+public import RaftTransport
+
+/// What a node serves besides its members and administrators. By default, nothing.
+public struct NodeOptions<Machine: StateMachine>: Sendable {
+    /// Which commands and queries clients may send.
+    public var clients = ClientRules<Machine>()
+    /// The `host:port` at which certificates of role `metrics` or `admin` get `/metrics`, in the format of Prometheus.
+    public var metrics: String?
+    /// The path of a Unix socket for `raft health`.
+    public var health: String?
+    /// Regular backups, which the members with this option make in turn.
+    public var backup: BackupSettings?
+    /// The file that records changes of members, backups and refusals; nil for the node's logger.
+    public var audit: String?
+    /// Limits for connections and messages.
+    public var limits = TransportLimits()
+
+    public init() {}
+}

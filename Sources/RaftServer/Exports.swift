@@ -1,0 +1,2 @@
+// The settings for backups are those of every hosted node.
+@_exported public import RaftHosting

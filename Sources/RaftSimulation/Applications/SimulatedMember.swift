@@ -1,0 +1,47 @@
+internal import Raft
+internal import RaftApplication
+
+/// A simulated node with a program's state machine or application.
+struct SimulatedMember<Machine: StateMachine> {
+    typealias Completion = @Sendable (Result<Machine.Output, RaftError>) -> Void
+
+    let node: any RunningNode
+    let state: ReplicatedState<Machine>
+    let propose: (Machine.Command, ProposalOptions, @escaping Completion) -> Void
+
+    /// The wall clock when a simulation begins: 2030-01-01 UTC.
+    static var epoch: LeaderTime { LeaderTime(sinceEpoch: .seconds(1_893_456_000)) }
+
+    init(_ parts: NodeParts, machine: sending Machine) throws(RaftError) {
+        let node = try parts.makeNode(machine, parts.configuration)
+        self.node = node
+        state = node.state
+        propose = { node.propose($0, options: $1, completion: $2) }
+    }
+
+    init(_ application: ApplicationNode<Machine>) where Machine: Application {
+        node = application.raft
+        state = application.state
+        propose = { application.propose($0, for: nil, options: $1, completion: $2) }
+    }
+}
+
+extension NodeParts {
+    func makeNode<Machine: StateMachine>(
+        _ machine: sending Machine, _ configuration: Configuration
+    ) throws(RaftError) -> RaftNode<Machine> {
+        try RaftNode(
+            configuration: configuration, machine: machine, store: store, transport: transport, loops: loops,
+            bootstrap: members, snapshots: snapshots, peers: peers, seed: seed, logger: logger)
+    }
+
+    func makeNode<Machine: Application>(
+        application: sending Machine, wallClock: @escaping @Sendable () -> LeaderTime
+    ) throws(RaftError) -> ApplicationNode<Machine> {
+        // The closure is called once, and nothing else refers to the application.
+        nonisolated(unsafe) let machine = HostedApplication(application)
+        return try ApplicationNode(configuration, on: loops.loop, wallClock: wallClock, logger: logger) {
+            configuration throws(RaftError) in try makeNode(machine, configuration)
+        }
+    }
+}

@@ -1,0 +1,255 @@
+public import Raft
+public import RaftApplication
+
+/// A cluster of your state machine or application, for tests. It runs the real nodes in the calling thread, with simulated
+/// disks, network and time. The same seed gives the same run.
+///
+/// ```swift
+/// let cluster = try TestCluster { Jobs() }
+/// try cluster.propose(.add("wash", delay: .seconds(60)))
+/// try cluster.crash(cluster.leader())
+/// try cluster.advance(by: .seconds(61))
+/// #expect(try cluster.read { $0.readyCount } == 1)
+/// ```
+///
+/// Time passes only within its methods. They throw if a node stops, such as for an error of `apply`, or if Raft's own
+/// invariants are broken. Nodes make a snapshot every ten entries, so a restart also tests restoring.
+public final class TestCluster<Machine: StateMachine> {
+    private let simulation: Simulation
+    private let guest: TestGuest<Machine>
+    private var faults: FaultPlan
+    private var random: RandomSource
+    private var isolated: Set<NodeID> = []
+
+    /// - Parameters:
+    ///   - nodeCount: 1 to 7. The nodes have the ids from 1 on.
+    ///   - configure: changes the settings of all nodes.
+    ///   - machine: returns the state before the first command, for each start of a node.
+    public convenience init(
+        seed: UInt64 = 1, nodeCount: Int = 3, configure: (inout Configuration) -> Void = { _ in },
+        machine: @escaping () -> sending Machine
+    ) throws {
+        try self.init(
+            seed, nodeCount, configure, TestGuest { parts, _ in try SimulatedMember(parts, machine: machine()) })
+    }
+
+    /// Creates a cluster of an application. Its time begins on 2030-01-01, and its effects are collected in ``effects``.
+    public convenience init(
+        seed: UInt64 = 1, nodeCount: Int = 3, configure: (inout Configuration) -> Void = { _ in },
+        machine: @escaping () -> sending Machine
+    ) throws where Machine: Application {
+        let guest = TestGuest<Machine> { parts, guest in
+            let node = try parts.makeNode(application: machine()) { [unowned guest] in guest.now }
+            node.setPerformer(
+                EffectPerformer(maximumConcurrent: 16) {
+                    [unowned guest, loop = parts.loops.loop] effect, id, _, ended in
+                    let error = guest.perform(effect, id)
+                    // Meanwhile the leader may fail, and the next one repeats the effect.
+                    loop.after(.milliseconds(20), Block { ended(error) })
+                })
+            return SimulatedMember(node)
+        }
+        try self.init(
+            seed, nodeCount,
+            {
+                $0.applicationVersion = Machine.firstVersion
+                configure(&$0)
+            }, guest)
+    }
+
+    private init(
+        _ seed: UInt64, _ nodeCount: Int, _ configure: (inout Configuration) -> Void, _ guest: TestGuest<Machine>
+    ) throws {
+        guard (1...7).contains(nodeCount) else {
+            throw RaftError(.invalidConfiguration, "nodeCount is \(nodeCount); it must be 1 to 7")
+        }
+        var profile = SimulationProfile(seed: 0, nodeCount: nodeCount, name: .calm)
+        profile.configuration = Configuration(id: 1, cluster: "test")
+        profile.configuration.heartbeatInterval = .milliseconds(150)
+        profile.configuration.electionTimeout = .milliseconds(600)...(.milliseconds(1200))
+        profile.configuration.snapshotPolicy = SnapshotPolicy(entryCount: 10, logBytes: nil)
+        profile.configuration.maximumKeptEntries = 5
+        configure(&profile.configuration)
+        try profile.configuration.validate()
+        (profile.layout, profile.network, profile.leaseWindow) = (ClusterLayout(), NetworkProfile(), nil)
+        (profile.makesSnapshots, profile.segmentBytes) = (Machine.makesSnapshots, 64 << 10)
+        profile.faults = [.crashes, .powerFailures, .partitions, .clogs, .transfers, .pauses]
+        profile.faultPause = 3_000_000_000
+        self.guest = guest
+        simulation = try Simulation(seed: seed, profile: profile, guest: guest)
+        faults = FaultPlan(profile: profile, seed: seed)
+        random = RandomSource(seed: seed)
+        simulation.begin()
+    }
+
+    deinit { simulation.end() }
+
+    // MARK: Commands and reads
+
+    /// Returns the leader that the others follow, after an election if necessary.
+    ///
+    /// - Throws: ``RaftError/Code/notLeader`` if there is none within a minute.
+    public func leader() throws -> NodeID {
+        var found: NodeID?
+        try run(within: .seconds(60)) {
+            found =
+                simulation.nodes.filter { $0.role == .leader && !isolated.contains($0.id) }
+                .max { $0.termAsLeader ?? 0 < $1.termAsLeader ?? 0 }?.id
+            return found != nil
+        }
+        guard let found else { throw RaftError(.notLeader, "no leader was elected; restart nodes, or call heal()") }
+        return found
+    }
+
+    /// Applies a command through the leader, and returns its output.
+    ///
+    /// - Throws: the errors of ``RaftNode/propose(_:options:)``, after a minute for those that pass.
+    @discardableResult
+    public func propose(_ command: Machine.Command) throws -> Machine.Output {
+        try call(nil) { member, done in member.propose(command, ProposalOptions(), done) }
+    }
+
+    /// Reads the leader's state linearizably, or with `node` that node's own state as it is.
+    public func read<Value: Sendable>(
+        on node: NodeID? = nil, _ body: @escaping @Sendable (borrowing Machine) -> Value
+    ) throws -> Value {
+        try call(node) { member, done in
+            let wait = StateWait(node == nil ? .linearizable : .local, timeout: nil, waitsForLeader: false) {
+                done(.failure($0))
+            }
+            member.state.add(wait) { machine, _ in
+                if wait.settle() { done(.success(body(machine))) }
+                return true
+            }
+        }
+    }
+
+    /// Reads every node that runs and is not isolated, at a moment when all have applied the same entries. Different values
+    /// mean that `apply` or a snapshot depends on something besides the commands.
+    public func readEverywhere<Value: Sendable>(
+        _ body: @escaping @Sendable (borrowing Machine) -> Value
+    ) throws -> [Value] {
+        let (ids, deadline) = (
+            guest.members.keys.filter { !isolated.contains($0) }.sorted(), simulation.scheduler.now + .seconds(60)
+        )
+        var applied: [LogIndex?] { ids.map { guest.members[$0]?.node.withStatus(\.lastApplied) } }
+        while simulation.scheduler.now < deadline {
+            _ = try read { _ in true }
+            let before = applied
+            let values = try ids.map { try read(on: $0, body) }
+            try advance(by: .milliseconds(1))
+            if Set(before + applied).count == 1 { return values }
+            try advance(by: .milliseconds(50))
+        }
+        throw RaftError(.deadlineExceeded, "the nodes have not applied the same entries within a minute")
+    }
+
+    private func call<Value: Sendable>(
+        _ node: NodeID?,
+        _ begin: (SimulatedMember<Machine>, @escaping @Sendable (Result<Value, RaftError>) -> Void) -> Void
+    ) throws -> Value {
+        let deadline = simulation.scheduler.now + .seconds(60)
+        while true {
+            let id = try node ?? leader()
+            guard let member = guest.members[id] else { throw RaftError(.stopped, "node \(id) does not run") }
+            let result = Locked<Result<Value, RaftError>?>(nil)
+            begin(member) { new in result.withLock { $0 = new } }
+            try run(within: .seconds(60)) { result.withLock { $0 != nil } }
+            switch result.withLock({ $0 }) {
+            case nil: throw RaftError(.deadlineExceeded, "there was no result within a minute", outcome: .unknown)
+            case .success(let value): return value
+            case .failure(let error):
+                let passes = [.notLeader, .overloaded, .unsupportedByMembers, .transferInProgress].contains(error.code)
+                guard passes, simulation.scheduler.now < deadline else { throw error }
+                try advance(by: .milliseconds(50))
+            }
+        }
+    }
+
+    // MARK: Time
+
+    /// Lets the cluster run for this long. An hour takes a few seconds; ``skipTime(by:)`` is quicker.
+    public func advance(by duration: Duration) throws { try run(within: duration) { false } }
+
+    /// Moves the wall clocks at once, and runs for two seconds, in which the timers fire that have become due.
+    public func skipTime(by duration: Duration) throws {
+        guest.skipped += duration
+        try advance(by: .seconds(2))
+    }
+
+    /// The time on the wall clocks.
+    public var now: LeaderTime { guest.now }
+
+    private func run(within duration: Duration, until isDone: () -> Bool) throws {
+        var isOver = false
+        simulation.scheduler.schedule(after: min(max(duration, .zero), .seconds(1 << 30)).nanoseconds) { isOver = true }
+        while !isOver, !isDone() { try simulation.step() }
+    }
+
+    // MARK: Faults
+
+    /// Cuts the power of a node: it loses its memory, and what it has not synced.
+    public func crash(_ node: NodeID) { simulation.happen(.crash(node, losingPower: true, afterChanges: nil)) }
+
+    /// Starts a node from its disk, after a crash if it is running.
+    public func restart(_ node: NodeID) {
+        crash(node)
+        simulation.happen(.start(node))
+    }
+
+    /// Cuts a node off from all others, until ``heal()``.
+    public func isolate(_ node: NodeID) {
+        isolated.insert(node)
+        let ids = simulation.nodes.map(\.id)
+        let pairs = ids.flatMap { from in ids.map { NodePair(from: from, to: $0) } }
+        simulation.happen(.cut(pairs.filter { $0.from != $0.to && !isolated.isDisjoint(with: [$0.from, $0.to]) }))
+    }
+
+    /// Repairs the network, and starts every node that does not run.
+    public func heal() {
+        isolated = []
+        simulation.repair()
+        for node in simulation.nodes { node.start() }
+    }
+
+    /// Runs with random crashes, power cuts, partitions, pauses and changes of leaders. Then heals the cluster.
+    ///
+    /// - Parameter command: called about ten times a second. Its command goes to a leader, and may be lost; nil sends none.
+    /// - Returns: the commands that were acknowledged, with their outputs.
+    @discardableResult
+    public func runWithFaults(
+        for duration: Duration, command: (_ random: inout RandomSource) -> Machine.Command? = { _ in nil }
+    ) throws -> [(command: Machine.Command, output: Machine.Output)] {
+        let acknowledged = Locked<[(command: Machine.Command, output: Machine.Output)]>([])
+        let end = simulation.scheduler.now + duration
+        var nextFault = simulation.scheduler.nanoseconds + faults.pause()
+        while simulation.scheduler.now < end {
+            if simulation.scheduler.nanoseconds >= nextFault {
+                for fault in faults.next(simulation.nodes) { simulation.happen(fault) }
+                nextFault = simulation.scheduler.nanoseconds + faults.pause()
+            }
+            let leaders = simulation.nodes.filter { $0.role == .leader && !$0.isPaused }
+            if let leader = leaders.randomElement(using: &random), let command = command(&random) {
+                guest.members[leader.id]?.propose(command, ProposalOptions()) { result in
+                    if case .success(let output) = result { acknowledged.withLock { $0.append((command, output)) } }
+                }
+            }
+            try advance(by: .milliseconds(1 + random.next() % 200))
+        }
+        heal()
+        try advance(by: .seconds(5))
+        return acknowledged.withLock { $0 }
+    }
+}
+
+extension TestCluster where Machine: Application {
+    /// The effects that were done, in order. One that a second leader has repeated is here twice, with the same id.
+    public var effects: [(effect: Machine.Effect, id: EffectID)] {
+        guest.effects.compactMap { effect, id in (effect as? Machine.Effect).map { ($0, id) } }
+    }
+
+    /// Sets what an attempt of an effect does. If it throws, the effect is not done, and is tried again.
+    public func onEffect(_ body: @escaping (Machine.Effect, EffectID) throws -> Void) {
+        guest.onEffect = { effect, id in if let effect = effect as? Machine.Effect { try body(effect, id) } }
+    }
+}

@@ -1,0 +1,22 @@
+/// What `--profile` chooses: a ``SimulationProfile/Name``, or `application`, which has the faults of `keyvalue`.
+package struct RunKind: RawRepresentable, CaseIterable, Hashable, Sendable {
+    package let name: SimulationProfile.Name
+    package let rawValue: String
+
+    package static let swarm = RunKind(.swarm)
+    package static let disk = RunKind(.disk)
+    package static let churn = RunKind(.churn)
+    package static let keyvalue = RunKind(.keyvalue)
+    package static let application = RunKind(.keyvalue, "application")
+    package static let allCases = SimulationProfile.Name.allCases.map { RunKind($0) } + [application]
+
+    package init(_ name: SimulationProfile.Name, _ rawValue: String? = nil) {
+        self.name = name
+        self.rawValue = rawValue ?? name.rawValue
+    }
+
+    package init?(rawValue: String) {
+        guard let kind = Self.allCases.first(where: { $0.rawValue == rawValue }) else { return nil }
+        self = kind
+    }
+}

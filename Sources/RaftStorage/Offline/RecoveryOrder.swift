@@ -1,0 +1,64 @@
+package import Raft
+
+/// A recovery that an operator has confirmed, but that only the program with the state machine can carry out. It stands in
+/// the file `<directory>.recover` beside the new data directory, until a start on that directory has done it.
+package struct RecoveryOrder {
+    private static let title = "swift-raft recovery"
+
+    /// The survivor's directory.
+    package let source: String
+    /// The node's new address; nil for its old one.
+    private let address: String?
+    private let directory: String
+    private let fileSystem: any FileSystem = POSIXFileSystem()
+    package var path: String { directory + ".recover" }
+
+    package init(from source: String, into directory: String, address: String?) {
+        self.source = source
+        self.directory = withoutTrailingSlashes(directory)
+        self.address = address
+    }
+
+    /// Returns nil if there is none for the directory.
+    package init?(for directory: String) throws(RaftError) {
+        let path = withoutTrailingSlashes(directory) + ".recover"
+        guard (try? POSIXFileSystem().kind(of: path)) == .file else { return nil }
+        guard let lines = POSIXFileSystem().lines(of: path), lines.first == Self.title, (2...3).contains(lines.count)
+        else {
+            throw RaftError(
+                .corrupt, "\(path) cannot be read as a recovery; remove it, and run `raft recover apply` again")
+        }
+        self.init(from: lines[1], into: directory, address: lines.count == 3 ? lines[2] : nil)
+    }
+
+    /// - Throws: ``RaftError/Code/wrongDirectory`` if the new directory is in use.
+    package func write() throws(RaftError) {
+        guard case .empty = try DataDirectory.contents(of: directory) else {
+            throw RaftError(.wrongDirectory, "\(directory) is not empty; name a new directory")
+        }
+        let lines = [Self.title, source] + (address.map { [$0] } ?? [])
+        try fileSystem.replace(path, with: Array((lines.joined(separator: "\n") + "\n").utf8))
+    }
+
+    /// Carries out the recovery, or finishes an interrupted one, and removes the order.
+    package func carryOut<Machine: StateMachine>(settings: Configuration, machine: () -> sending Machine)
+        throws(RaftError)
+    {
+        if try !OfflineRecovery.finish(data: source, into: directory) {
+            var generator = SystemRandomNumberGenerator()
+            let recovery = try OfflineRecovery(data: source, address: address, using: &generator)
+            defer { recovery.close() }
+            let survivor = recovery.plan.survivor
+            guard survivor.node == settings.id, survivor.cluster == settings.cluster else {
+                throw RaftError(
+                    .wrongDirectory,
+                    "\(path) recovers node \(survivor.node) of cluster \(survivor.cluster), and this is node \(settings.id) of \(settings.cluster)"
+                )
+            }
+            try recovery.apply(into: directory, settings: settings, machine: machine)
+        }
+        try fileSystem.remove(path)
+        // Otherwise the order could return after a power cut, when the old directory is gone.
+        try fileSystem.syncDirectory(directory + "/..")
+    }
+}

@@ -1,0 +1,221 @@
+import Foundation
+import NIOCore
+import NIOPosix
+import RaftClient
+import RaftRuntime
+import TestSupport
+import Testing
+
+private struct Bank: Application, Codable {
+    struct Deposit: ReplicatedCommand, Codable {
+        var account: String
+        var amount = 1
+        var note: Data?
+    }
+    struct Balance: Query {
+        var account: String
+        func answer(from bank: Bank) throws -> Int? {
+            guard !account.isEmpty else { throw Unexpected("name an account") }
+            return bank.balances[account]
+        }
+    }
+    struct Secret: Query {
+        func answer(from bank: Bank) -> Int { 42 }
+    }
+    var balances: [String: Int] = [:]
+
+    mutating func apply(_ deposit: Deposit, in context: inout Context) -> String {
+        balances[deposit.account, default: 0] += deposit.amount
+        return "\(context.caller ?? "nobody") \(balances[deposit.account] ?? 0)"
+    }
+}
+
+private struct Total: Query {
+    func answer(from counter: Counter) -> Int { counter.total }
+}
+
+@Suite("Clients and operators of an embedded node", .live, .timeLimit(.minutes(10)))
+struct ClusterClientTests {
+    private let lab: RuntimeLab
+    private let addresses: [String]
+
+    init() throws {
+        lab = try RuntimeLab(nodes: 1...3)
+        addresses = try (1...4).map { _ in
+            let channel = try ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton).bind(
+                host: "127.0.0.1", port: 0
+            ).wait()
+            return channel
+        }.map { channel in
+            defer { try? channel.close().wait() }
+            return "127.0.0.1:\(channel.localAddress?.port ?? 0)"
+        }
+    }
+
+    private func files(_ role: Role, _ name: String) throws -> TLSFiles {
+        let (certificate, key) = (
+            lab.directory.file("\(role)-\(name).pem"), lab.directory.file("\(role)-\(name)-key.pem")
+        )
+        try lab.authority.issue(Principal(cluster: "test", role: role, name: name)).write(
+            certificate: certificate, key: key)
+        return TLSFiles(certificate: certificate, key: key, ca: lab.directory.file("ca.pem"))
+    }
+
+    private func client<Machine>(_: Machine.Type, _ name: String, _ role: Role = .client, nodeCount: Int = 1) throws
+        -> ClusterClient<Machine>
+    {
+        var options = ClusterClient<Machine>.Options()
+        options.timeout = .seconds(60)
+        return try ClusterClient(
+            endpoints: Array(addresses.prefix(nodeCount)), tls: files(role, name), options: options)
+    }
+
+    /// Each client may use the account of its name.
+    private func bank(
+        _ id: Int, of count: Int, _ body: @escaping @Sendable (ApplicationNode<Bank>) async throws -> Void
+    ) async throws {
+        var options = NodeOptions<Bank>()
+        options.clients.allowCommands { deposit, caller in deposit.account == caller.name }
+        options.clients.allow(Bank.Balance.self) { query, caller in
+            query.account.isEmpty || query.account == caller.name
+        }
+        options.audit = lab.directory.file("audit-\(id)")
+        let node = NodeID(UInt64(id))
+        try await withRaftNode(
+            id: node, directory: lab.data(node), application: Bank(), listen: addresses[id - 1], tls: lab.files(node),
+            members: InitialMembers((0..<count).map { (NodeID(UInt64($0 + 1)), addresses[$0]) }), options: options,
+            configure: RuntimeLab.quick, logger: lab.logger, body)
+    }
+
+    private func code(_ body: () async throws -> some Any) async -> RaftClientError.Code? {
+        await #expect(throws: RaftClientError.self) { try await body() }?.code
+    }
+
+    @Test("The program decides who may send and ask what; refusals change nothing and are recorded")
+    func rules() async throws {
+        try await bank(1, of: 1) { node in
+            let (ann, reader) = (try client(Bank.self, "ann"), try client(Bank.self, "ann", .clientRead))
+            #expect(
+                try await ann.propose(.init(account: "ann", note: Data(count: 100_000))) == "raft://test/client/ann 1")
+            #expect(try await node.propose(.init(account: "bob")) == "nobody 1")
+            #expect(try await reader.read(Bank.Balance(account: "ann")) == 1)
+            #expect(await code { try await ann.propose(.init(account: "bob")) } == .notAuthorized)
+            #expect(await code { try await ann.read(Bank.Balance(account: "bob")) } == .notAuthorized)
+            #expect(await code { try await ann.until(Bank.Balance(account: "bob")) { _ in true } } == .notAuthorized)
+            #expect(await code { try await reader.propose(.init(account: "ann")) } == .notAuthorized)
+            #expect(await code { try await ann.read(Bank.Secret()) } == .refused)
+            #expect(await code { try await ann.read(Bank.Balance(account: "")) } == .refused)
+            #expect(await code { try await ann.propose(.init(account: "ann", note: Data(count: 5 << 20))) } == .refused)
+            let stranger = try client(Counter.self, "other")
+            #expect(await code { try await stranger.propose(.init(amount: 1)) } == .refused)
+            #expect(try await node.read { $0.balances } == ["ann": 1, "bob": 1])
+            await stranger.close()
+            for client in [ann, reader] { await client.close() }
+        }
+        let audit = try String(contentsOfFile: lab.directory.file("audit-1"), encoding: .utf8)
+        #expect(audit.contains("raft://test/client/ann may not send this command"))
+    }
+
+    @Test("A session does not give one caller the reply to another")
+    func foreignSession() async throws {
+        try await bank(1, of: 1) { node in
+            try await node.untilLeader()
+            var numbers = SessionNumbers(try await node.raft.sessions.register())
+            let options = ProposalOptions(session: numbers.next())
+            func send(as caller: String) async -> Result<String, RaftError> {
+                await withCheckedContinuation { task in
+                    node.propose(.init(account: caller), for: caller, options: options) { task.resume(returning: $0) }
+                }
+            }
+            for _ in 1...2 { #expect(try await send(as: "ann").get() == "ann 1") }
+            await #expect(throws: RaftError.self) { try await send(as: "bob").get() }
+        }
+    }
+
+    @Test("Through restarts of every node, each command counts once, and a stream of changes never goes back")
+    func failover() async throws {
+        func start(_ id: Int) -> Task<Void, any Error> {
+            Task { try await bank(id, of: 3) { _ in try await Task.sleep(for: .seconds(1000)) } }
+        }
+        var nodes = (1...3).map(start)
+        let ann = try client(Bank.self, "ann", nodeCount: 3)
+        let isOver = Locked(false)
+        let watching = Task {
+            var last = -1
+            for try await change in ann.changes(.local, of: Bank.Balance(account: "ann")) {
+                #expect(change.value ?? 0 > last)
+                last = change.value ?? 0
+            }
+        }
+        let writers = (1...8).map { _ in
+            Task {
+                var count = 0
+                while !isOver.withLock({ $0 }) {
+                    try await ann.propose(.init(account: "ann"))
+                    count += 1
+                }
+                return count
+            }
+        }
+        for id in 1...3 {
+            let before = try await ann.read(Bank.Balance(account: "ann")) ?? 0
+            try await ann.until(Bank.Balance(account: "ann")) { $0 ?? 0 > before + 40 }
+            nodes[id - 1].cancel()
+            _ = await nodes[id - 1].result
+            nodes[id - 1] = start(id)
+        }
+        isOver.withLock { $0 = true }
+        var total = 0
+        for writer in writers { total += try await writer.value }
+        #expect(try await ann.read(Bank.Balance(account: "ann")) == total)
+        #expect(
+            await code { try await ann.until(Bank.Balance(account: "ann"), within: .milliseconds(200)) { $0 == nil } }
+                == .unavailable)
+        watching.cancel()
+        try await watching.value
+        let waiting = Task { await code { try await ann.until(Bank.Balance(account: "ann")) { $0 == nil } } }
+        await ann.close()
+        #expect(await waiting.value != nil)
+        for node in nodes { node.cancel() }
+        for node in nodes { _ = await node.result }
+    }
+
+    @Test("A plain state machine has clients, administration, health checks and regular backups")
+    func plainMachine() async throws {
+        var options = NodeOptions<Counter>()
+        options.clients.allowCommands()
+        options.clients.allow(Total.self)
+        let (backups, health) = (lab.directory.file("backups"), lab.directory.file("health"))
+        try FileManager.default.createDirectory(atPath: backups, withIntermediateDirectories: false)
+        options.backup = BackupSettings(directory: backups, interval: .seconds(1))
+        options.health = health
+        try await withRaftNode(
+            id: 1, directory: lab.data(1), machine: Counter(), listen: addresses[0], tls: lab.files(1),
+            members: [1: addresses[0]], options: options, logger: lab.logger
+        ) { node in
+            let client = try client(Counter.self, "app")
+            async let reached = client.until(Total()) { $0 == 5 }
+            #expect(try await client.propose(.init(amount: 5)) == 5)
+            #expect(try await client.read(Total(), .atLeast(reached.index)) == 5)
+            await client.close()
+            try await withKeyValueClient(endpoints: [addresses[0]], tls: files(.admin, "ops")) { admin in
+                try await eventually("a backup is reported") {
+                    try await admin.status(of: addresses[0]).backups?.count ?? 0 > 0
+                }
+            }
+            #expect(FileManager.default.fileExists(atPath: health))
+        }
+    }
+
+    @Test("A node without rules tells a client so, and an application is not started as a plain machine")
+    func mistakes() async throws {
+        try await lab.run(listen: addresses[0], members: [1: addresses[0]]) { _ in
+            let client = try client(Counter.self, "app")
+            let error = await #expect(throws: RaftClientError.self) { try await client.propose(.init(amount: 1)) }
+            #expect(error?.message.contains("options.clients") == true)
+            await client.close()
+        }
+        let error = await #expect(throws: RaftError.self) { try await lab.run(with: Bank()) { _ in } }
+        #expect(error?.message.contains("application:") == true)
+    }
+}
