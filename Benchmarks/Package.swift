@@ -51,6 +51,7 @@ let package = Package(
             dependencies: [
                 "Benchmarking",
                 .product(name: "Raft", package: "swift-raft"),
+                .product(name: "RaftApplication", package: "swift-raft"),
                 .product(name: "RaftClient", package: "swift-raft"),
                 .product(name: "RaftKeyValue", package: "swift-raft"),
                 .product(name: "RaftKeyValueModel", package: "swift-raft"),

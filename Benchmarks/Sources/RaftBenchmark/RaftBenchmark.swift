@@ -15,7 +15,8 @@ struct RaftBenchmark: AsyncParsableCommand {
             DurableCommand.self, FailoverCommand.self, FloodCommand.self, LogCommand.self, MailboxCommand.self,
             MembershipCommand.self, NeighboursCommand.self, ReportCommand.self, ScaleCommand.self, ServiceCommand.self,
             SnapshotCommand.self,
-            SnapshotMoveCommand.self, StallsCommand.self, SteadyCommand.self, TLSCommand.self, WatchCommand.self,
+            SnapshotMoveCommand.self, StallsCommand.self, SteadyCommand.self, TLSCommand.self, WaitersCommand.self,
+            WatchCommand.self,
         ])
 
     static func main() async {

@@ -27,7 +27,7 @@ extension Logger {
 }
 
 /// Waits until a node leads and has committed an entry in its term, and returns its position in `nodes`.
-func placeOfLeader(among nodes: [RaftNode<Noted>]) async throws -> Int {
+func placeOfLeader(among nodes: [RaftNode<some StateMachine>]) async throws -> Int {
     let elected = try await nodes[0].untilLeader(within: .seconds(60))
     let place = nodes.firstIndex { $0.status.id == elected.id }!
     try await nodes[place].barrier()

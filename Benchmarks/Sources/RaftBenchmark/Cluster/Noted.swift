@@ -1,7 +1,12 @@
 internal import Raft
 
+/// A state machine that a benchmark can create.
+protocol BenchmarkedMachine: StateMachine, Sendable {
+    init()
+}
+
 /// A state machine that does nothing.
-struct Noted: StateMachine {
+struct Noted: BenchmarkedMachine {
     struct Command: ReplicatedCommand {
         private let bytes: [UInt8]
         init(size: Int) { bytes = [UInt8](repeating: 7, count: size) }

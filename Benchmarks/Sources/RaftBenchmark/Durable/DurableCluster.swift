@@ -7,9 +7,12 @@ internal import RaftStorage
 internal import RaftTransport
 
 /// Three nodes in this process, as a program embeds them: on disk, with mutual TLS between them. One of them leads.
-struct DurableCluster {
-    private static let name = "benchmark"
-    private static let ids: [NodeID] = [1, 2, 3]
+typealias DurableCluster = DurableNodes<Noted>
+
+/// A ``DurableCluster`` of any state machine.
+struct DurableNodes<Machine: BenchmarkedMachine> {
+    private static var name: String { "benchmark" }
+    private static var ids: [NodeID] { [1, 2, 3] }
 
     /// Issues the members' certificates, which all clusters of a run share.
     static func certificates(in directory: String) throws -> [BareTLS.Files] {
@@ -17,7 +20,7 @@ struct DurableCluster {
     }
 
     private struct Member {
-        let node: RaftNode<Noted>
+        let node: RaftNode<Machine>
         let loop: NIOLoop
         let server: RPCServer
         let data: DataDirectory
@@ -25,7 +28,7 @@ struct DurableCluster {
         let group: MultiThreadedEventLoopGroup
     }
 
-    let leader: RaftNode<Noted>
+    let leader: RaftNode<Machine>
     /// The leader's loop.
     let loop: any Loop
     private let leaderFiles: CountingFileSystem
@@ -52,7 +55,7 @@ struct DurableCluster {
                 using: &random)
             let loop = NIOLoop(host.group.next())
             let node = try RaftNode(
-                configuration: timing.configuration(id, Self.name), machine: Noted(),
+                configuration: timing.configuration(id, Self.name), machine: Machine(),
                 store: try SegmentedLog(directory: data),
                 transport: TLSTransport(server: host.server, tls: host.tls, loop: loop), loops: .with(loop),
                 bootstrap: configuration, peers: try data.peers(), logger: .errorsOnly)
