@@ -4,7 +4,7 @@ internal import Raft
 package enum CodedValue {
     /// Encodes a value for a client or for a node that it calls. Both can read `Data` as bytes.
     package static func message(_ value: some Encodable) throws -> [UInt8] {
-        try DataForm.$allowsBytes.withValue({ true }, operation: { try encoded(value, as: .output) })
+        try DataForm.$allowsBytes.withValue(.always) { try encoded(value, as: .output) }
     }
 
     /// - Parameter isStrict: whether a field that the type does not have is an error.

@@ -128,6 +128,15 @@ struct TidyTests {
         }
     }
 
+    @Test("No task-local value is a function")
+    func taskLocalFunctions() {
+        for file in Self.sources {
+            for (number, text) in file.code where text.contains("@TaskLocal") && text.contains("->") {
+                breach(file.path, number, "setting it crashes in release builds", cure: "Put the function into a class.")
+            }
+        }
+    }
+
     @Test("No source file is longer than 500 lines")
     func lengths() {
         for file in Self.sources where file.lines.count > 500 {

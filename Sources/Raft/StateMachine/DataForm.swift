@@ -5,8 +5,17 @@ internal import Synchronization
 ///
 /// The protocols for encoding have no parameter for it, so the node sets it around each call.
 package final class DataForm: Sendable {
-    /// Returns whether bytes may be written. Nil outside of a node, where they may not.
-    @TaskLocal package static var allowsBytes: (@Sendable () -> Bool)?
+    /// Says whether bytes may be written. A class, because optimized code of Swift 6.3 crashes on a task-local function.
+    package final class Permission: Sendable {
+        package static let always = Permission { true }
+
+        private let isGiven: @Sendable () -> Bool
+        fileprivate init(_ isGiven: @escaping @Sendable () -> Bool) { self.isGiven = isGiven }
+        package func callAsFunction() -> Bool { isGiven() }
+    }
+
+    /// Nil outside of a node, where they may not.
+    @TaskLocal package static var allowsBytes: Permission?
 
     private let hasMetData = Atomic(false)
 
@@ -19,7 +28,7 @@ package final class DataForm: Sendable {
     func using<Value>(
         _ version: @escaping @Sendable () -> ClusterVersion, _ body: () throws -> Value
     ) rethrows -> Value {
-        let allowsBytes: @Sendable () -> Bool = { [self] in
+        let allowsBytes = Permission { [self] in
             hasMetData.store(true, ordering: .relaxed)
             return version() >= .bytes
         }

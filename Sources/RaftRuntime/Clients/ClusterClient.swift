@@ -58,7 +58,7 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
         -> Machine.Output
     where Machine.Output: ReplicatedOutput {
         var bytes: [UInt8] = []
-        DataForm.$allowsBytes.withValue({ true }, operation: { command.encode(into: &bytes) })
+        DataForm.$allowsBytes.withValue(.always) { command.encode(into: &bytes) }
         let output = try await client.propose(bytes, timeout: timeout)
         do { return try Machine.Output(decoding: output[...]) } catch {
             throw RaftClientError(.outcomeUnknown, "the command was applied, but its output cannot be read: \(error)")

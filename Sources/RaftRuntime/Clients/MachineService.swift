@@ -66,7 +66,7 @@ struct MachineService<Machine: StateMachine>: Sendable {
                 Block {
                     call.answer(result) { output in
                         var bytes: [UInt8] = []
-                        DataForm.$allowsBytes.withValue({ true }, operation: { output.encode(into: &bytes) })
+                        DataForm.$allowsBytes.withValue(.always) { output.encode(into: &bytes) }
                         return ProposeResponse(output: bytes).encoded()
                     }
                 })
