@@ -19,6 +19,8 @@ struct ElectionTests {
             ca: certificates + "/ca.pem")
         let client = KeyValueClient(
             endpoints: try cluster.endpoints(), tls: tls, group: MultiThreadedEventLoopGroup.singleton)
+        // The first connection can take long beside all other tests.
+        _ = try await client.get("a", timeout: .seconds(120))
         // A third of it is far more than a busy machine needs to notice.
         let patience = Duration.seconds(9)
         let leadership = try await Election("a", at: client, patience: patience).campaign("ann")

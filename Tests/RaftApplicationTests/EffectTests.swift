@@ -42,16 +42,27 @@ struct EffectTests {
         #expect(cluster.effects.count == 40 && attemptCount == 8)
         for _ in 1...40 { #expect(try cluster.propose(.cancel("")) == 1) }
         cluster.onEffect { _, _ in }
-        for node in 1...3 as ClosedRange<UInt64> { cluster.restart(NodeID(node)) }
+        for node in 1...3 as ClosedRange<UInt64> { try cluster.restart(NodeID(node)) }
         try cluster.advance(by: .seconds(5))
         #expect(cluster.effects.dropFirst(40).map(\.effect) == ["bad"])
+    }
+
+    @Test("A fault that cannot happen is an error")
+    func impossibleFault() throws {
+        let cluster = try TestCluster { Reminders() }
+        for fault in [cluster.crash, cluster.restart, cluster.isolate] {
+            #expect(throws: RaftError.self) { try fault(9) }
+        }
+        try cluster.crash(1)
+        #expect(throws: RaftError.self) { try cluster.crash(1) }
+        try cluster.restart(1)
     }
 
     @Test("A leader that is cut off runs no effect that it could not commit")
     func isolated() throws {
         let cluster = try TestCluster { Reminders() }
         try cluster.propose(.set("a", after: .seconds(1)))
-        for node in 1...3 as ClosedRange<UInt64> { cluster.isolate(NodeID(node)) }
+        for node in 1...3 as ClosedRange<UInt64> { try cluster.isolate(NodeID(node)) }
         try cluster.advance(by: .seconds(10))
         #expect(cluster.effects.isEmpty)
         #expect(throws: RaftError.self) { try cluster.propose(.cancel("a")) }

@@ -29,7 +29,7 @@ struct TimerTests {
         }
         // Enough for snapshots that replace these entries.
         for _ in 1...40 { try cluster.propose(.cancel("gone")) }
-        for node in 1...3 as ClosedRange<UInt64> { cluster.restart(NodeID(node)) }
+        for node in 1...3 as ClosedRange<UInt64> { try cluster.restart(NodeID(node)) }
         try cluster.skipTime(by: .seconds(6500))
         #expect(try cluster.read { $0.fired } == [])
         try cluster.skipTime(by: .seconds(86_400))

@@ -113,7 +113,7 @@ struct ClusterClientTests {
             for client in [ann, reader] { await client.close() }
         }
         let audit = try String(contentsOfFile: lab.directory.file("audit-1"), encoding: .utf8)
-        #expect(audit.contains("raft://test/client/ann may not send this command"))
+        #expect(audit.contains("may not send this command") && audit.contains("client/ann"))
     }
 
     @Test("A session does not give one caller the reply to another")

@@ -127,7 +127,8 @@ struct ScenarioTests {
             #expect(ScenarioFile.all.contains { $0.name == line[1] }, "\(line[0]): there is no scenario \(line[1])")
         }
         let names = lines.map { $0[0] } + Self.unnoticed.keys
-        let there = DeclaredMutant.all.filter { $0.needs == nil }.map(\.name)
+        // Scenarios run single nodes with a plain state machine. The other rules have kept seeds.
+        let there = DeclaredMutant.all.filter { $0.needs == nil && $0.profile != .application }.map(\.name)
         #expect(names.sorted() == there.sorted())
     }
 }

@@ -35,6 +35,9 @@ struct CitationTests {
         #expect(Set(listed).count == listed.count, "a number has two lines")
         var cited: Set<String> = []
         for file in Self.files where file.name != name {
+            // Elsewhere, such words are values in tests.
+            let letters =
+                letters + (article == "invariants" && file.path.contains("Sources/RaftSimulation/") ? "AH" : "")
             for (number, line) in file.lines.enumerated() {
                 for word in Self.words(line) where Self.isNumber(word, letters) {
                     cited.insert(word)

@@ -27,6 +27,7 @@ final class Duties<Machine: Application>: Sendable {
         /// Nil until the node has applied everything of earlier terms.
         var rules: DutyRules?
         var isLooking = false
+        var awaitsPerformer = false
         var performer: EffectPerformer<Machine.Effect>?
         var counts = (timers: 0, effects: 0)
         var failureCount = 0
@@ -103,7 +104,9 @@ final class Duties<Machine: Application>: Sendable {
         node?.look(.local, timeout: nil) { [self] machine in
             state.withLock { $0.isLooking = false }
             act(on: machine.context)
-        } failure: { _ in
+        } failure: { [self] _ in
+            state.withLock { $0.isLooking = false }
+            loop.after(DutyRules.pauses.lowerBound, Block { [self] in lookSoon() })
         }
     }
 
@@ -115,15 +118,36 @@ final class Duties<Machine: Application>: Sendable {
             return (state.term, state.rules?.step(context, time: time, now: now, slotCount: slotCount), state.performer)
         }
         guard let term, let step else { return }
-        if let wake = step.wake { loop.after(wake, Block { [self] in lookSoon() }) }
+        if let wake = step.wake { loop.after(wake, Block { [self] in woke(for: now + wake) }) }
         if let report = step.upkeep { propose(report, at: time, in: term) }
         for id in step.start {
             guard let effect = context.effects[id] else { continue }
             performer?.perform(effect, id, term) { [self] in ended(id, in: term, $0) }
         }
-        if performer == nil, context.effects.count > 0, isTimeToWarn(now, atFirst: false) {
-            logger.warning("\(context.effects.count) effects are waiting, but this node does not call performEffects")
-        }
+        if performer == nil, context.effects.count > 0 { awaitPerformer() }
+    }
+
+    private func woke(for time: Instant) {
+        state.withLock { $0.rules?.woke(for: time) }
+        lookSoon()
+    }
+
+    /// A program gets a moment to call `performEffects`. Then it is reminded, also if no entry arrives.
+    private func awaitPerformer() {
+        guard !state.withLock({ exchange(&$0.awaitsPerformer, with: true) }) else { return }
+        loop.after(
+            .seconds(2),
+            Block { [self] in
+                let count = state.withLock { state in
+                    state.awaitsPerformer = false
+                    return state.performer == nil ? state.counts.effects : 0
+                }
+                if count > 0, isTimeToWarn(loop.now) {
+                    logger.warning(
+                        "this leader runs no effects (\(count) waiting); call performEffects on every member")
+                }
+                lookSoon()
+            })
     }
 
     private func propose(_ report: [EffectID], at time: LeaderTime, in term: Term) {
@@ -144,18 +168,18 @@ final class Duties<Machine: Application>: Sendable {
             state.failureCount += 1
             return pause
         }
-        if let pause, let error, isTimeToWarn(now, atFirst: true) {
+        if let pause, let error, isTimeToWarn(now) {
             logger.warning("effect \(id) has failed, and is tried again in \(pause): \(error)")
         }
         lookSoon()
     }
 
     /// At most every ten seconds.
-    private func isTimeToWarn(_ now: Instant, atFirst: Bool) -> Bool {
+    private func isTimeToWarn(_ now: Instant) -> Bool {
         state.withLock { state in
-            let isDue = state.warnedAt.map { now - $0 >= .seconds(10) }
-            if isDue != false { state.warnedAt = now }
-            return isDue ?? atFirst
+            let isDue = state.warnedAt.map { now - $0 >= .seconds(10) } ?? true
+            if isDue { state.warnedAt = now }
+            return isDue
         }
     }
 }

@@ -77,6 +77,9 @@ struct DutyRules {
         return new
     }
 
+    /// Notes that the wake for `time` has come. The clock may still show a little less.
+    mutating func woke(for time: Instant) { if wakesAt == time { wakesAt = nil } }
+
     /// Notes the end of an attempt. After a failure, returns the pause before the next one.
     mutating func ended(_ id: EffectID, isDone: Bool, now: Instant) -> Duration? {
         guard running.remove(id) != nil else { return nil }

@@ -129,9 +129,8 @@ struct MachineService<Machine: StateMachine>: Sendable {
     }
 
     private func denial(_ call: ServerCall, _ action: String) -> RPCStatus {
-        let reason = "\(call.principal) may not \(action)"
-        audit.recordRefusal(of: call.principal, reason)
-        return RPCStatus(RaftError(.notAuthorized, reason))
+        audit.recordRefusal(of: call.principal, "may not \(action)")
+        return RPCStatus(RaftError(.notAuthorized, "\(call.principal) may not \(action)"))
     }
 }
 

@@ -7,7 +7,7 @@ struct SimulatedMember<Machine: StateMachine> {
 
     let node: any RunningNode
     let state: ReplicatedState<Machine>
-    let propose: (Machine.Command, ProposalOptions, @escaping Completion) -> Void
+    let propose: (Machine.Command, _ caller: String?, @escaping Completion) -> Void
 
     /// The wall clock when a simulation begins: 2030-01-01 UTC.
     static var epoch: LeaderTime { LeaderTime(sinceEpoch: .seconds(1_893_456_000)) }
@@ -16,13 +16,13 @@ struct SimulatedMember<Machine: StateMachine> {
         let node = try parts.makeNode(machine, parts.configuration)
         self.node = node
         state = node.state
-        propose = { node.propose($0, options: $1, completion: $2) }
+        propose = { node.propose($0, options: ProposalOptions(), completion: $2) }
     }
 
     init(_ application: ApplicationNode<Machine>) where Machine: Application {
         node = application.raft
         state = application.state
-        propose = { application.propose($0, for: nil, options: $1, completion: $2) }
+        propose = { application.propose($0, for: $1, options: ProposalOptions(), completion: $2) }
     }
 }
 

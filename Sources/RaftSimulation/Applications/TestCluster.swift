@@ -103,10 +103,12 @@ public final class TestCluster<Machine: StateMachine> {
 
     /// Applies a command through the leader, and returns its output.
     ///
+    /// `caller` is what an application sees as ``ApplicationContext/caller``, such as `raft://test/client/ann`.
+    ///
     /// - Throws: the errors of ``RaftNode/propose(_:options:)``, after a minute for those that pass.
     @discardableResult
-    public func propose(_ command: Machine.Command) throws -> Machine.Output {
-        try call(nil) { member, done in member.propose(command, ProposalOptions(), done) }
+    public func propose(_ command: Machine.Command, as caller: String? = nil) throws -> Machine.Output {
+        try call(nil) { member, done in member.propose(command, caller, done) }
     }
 
     /// Reads the leader's state linearizably, or with `node` that node's own state as it is.
@@ -189,16 +191,30 @@ public final class TestCluster<Machine: StateMachine> {
     // MARK: Faults
 
     /// Cuts the power of a node: it loses its memory, and what it has not synced.
-    public func crash(_ node: NodeID) { simulation.happen(.crash(node, losingPower: true, afterChanges: nil)) }
+    ///
+    /// - Throws: if the node does not run, so that a test never passes without its fault.
+    public func crash(_ node: NodeID) throws {
+        try check(node)
+        guard guest.members[node] != nil else { throw RaftError(.stopped, "node \(node) has crashed already") }
+        simulation.happen(.crash(node, losingPower: true, afterChanges: nil))
+    }
+
+    private func check(_ node: NodeID) throws {
+        let ids = simulation.nodes.map(\.id)
+        guard !ids.contains(node) else { return }
+        throw RaftError(.invalidConfiguration, "node \(node) is not in this cluster; its nodes are 1 to \(ids.count)")
+    }
 
     /// Starts a node from its disk, after a crash if it is running.
-    public func restart(_ node: NodeID) {
-        crash(node)
+    public func restart(_ node: NodeID) throws {
+        try check(node)
+        if guest.members[node] != nil { try crash(node) }
         simulation.happen(.start(node))
     }
 
     /// Cuts a node off from all others, until ``heal()``.
-    public func isolate(_ node: NodeID) {
+    public func isolate(_ node: NodeID) throws {
+        try check(node)
         isolated.insert(node)
         let ids = simulation.nodes.map(\.id)
         let pairs = ids.flatMap { from in ids.map { NodePair(from: from, to: $0) } }
@@ -230,7 +246,7 @@ public final class TestCluster<Machine: StateMachine> {
             }
             let leaders = simulation.nodes.filter { $0.role == .leader && !$0.isPaused }
             if let leader = leaders.randomElement(using: &random), let command = command(&random) {
-                guest.members[leader.id]?.propose(command, ProposalOptions()) { result in
+                guest.members[leader.id]?.propose(command, nil) { result in
                     if case .success(let output) = result { acknowledged.withLock { $0.append((command, output)) } }
                 }
             }

@@ -26,7 +26,8 @@ public final class OfflineLog: LogStore {
         let path = withoutTrailingSlashes(path)
         switch try DataDirectory.contents(of: path, fileSystem: fileSystem) {
         case .ours(let found): identity = found
-        case .empty: throw RaftError(.wrongDirectory, "\(path) is empty; name the data directory of a node")
+        case .empty:
+            throw RaftError(.wrongDirectory, "\(path) is empty or does not exist; name the data directory of a node")
         case .foreign(let reason): throw RaftError(.wrongDirectory, "\(path): not a data directory: \(reason)")
         }
         lock = try DirectoryLock(path, fileSystem)

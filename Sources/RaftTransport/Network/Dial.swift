@@ -153,8 +153,10 @@ final class Dial: @unchecked Sendable {
             guard completion != nil else { return }
             finish(.success(RPCConnection(outbox, channel: channel, server: established.principal)))
         }
+        let isClient = [.client, .clientRead].contains(tls.principal.role)
+        let advice = purpose == .client && !isClient ? "; use one of role client or client-read" : ""
         let side = ClientSide(
-            refusalHint: " (the server does not accept certificate \(tls.principal) for \(purpose.rawValue))"
+            refusalHint: " (the server does not accept certificate \(tls.principal) for \(purpose.rawValue)\(advice))"
         ) { [self] failure in
             if let failure { fail(failure.code, failure.message) } else { ready() }
         }
