@@ -132,7 +132,8 @@ struct TidyTests {
     func taskLocalFunctions() {
         for file in Self.sources {
             for (number, text) in file.code where text.contains("@TaskLocal") && text.contains("->") {
-                breach(file.path, number, "setting it crashes in release builds", cure: "Put the function into a class.")
+                breach(
+                    file.path, number, "setting it crashes in release builds", cure: "Put the function into a class.")
             }
         }
     }
