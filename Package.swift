@@ -124,7 +124,20 @@ let package = Package(
             swiftSettings: settings),
         // MARK: Devices
         .target(name: "CFileSteps"),
-        .target(name: "RaftStorage", dependencies: ["CChecksum", "CFileSteps", "Raft"], swiftSettings: settings),
+        .target(
+            name: "RaftStorage",
+            dependencies: [
+                "CChecksum", "CFileSteps", "Raft", .product(name: "DequeModule", package: "swift-collections"),
+            ],
+            swiftSettings: settings),
+        // Many groups on one host, without sockets, so that the simulator runs them.
+        .target(
+            name: "RaftGroups",
+            dependencies: [
+                "Raft", "RaftStorage", .product(name: "DequeModule", package: "swift-collections"),
+                .product(name: "Logging", package: "swift-log"),
+            ],
+            swiftSettings: settings),
         // MARK: RPC over TLS
         .systemLibrary(name: "COpenSSL", pkgConfig: "openssl", providers: [.apt(["libssl-dev"])]),
         .systemLibrary(name: "CProtobufC", pkgConfig: "libprotobuf-c", providers: [.apt(["libprotobuf-c-dev"])]),
@@ -146,14 +159,16 @@ let package = Package(
         .target(
             name: "RaftHosting",
             dependencies: [
-                "Raft", "RaftClient", "RaftMetrics", "RaftStorage", "RaftTransport", coreMetrics,
+                "CProtobufC", "CRaftProtos", "Raft", "RaftClient", "RaftGroups", "RaftKeyValueModel", "RaftMetrics",
+                "RaftStorage", "RaftTransport", coreMetrics,
                 .product(name: "Logging", package: "swift-log"), nioCore, nioPosix,
             ],
             swiftSettings: settings),
         .target(
             name: "RaftRuntime",
             dependencies: [
-                "Raft", "RaftApplication", "RaftClient", "RaftCodable", "RaftHosting", "RaftLifecycle", "RaftStorage",
+                "Raft", "RaftApplication", "RaftClient", "RaftCodable", "RaftGroups", "RaftHosting", "RaftLifecycle",
+                "RaftStorage",
                 "RaftTransport",
                 .product(name: "Logging", package: "swift-log"),
                 nioCore,
@@ -221,7 +236,7 @@ let package = Package(
         .target(
             name: "RaftSimulation",
             dependencies: [
-                "Raft", "RaftApplication", "RaftCodable", "RaftHistory", "RaftStorage",
+                "Raft", "RaftApplication", "RaftCodable", "RaftGroups", "RaftHistory", "RaftStorage",
                 .product(name: "DequeModule", package: "swift-collections"),
                 .product(name: "HeapModule", package: "swift-collections"),
                 .product(name: "Logging", package: "swift-log"),
@@ -258,6 +273,8 @@ let package = Package(
             dependencies: ["RaftRuntime"], path: "Examples/Durable", packageAccess: false),
         .executableTarget(
             name: "JobQueueExample", dependencies: ["RaftRuntime"], path: "Examples/JobQueue", packageAccess: false),
+        .executableTarget(
+            name: "BankExample", dependencies: ["RaftRuntime"], path: "Examples/Bank", packageAccess: false),
         .systemLibrary(name: "CSQLite", pkgConfig: "sqlite3", providers: [.apt(["libsqlite3-dev"])]),
         .executableTarget(
             name: "SQLiteExample", dependencies: ["CSQLite", "Raft", "RaftStorage"], path: "Examples/SQLite",
@@ -380,7 +397,8 @@ let package = Package(
         .testTarget(
             name: "RaftServerTests",
             dependencies: [
-                "Raft", "RaftClient", "RaftEtcd", "RaftKeyValue", "RaftKeyValueModel", "RaftHosting", "RaftServer",
+                "Raft", "RaftClient", "RaftEtcd", "RaftKeyValue", "RaftKeyValueModel", "RaftGroups", "RaftHosting",
+                "RaftServer",
                 "RaftStorage",
                 "RaftTransport", "TestSupport", coreMetrics,
                 .product(name: "Logging", package: "swift-log"),
@@ -433,8 +451,7 @@ let package = Package(
             dependencies: [
                 "Raft", "RaftClient", "RaftCommand", "RaftSimulation", "RaftTransport", "TestSupport",
                 "CounterExample", "DiscoveryExample", "DurableExample", "ElectionExample", "InMemoryExample",
-                "JobQueueExample",
-                "LedgerExample",
+                "BankExample", "JobQueueExample", "LedgerExample",
                 "LockExample", "SQLiteExample",
                 "ReleasedCounter", "ReleasedDiscovery", "ReleasedDurable", "ReleasedElection", "ReleasedLedger",
                 "ReleasedLock", "ReleasedSQLite",

@@ -1537,6 +1537,231 @@ void   raft__admin__v1__request_backup_turn_response__free_unpacked
   assert(message->base.descriptor == &raft__admin__v1__request_backup_turn_response__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
+void   raft__admin__v1__in_group_request__init
+                     (Raft__Admin__V1__InGroupRequest         *message)
+{
+  static const Raft__Admin__V1__InGroupRequest init_value = RAFT__ADMIN__V1__IN_GROUP_REQUEST__INIT;
+  *message = init_value;
+}
+size_t raft__admin__v1__in_group_request__get_packed_size
+                     (const Raft__Admin__V1__InGroupRequest *message)
+{
+  assert(message->base.descriptor == &raft__admin__v1__in_group_request__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t raft__admin__v1__in_group_request__pack
+                     (const Raft__Admin__V1__InGroupRequest *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &raft__admin__v1__in_group_request__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t raft__admin__v1__in_group_request__pack_to_buffer
+                     (const Raft__Admin__V1__InGroupRequest *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &raft__admin__v1__in_group_request__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Raft__Admin__V1__InGroupRequest *
+       raft__admin__v1__in_group_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Raft__Admin__V1__InGroupRequest *)
+     protobuf_c_message_unpack (&raft__admin__v1__in_group_request__descriptor,
+                                allocator, len, data);
+}
+void   raft__admin__v1__in_group_request__free_unpacked
+                     (Raft__Admin__V1__InGroupRequest *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &raft__admin__v1__in_group_request__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   raft__admin__v1__list_groups_request__init
+                     (Raft__Admin__V1__ListGroupsRequest         *message)
+{
+  static const Raft__Admin__V1__ListGroupsRequest init_value = RAFT__ADMIN__V1__LIST_GROUPS_REQUEST__INIT;
+  *message = init_value;
+}
+size_t raft__admin__v1__list_groups_request__get_packed_size
+                     (const Raft__Admin__V1__ListGroupsRequest *message)
+{
+  assert(message->base.descriptor == &raft__admin__v1__list_groups_request__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t raft__admin__v1__list_groups_request__pack
+                     (const Raft__Admin__V1__ListGroupsRequest *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &raft__admin__v1__list_groups_request__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t raft__admin__v1__list_groups_request__pack_to_buffer
+                     (const Raft__Admin__V1__ListGroupsRequest *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &raft__admin__v1__list_groups_request__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Raft__Admin__V1__ListGroupsRequest *
+       raft__admin__v1__list_groups_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Raft__Admin__V1__ListGroupsRequest *)
+     protobuf_c_message_unpack (&raft__admin__v1__list_groups_request__descriptor,
+                                allocator, len, data);
+}
+void   raft__admin__v1__list_groups_request__free_unpacked
+                     (Raft__Admin__V1__ListGroupsRequest *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &raft__admin__v1__list_groups_request__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   raft__admin__v1__replica__init
+                     (Raft__Admin__V1__Replica         *message)
+{
+  static const Raft__Admin__V1__Replica init_value = RAFT__ADMIN__V1__REPLICA__INIT;
+  *message = init_value;
+}
+size_t raft__admin__v1__replica__get_packed_size
+                     (const Raft__Admin__V1__Replica *message)
+{
+  assert(message->base.descriptor == &raft__admin__v1__replica__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t raft__admin__v1__replica__pack
+                     (const Raft__Admin__V1__Replica *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &raft__admin__v1__replica__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t raft__admin__v1__replica__pack_to_buffer
+                     (const Raft__Admin__V1__Replica *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &raft__admin__v1__replica__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Raft__Admin__V1__Replica *
+       raft__admin__v1__replica__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Raft__Admin__V1__Replica *)
+     protobuf_c_message_unpack (&raft__admin__v1__replica__descriptor,
+                                allocator, len, data);
+}
+void   raft__admin__v1__replica__free_unpacked
+                     (Raft__Admin__V1__Replica *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &raft__admin__v1__replica__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   raft__admin__v1__list_groups_response__init
+                     (Raft__Admin__V1__ListGroupsResponse         *message)
+{
+  static const Raft__Admin__V1__ListGroupsResponse init_value = RAFT__ADMIN__V1__LIST_GROUPS_RESPONSE__INIT;
+  *message = init_value;
+}
+size_t raft__admin__v1__list_groups_response__get_packed_size
+                     (const Raft__Admin__V1__ListGroupsResponse *message)
+{
+  assert(message->base.descriptor == &raft__admin__v1__list_groups_response__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t raft__admin__v1__list_groups_response__pack
+                     (const Raft__Admin__V1__ListGroupsResponse *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &raft__admin__v1__list_groups_response__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t raft__admin__v1__list_groups_response__pack_to_buffer
+                     (const Raft__Admin__V1__ListGroupsResponse *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &raft__admin__v1__list_groups_response__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Raft__Admin__V1__ListGroupsResponse *
+       raft__admin__v1__list_groups_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Raft__Admin__V1__ListGroupsResponse *)
+     protobuf_c_message_unpack (&raft__admin__v1__list_groups_response__descriptor,
+                                allocator, len, data);
+}
+void   raft__admin__v1__list_groups_response__free_unpacked
+                     (Raft__Admin__V1__ListGroupsResponse *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &raft__admin__v1__list_groups_response__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   raft__admin__v1__change_groups_request__init
+                     (Raft__Admin__V1__ChangeGroupsRequest         *message)
+{
+  static const Raft__Admin__V1__ChangeGroupsRequest init_value = RAFT__ADMIN__V1__CHANGE_GROUPS_REQUEST__INIT;
+  *message = init_value;
+}
+size_t raft__admin__v1__change_groups_request__get_packed_size
+                     (const Raft__Admin__V1__ChangeGroupsRequest *message)
+{
+  assert(message->base.descriptor == &raft__admin__v1__change_groups_request__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t raft__admin__v1__change_groups_request__pack
+                     (const Raft__Admin__V1__ChangeGroupsRequest *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &raft__admin__v1__change_groups_request__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t raft__admin__v1__change_groups_request__pack_to_buffer
+                     (const Raft__Admin__V1__ChangeGroupsRequest *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &raft__admin__v1__change_groups_request__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Raft__Admin__V1__ChangeGroupsRequest *
+       raft__admin__v1__change_groups_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Raft__Admin__V1__ChangeGroupsRequest *)
+     protobuf_c_message_unpack (&raft__admin__v1__change_groups_request__descriptor,
+                                allocator, len, data);
+}
+void   raft__admin__v1__change_groups_request__free_unpacked
+                     (Raft__Admin__V1__ChangeGroupsRequest *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &raft__admin__v1__change_groups_request__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
 #define raft__admin__v1__status_request__field_descriptors NULL
 #define raft__admin__v1__status_request__field_indices_by_name NULL
 #define raft__admin__v1__status_request__number_ranges NULL
@@ -4432,6 +4657,391 @@ const ProtobufCMessageDescriptor raft__admin__v1__request_backup_turn_response__
   raft__admin__v1__request_backup_turn_response__field_indices_by_name,
   1,  raft__admin__v1__request_backup_turn_response__number_ranges,
   (ProtobufCMessageInit) raft__admin__v1__request_backup_turn_response__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor raft__admin__v1__in_group_request__field_descriptors[3] =
+{
+  {
+    "group",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__InGroupRequest, group),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "method",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__InGroupRequest, method),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "request",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BYTES,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__InGroupRequest, request),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned raft__admin__v1__in_group_request__field_indices_by_name[] = {
+  0,   /* field[0] = group */
+  1,   /* field[1] = method */
+  2,   /* field[2] = request */
+};
+static const ProtobufCIntRange raft__admin__v1__in_group_request__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 3 }
+};
+const ProtobufCMessageDescriptor raft__admin__v1__in_group_request__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "raft.admin.v1.InGroupRequest",
+  "InGroupRequest",
+  "Raft__Admin__V1__InGroupRequest",
+  "raft.admin.v1",
+  sizeof(Raft__Admin__V1__InGroupRequest),
+  3,
+  raft__admin__v1__in_group_request__field_descriptors,
+  raft__admin__v1__in_group_request__field_indices_by_name,
+  1,  raft__admin__v1__in_group_request__number_ranges,
+  (ProtobufCMessageInit) raft__admin__v1__in_group_request__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor raft__admin__v1__list_groups_request__field_descriptors[1] =
+{
+  {
+    "after",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__ListGroupsRequest, after),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned raft__admin__v1__list_groups_request__field_indices_by_name[] = {
+  0,   /* field[0] = after */
+};
+static const ProtobufCIntRange raft__admin__v1__list_groups_request__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 1 }
+};
+const ProtobufCMessageDescriptor raft__admin__v1__list_groups_request__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "raft.admin.v1.ListGroupsRequest",
+  "ListGroupsRequest",
+  "Raft__Admin__V1__ListGroupsRequest",
+  "raft.admin.v1",
+  sizeof(Raft__Admin__V1__ListGroupsRequest),
+  1,
+  raft__admin__v1__list_groups_request__field_descriptors,
+  raft__admin__v1__list_groups_request__field_indices_by_name,
+  1,  raft__admin__v1__list_groups_request__number_ranges,
+  (ProtobufCMessageInit) raft__admin__v1__list_groups_request__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor raft__admin__v1__replica__field_descriptors[8] =
+{
+  {
+    "group",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__Replica, group),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "role",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__Replica, role),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "term",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__Replica, term),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "leader",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__Replica, leader),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "applied",
+    5,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__Replica, applied),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "voters",
+    6,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_UINT64,
+    offsetof(Raft__Admin__V1__Replica, n_voters),
+    offsetof(Raft__Admin__V1__Replica, voters),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_PACKED,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "is_resting",
+    7,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__Replica, is_resting),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "problem",
+    8,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__Replica, problem),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned raft__admin__v1__replica__field_indices_by_name[] = {
+  4,   /* field[4] = applied */
+  0,   /* field[0] = group */
+  6,   /* field[6] = is_resting */
+  3,   /* field[3] = leader */
+  7,   /* field[7] = problem */
+  1,   /* field[1] = role */
+  2,   /* field[2] = term */
+  5,   /* field[5] = voters */
+};
+static const ProtobufCIntRange raft__admin__v1__replica__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 8 }
+};
+const ProtobufCMessageDescriptor raft__admin__v1__replica__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "raft.admin.v1.Replica",
+  "Replica",
+  "Raft__Admin__V1__Replica",
+  "raft.admin.v1",
+  sizeof(Raft__Admin__V1__Replica),
+  8,
+  raft__admin__v1__replica__field_descriptors,
+  raft__admin__v1__replica__field_indices_by_name,
+  1,  raft__admin__v1__replica__number_ranges,
+  (ProtobufCMessageInit) raft__admin__v1__replica__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor raft__admin__v1__list_groups_response__field_descriptors[5] =
+{
+  {
+    "host",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__ListGroupsResponse, host),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "is_draining",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__ListGroupsResponse, is_draining),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "replicas",
+    3,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_MESSAGE,
+    offsetof(Raft__Admin__V1__ListGroupsResponse, n_replicas),
+    offsetof(Raft__Admin__V1__ListGroupsResponse, replicas),
+    &raft__admin__v1__replica__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "has_more",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__ListGroupsResponse, has_more),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "addresses",
+    5,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_STRING,
+    offsetof(Raft__Admin__V1__ListGroupsResponse, n_addresses),
+    offsetof(Raft__Admin__V1__ListGroupsResponse, addresses),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned raft__admin__v1__list_groups_response__field_indices_by_name[] = {
+  4,   /* field[4] = addresses */
+  3,   /* field[3] = has_more */
+  0,   /* field[0] = host */
+  1,   /* field[1] = is_draining */
+  2,   /* field[2] = replicas */
+};
+static const ProtobufCIntRange raft__admin__v1__list_groups_response__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 5 }
+};
+const ProtobufCMessageDescriptor raft__admin__v1__list_groups_response__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "raft.admin.v1.ListGroupsResponse",
+  "ListGroupsResponse",
+  "Raft__Admin__V1__ListGroupsResponse",
+  "raft.admin.v1",
+  sizeof(Raft__Admin__V1__ListGroupsResponse),
+  5,
+  raft__admin__v1__list_groups_response__field_descriptors,
+  raft__admin__v1__list_groups_response__field_indices_by_name,
+  1,  raft__admin__v1__list_groups_response__number_ranges,
+  (ProtobufCMessageInit) raft__admin__v1__list_groups_response__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor raft__admin__v1__change_groups_request__field_descriptors[3] =
+{
+  {
+    "kind",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__ChangeGroupsRequest, kind),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "group",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__ChangeGroupsRequest, group),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "hosts",
+    3,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_UINT64,
+    offsetof(Raft__Admin__V1__ChangeGroupsRequest, n_hosts),
+    offsetof(Raft__Admin__V1__ChangeGroupsRequest, hosts),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_PACKED,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned raft__admin__v1__change_groups_request__field_indices_by_name[] = {
+  1,   /* field[1] = group */
+  2,   /* field[2] = hosts */
+  0,   /* field[0] = kind */
+};
+static const ProtobufCIntRange raft__admin__v1__change_groups_request__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 3 }
+};
+const ProtobufCMessageDescriptor raft__admin__v1__change_groups_request__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "raft.admin.v1.ChangeGroupsRequest",
+  "ChangeGroupsRequest",
+  "Raft__Admin__V1__ChangeGroupsRequest",
+  "raft.admin.v1",
+  sizeof(Raft__Admin__V1__ChangeGroupsRequest),
+  3,
+  raft__admin__v1__change_groups_request__field_descriptors,
+  raft__admin__v1__change_groups_request__field_indices_by_name,
+  1,  raft__admin__v1__change_groups_request__number_ranges,
+  (ProtobufCMessageInit) raft__admin__v1__change_groups_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
 static const ProtobufCEnumValue raft__admin__v1__leadership_preference__enum_values_by_number[3] =

@@ -1590,7 +1590,7 @@ const ProtobufCMessageDescriptor raft__peer__v1__append_reply__descriptor =
   (ProtobufCMessageInit) raft__peer__v1__append_reply__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_request__field_descriptors[12] =
+static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_request__field_descriptors[13] =
 {
   {
     "term",
@@ -1736,6 +1736,18 @@ static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_request__field_d
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "rests",
+    13,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__HeartbeatRequest, rests),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__peer__v1__heartbeat_request__field_indices_by_name[] = {
   11,   /* field[11] = asks_who_is_reached */
@@ -1744,6 +1756,7 @@ static const unsigned raft__peer__v1__heartbeat_request__field_indices_by_name[]
   6,   /* field[6] = fresh_mark */
   1,   /* field[1] = leader */
   5,   /* field[5] = leader_commit */
+  12,   /* field[12] = rests */
   3,   /* field[3] = round */
   8,   /* field[8] = snapshot_for */
   10,   /* field[10] = snapshot_least */
@@ -1754,7 +1767,7 @@ static const unsigned raft__peer__v1__heartbeat_request__field_indices_by_name[]
 static const ProtobufCIntRange raft__peer__v1__heartbeat_request__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 12 }
+  { 0, 13 }
 };
 const ProtobufCMessageDescriptor raft__peer__v1__heartbeat_request__descriptor =
 {
@@ -1764,7 +1777,7 @@ const ProtobufCMessageDescriptor raft__peer__v1__heartbeat_request__descriptor =
   "Raft__Peer__V1__HeartbeatRequest",
   "raft.peer.v1",
   sizeof(Raft__Peer__V1__HeartbeatRequest),
-  12,
+  13,
   raft__peer__v1__heartbeat_request__field_descriptors,
   raft__peer__v1__heartbeat_request__field_indices_by_name,
   1,  raft__peer__v1__heartbeat_request__number_ranges,

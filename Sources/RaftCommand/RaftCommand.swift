@@ -25,7 +25,9 @@ struct RaftCommand: AsyncParsableCommand {
                 ]),
             CommandGroup(
                 name: "Cluster",
-                subcommands: [Status.self, Top.self, Health.self, Member.self, Leader.self, Cluster.self, Auth.self]),
+                subcommands: [
+                    Status.self, Top.self, Health.self, Member.self, Leader.self, Cluster.self, Auth.self, Group.self,
+                ]),
             CommandGroup(name: "Backup and repair", subcommands: [Snapshot.self, Recover.self, Log.self]),
             CommandGroup(name: "Testing", subcommands: [Check.self, Bench.self, Chaos.self]),
         ])

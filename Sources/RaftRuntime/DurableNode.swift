@@ -96,23 +96,13 @@ final class DurableNode<Machine: StateMachine>: Sendable {
         _ settings: NodeSettings, _ options: NodeOptions<Served>, _ configure: (inout Configuration) -> Void,
         machine: () -> sending Machine
     ) async throws(RaftError) -> NodeHost {
-        let tls = try TLSContext(settings.tls)
-        guard tls.principal.role == .peer, tls.principal.node == settings.id else {
-            throw RaftError(
-                .transport,
-                "\(settings.tls.certificate) names \(tls.principal), and this is node \(settings.id); give it the certificate of raft://\(tls.principal.cluster)/peer/\(settings.id), or correct the id"
-            )
-        }
+        let tls = try TLSContext(settings.tls, ofNode: settings.id)
         var configuration = Configuration(id: settings.id, cluster: tls.principal.cluster)
-        configure(&configuration)
-        guard configuration.id == settings.id, configuration.cluster == tls.principal.cluster else {
-            throw RaftError(
-                .invalidConfiguration,
-                "configure changed the node to \(configuration.id) of cluster \(configuration.cluster); the certificate says \(tls.principal), so leave id and cluster as they are"
-            )
-        }
-        configuration.isWitness = Machine.self is WitnessMachine.Type
-        try configuration.validate()
+        try configuration.change(
+            by: {
+                configure(&$0)
+                $0.isWitness = Machine.self is WitnessMachine.Type
+            }, for: tls.principal)
         if let name = options.clients.ambiguousName {
             throw RaftError(.invalidConfiguration, "two queries have the name \(name); give one another `queryName`")
         }

@@ -9,9 +9,14 @@ struct OneRun {
     /// - Parameter file: The file to write the shortest failing run to.
     func print(trace: Bool, shrink: Bool, saving file: String?) throws {
         let lines = LastLines(limit: trace ? 0 : 200)
-        let simulation = try run.simulation(onLine: { line in
-            if trace { Swift.print(line) } else { lines.add(line) }
-        })
+        let onLine: @Sendable (String) -> Void = { if trace { Swift.print($0) } else { lines.add($0) } }
+        if run.profile == .hosts {
+            do { return Swift.print(describe(try HostSimulation(seed: run.seed, onLine: onLine).run())) } catch {
+                for line in lines.all + ["\(run.line): \(error)"] { Swift.print(line) }
+                throw ExitCode(1)
+            }
+        }
+        let simulation = try run.simulation(onLine: onLine)
         do {
             let report = try simulation.run(events: run.events, virtualTime: run.virtualTime)
             Swift.print(simulation.profile)

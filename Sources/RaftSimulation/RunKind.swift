@@ -1,4 +1,5 @@
-/// What `--profile` chooses: a ``SimulationProfile/Name``, or `application`, which has the faults of `keyvalue`.
+/// What `--profile` chooses: a ``SimulationProfile/Name``, `application`, which has the faults of `keyvalue`,
+/// or `hosts` for a ``HostSimulation``.
 package struct RunKind: RawRepresentable, CaseIterable, Hashable, Sendable {
     package let name: SimulationProfile.Name
     package let rawValue: String
@@ -8,7 +9,8 @@ package struct RunKind: RawRepresentable, CaseIterable, Hashable, Sendable {
     package static let churn = RunKind(.churn)
     package static let keyvalue = RunKind(.keyvalue)
     package static let application = RunKind(.keyvalue, "application")
-    package static let allCases = SimulationProfile.Name.allCases.map { RunKind($0) } + [application]
+    package static let hosts = RunKind(.calm, "hosts")
+    package static let allCases = SimulationProfile.Name.allCases.map { RunKind($0) } + [application, hosts]
 
     package init(_ name: SimulationProfile.Name, _ rawValue: String? = nil) {
         self.name = name

@@ -49,6 +49,11 @@ typedef struct Raft__Admin__V1__TransferLeadershipRequest Raft__Admin__V1__Trans
 typedef struct Raft__Admin__V1__TransferLeadershipResponse Raft__Admin__V1__TransferLeadershipResponse;
 typedef struct Raft__Admin__V1__RequestBackupTurnRequest Raft__Admin__V1__RequestBackupTurnRequest;
 typedef struct Raft__Admin__V1__RequestBackupTurnResponse Raft__Admin__V1__RequestBackupTurnResponse;
+typedef struct Raft__Admin__V1__InGroupRequest Raft__Admin__V1__InGroupRequest;
+typedef struct Raft__Admin__V1__ListGroupsRequest Raft__Admin__V1__ListGroupsRequest;
+typedef struct Raft__Admin__V1__Replica Raft__Admin__V1__Replica;
+typedef struct Raft__Admin__V1__ListGroupsResponse Raft__Admin__V1__ListGroupsResponse;
+typedef struct Raft__Admin__V1__ChangeGroupsRequest Raft__Admin__V1__ChangeGroupsRequest;
 
 
 /* --- enums --- */
@@ -871,6 +876,99 @@ struct  Raft__Admin__V1__RequestBackupTurnResponse
     , 0 }
 
 
+/*
+ * A call of one of the methods above, for one group of a host.
+ */
+struct  Raft__Admin__V1__InGroupRequest
+{
+  ProtobufCMessage base;
+  char *group;
+  uint32_t method;
+  ProtobufCBinaryData request;
+};
+#define RAFT__ADMIN__V1__IN_GROUP_REQUEST__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__in_group_request__descriptor) \
+    , (char *)protobuf_c_empty_string, 0, {0,NULL} }
+
+
+struct  Raft__Admin__V1__ListGroupsRequest
+{
+  ProtobufCMessage base;
+  /*
+   * List the groups whose names come after this one.
+   */
+  char *after;
+};
+#define RAFT__ADMIN__V1__LIST_GROUPS_REQUEST__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__list_groups_request__descriptor) \
+    , (char *)protobuf_c_empty_string }
+
+
+/*
+ * A host's replica of a group.
+ */
+struct  Raft__Admin__V1__Replica
+{
+  ProtobufCMessage base;
+  char *group;
+  char *role;
+  uint64_t term;
+  uint64_t leader;
+  uint64_t applied;
+  size_t n_voters;
+  uint64_t *voters;
+  protobuf_c_boolean is_resting;
+  /*
+   * Empty if the replica knows of none.
+   */
+  char *problem;
+};
+#define RAFT__ADMIN__V1__REPLICA__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__replica__descriptor) \
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0, 0,NULL, 0, (char *)protobuf_c_empty_string }
+
+
+struct  Raft__Admin__V1__ListGroupsResponse
+{
+  ProtobufCMessage base;
+  uint64_t host;
+  protobuf_c_boolean is_draining;
+  /*
+   * In the order of their names.
+   */
+  size_t n_replicas;
+  Raft__Admin__V1__Replica **replicas;
+  protobuf_c_boolean has_more;
+  /*
+   * The addresses of the hosts that it knows.
+   */
+  size_t n_addresses;
+  char **addresses;
+};
+#define RAFT__ADMIN__V1__LIST_GROUPS_RESPONSE__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__list_groups_response__descriptor) \
+    , 0, 0, 0,NULL, 0, 0,NULL }
+
+
+struct  Raft__Admin__V1__ChangeGroupsRequest
+{
+  ProtobufCMessage base;
+  /*
+   * 1 create, 2 move, 3 delete, 4 delete by force, 5 drain this host, 6 end its drain.
+   */
+  uint32_t kind;
+  char *group;
+  /*
+   * For create: the founders. For move: the source and the target.
+   */
+  size_t n_hosts;
+  uint64_t *hosts;
+};
+#define RAFT__ADMIN__V1__CHANGE_GROUPS_REQUEST__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__change_groups_request__descriptor) \
+    , 0, (char *)protobuf_c_empty_string, 0,NULL }
+
+
 /* Raft__Admin__V1__StatusRequest methods */
 void   raft__admin__v1__status_request__init
                      (Raft__Admin__V1__StatusRequest         *message);
@@ -1517,6 +1615,101 @@ Raft__Admin__V1__RequestBackupTurnResponse *
 void   raft__admin__v1__request_backup_turn_response__free_unpacked
                      (Raft__Admin__V1__RequestBackupTurnResponse *message,
                       ProtobufCAllocator *allocator);
+/* Raft__Admin__V1__InGroupRequest methods */
+void   raft__admin__v1__in_group_request__init
+                     (Raft__Admin__V1__InGroupRequest         *message);
+size_t raft__admin__v1__in_group_request__get_packed_size
+                     (const Raft__Admin__V1__InGroupRequest   *message);
+size_t raft__admin__v1__in_group_request__pack
+                     (const Raft__Admin__V1__InGroupRequest   *message,
+                      uint8_t             *out);
+size_t raft__admin__v1__in_group_request__pack_to_buffer
+                     (const Raft__Admin__V1__InGroupRequest   *message,
+                      ProtobufCBuffer     *buffer);
+Raft__Admin__V1__InGroupRequest *
+       raft__admin__v1__in_group_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   raft__admin__v1__in_group_request__free_unpacked
+                     (Raft__Admin__V1__InGroupRequest *message,
+                      ProtobufCAllocator *allocator);
+/* Raft__Admin__V1__ListGroupsRequest methods */
+void   raft__admin__v1__list_groups_request__init
+                     (Raft__Admin__V1__ListGroupsRequest         *message);
+size_t raft__admin__v1__list_groups_request__get_packed_size
+                     (const Raft__Admin__V1__ListGroupsRequest   *message);
+size_t raft__admin__v1__list_groups_request__pack
+                     (const Raft__Admin__V1__ListGroupsRequest   *message,
+                      uint8_t             *out);
+size_t raft__admin__v1__list_groups_request__pack_to_buffer
+                     (const Raft__Admin__V1__ListGroupsRequest   *message,
+                      ProtobufCBuffer     *buffer);
+Raft__Admin__V1__ListGroupsRequest *
+       raft__admin__v1__list_groups_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   raft__admin__v1__list_groups_request__free_unpacked
+                     (Raft__Admin__V1__ListGroupsRequest *message,
+                      ProtobufCAllocator *allocator);
+/* Raft__Admin__V1__Replica methods */
+void   raft__admin__v1__replica__init
+                     (Raft__Admin__V1__Replica         *message);
+size_t raft__admin__v1__replica__get_packed_size
+                     (const Raft__Admin__V1__Replica   *message);
+size_t raft__admin__v1__replica__pack
+                     (const Raft__Admin__V1__Replica   *message,
+                      uint8_t             *out);
+size_t raft__admin__v1__replica__pack_to_buffer
+                     (const Raft__Admin__V1__Replica   *message,
+                      ProtobufCBuffer     *buffer);
+Raft__Admin__V1__Replica *
+       raft__admin__v1__replica__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   raft__admin__v1__replica__free_unpacked
+                     (Raft__Admin__V1__Replica *message,
+                      ProtobufCAllocator *allocator);
+/* Raft__Admin__V1__ListGroupsResponse methods */
+void   raft__admin__v1__list_groups_response__init
+                     (Raft__Admin__V1__ListGroupsResponse         *message);
+size_t raft__admin__v1__list_groups_response__get_packed_size
+                     (const Raft__Admin__V1__ListGroupsResponse   *message);
+size_t raft__admin__v1__list_groups_response__pack
+                     (const Raft__Admin__V1__ListGroupsResponse   *message,
+                      uint8_t             *out);
+size_t raft__admin__v1__list_groups_response__pack_to_buffer
+                     (const Raft__Admin__V1__ListGroupsResponse   *message,
+                      ProtobufCBuffer     *buffer);
+Raft__Admin__V1__ListGroupsResponse *
+       raft__admin__v1__list_groups_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   raft__admin__v1__list_groups_response__free_unpacked
+                     (Raft__Admin__V1__ListGroupsResponse *message,
+                      ProtobufCAllocator *allocator);
+/* Raft__Admin__V1__ChangeGroupsRequest methods */
+void   raft__admin__v1__change_groups_request__init
+                     (Raft__Admin__V1__ChangeGroupsRequest         *message);
+size_t raft__admin__v1__change_groups_request__get_packed_size
+                     (const Raft__Admin__V1__ChangeGroupsRequest   *message);
+size_t raft__admin__v1__change_groups_request__pack
+                     (const Raft__Admin__V1__ChangeGroupsRequest   *message,
+                      uint8_t             *out);
+size_t raft__admin__v1__change_groups_request__pack_to_buffer
+                     (const Raft__Admin__V1__ChangeGroupsRequest   *message,
+                      ProtobufCBuffer     *buffer);
+Raft__Admin__V1__ChangeGroupsRequest *
+       raft__admin__v1__change_groups_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   raft__admin__v1__change_groups_request__free_unpacked
+                     (Raft__Admin__V1__ChangeGroupsRequest *message,
+                      ProtobufCAllocator *allocator);
 /* --- per-message closures --- */
 
 typedef void (*Raft__Admin__V1__StatusRequest_Closure)
@@ -1621,6 +1814,21 @@ typedef void (*Raft__Admin__V1__RequestBackupTurnRequest_Closure)
 typedef void (*Raft__Admin__V1__RequestBackupTurnResponse_Closure)
                  (const Raft__Admin__V1__RequestBackupTurnResponse *message,
                   void *closure_data);
+typedef void (*Raft__Admin__V1__InGroupRequest_Closure)
+                 (const Raft__Admin__V1__InGroupRequest *message,
+                  void *closure_data);
+typedef void (*Raft__Admin__V1__ListGroupsRequest_Closure)
+                 (const Raft__Admin__V1__ListGroupsRequest *message,
+                  void *closure_data);
+typedef void (*Raft__Admin__V1__Replica_Closure)
+                 (const Raft__Admin__V1__Replica *message,
+                  void *closure_data);
+typedef void (*Raft__Admin__V1__ListGroupsResponse_Closure)
+                 (const Raft__Admin__V1__ListGroupsResponse *message,
+                  void *closure_data);
+typedef void (*Raft__Admin__V1__ChangeGroupsRequest_Closure)
+                 (const Raft__Admin__V1__ChangeGroupsRequest *message,
+                  void *closure_data);
 
 /* --- services --- */
 
@@ -1662,6 +1870,11 @@ extern const ProtobufCMessageDescriptor raft__admin__v1__transfer_leadership_req
 extern const ProtobufCMessageDescriptor raft__admin__v1__transfer_leadership_response__descriptor;
 extern const ProtobufCMessageDescriptor raft__admin__v1__request_backup_turn_request__descriptor;
 extern const ProtobufCMessageDescriptor raft__admin__v1__request_backup_turn_response__descriptor;
+extern const ProtobufCMessageDescriptor raft__admin__v1__in_group_request__descriptor;
+extern const ProtobufCMessageDescriptor raft__admin__v1__list_groups_request__descriptor;
+extern const ProtobufCMessageDescriptor raft__admin__v1__replica__descriptor;
+extern const ProtobufCMessageDescriptor raft__admin__v1__list_groups_response__descriptor;
+extern const ProtobufCMessageDescriptor raft__admin__v1__change_groups_request__descriptor;
 
 PROTOBUF_C__END_DECLS
 

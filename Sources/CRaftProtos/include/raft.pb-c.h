@@ -258,10 +258,14 @@ struct  Raft__Peer__V1__HeartbeatRequest
    * Whether the leader looks for a successor that reaches enough zones.
    */
   protobuf_c_boolean asks_who_is_reached;
+  /*
+   * Only between hosts of many groups: the leader sends no more heartbeats for as long as nothing happens.
+   */
+  protobuf_c_boolean rests;
 };
 #define RAFT__PEER__V1__HEARTBEAT_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__peer__v1__heartbeat_request__descriptor) \
-    , 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0 }
+    , 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0 }
 
 
 struct  Raft__Peer__V1__HeartbeatReply

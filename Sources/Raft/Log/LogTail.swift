@@ -110,6 +110,18 @@ struct LogTail: Sendable {
         return result
     }
 
+    /// The memory that the batches take. For batches of one small entry, most of it is not their bytes.
+    var footprint: Int { byteCount + batches.count * 192 }
+
+    /// Like ``evict(through:maximumBytes:)``, for the ``footprint``.
+    mutating func evict(through: LogIndex, maximumFootprint: Int) {
+        while footprint > maximumFootprint, let oldest = batches.first, oldest.lastIndex <= through {
+            batches.removeFirst()
+            byteCount -= oldest.byteCount
+            if batches.isEmpty { batches = [] }
+        }
+    }
+
     /// Removes the oldest batches from memory until they fit in `maximumBytes`. Keeps batches that end after `through`.
     mutating func evict(through: LogIndex, maximumBytes: Int) {
         while byteCount > maximumBytes, let oldest = batches.first, oldest.lastIndex <= through {

@@ -10,6 +10,7 @@ actor LogWriter: Activated {
     private let loop: any Loop
     private let disk: any Loop
     private let store: any LogStore
+    private let queue: (any QueueingLogStore)?
     private let mailbox: MessageQueue<Message>
     private let hooks: (any SimulationHooks)?
 
@@ -41,6 +42,7 @@ actor LogWriter: Activated {
         self.loop = loop
         self.disk = disk
         self.store = store
+        queue = store as? any QueueingLogStore
         self.mailbox = mailbox
         self.hooks = hooks
         unownedExecutor = loop.asUnownedSerialExecutor()
@@ -82,7 +84,7 @@ actor LogWriter: Activated {
         replies = []
         newest = nil
         job = next
-        disk.post(next)
+        if let queue { next.join(queue) } else { disk.post(next) }
     }
 
     /// Delays the collected writes by one pass of the loop. Writes that arrive until then join them.
@@ -202,6 +204,14 @@ final class LogWriteJob: Activated, @unchecked Sendable {
         self.id = id
         self.replies = replies
         self.done = done
+    }
+
+    func join(_ queue: any QueueingLogStore) {
+        queue.write(operations) { [self] outcome in
+            if case .success(let found) = outcome { shortage = found }
+            result = outcome.map { _ in }
+            done()
+        }
     }
 
     func activate() {

@@ -135,6 +135,8 @@ public struct Configuration: Sendable {
     /// Until it has applied this entry or its whole log, this node leads only if no other member does. For a state machine
     /// that is being rebuilt.
     package var leadsAfterApplying: LogIndex = 0
+    /// Nil unless the node is one of many groups on a host.
+    package var share: HostShare?
     /// Hooks for simulations. Nil in production.
     package var hooks: (any SimulationHooks)?
 

@@ -38,6 +38,8 @@ public struct NodeStatus: Sendable {
     var clusterVersion = ClusterVersion.first
     /// The last committed configuration whose versions were noted.
     private var versionsID = LogID.zero
+    /// Whether this node is a replica of an idle group on a host, and neither sends nor expects heartbeats.
+    public var isResting = false
     /// Whether this node has been removed from the cluster. It no longer takes part and can be stopped.
     public var isRemoved: Bool
     /// On a leader: the progress of each other member. At most one heartbeat interval old.
@@ -94,6 +96,7 @@ public struct NodeStatus: Sendable {
         let reason = state.noLeaderReason
         if reason != nil || noLeaderReason != nil { noLeaderReason = reason }
         isRemoved = state.isRemoved
+        isResting = state.isResting
         if (logShortage == nil) != (state.logShortage == nil) { logShortage = state.logShortage }
     }
 

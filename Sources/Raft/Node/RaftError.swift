@@ -183,3 +183,7 @@ public struct LeaderHint: Hashable, Sendable {
         self.address = address
     }
 }
+
+extension Result {
+    package var failure: Failure? { if case .failure(let error) = self { error } else { nil } }
+}

@@ -19,6 +19,9 @@ extension RaftNode {
         applier.serve([PendingIndexedRead(body, failure)], at: index.next)
     }
 
+    /// Begins an election at once, if the cluster has never had one.
+    package func campaignFirst() { mailbox.post(.campaign) }
+
     /// Calls `body` once the node has stopped.
     package func onEnd(_ body: @escaping @Sendable () -> Void) {
         supervisor.succeedAtEnd(PendingCompletion { _ in body() })

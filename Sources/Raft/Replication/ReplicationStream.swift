@@ -6,7 +6,7 @@ internal import DequeModule
 // Never decides what to send, never sends anything twice, and never delays a heartbeat behind a read.
 // Started by the Supervisor, and replaced under a new id after a failure. Ends with its link or its leader.
 
-actor ReplicationStream: PeerLinkObserver {
+actor ReplicationStream: PatientLinkObserver {
     nonisolated let unownedExecutor: UnownedSerialExecutor
     nonisolated let id: StreamID
     nonisolated let peer: NodeID

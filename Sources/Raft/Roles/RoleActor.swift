@@ -60,6 +60,7 @@ extension RoleActor {
     nonisolated func report(into status: inout NodeStatus, withPeers: Bool) -> RoleReport {
         checkOnLoop()
         return runner.withState { state, rules in
+            state.settings.share?.settle(&state, uncommitted: rules.uncommittedBytes)
             status.update(state, role: name)
             rules.report(into: &status, withPeers: withPeers, state)
             return RoleReport(

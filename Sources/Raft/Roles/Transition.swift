@@ -52,6 +52,8 @@ protocol RoleRules: Sendable {
     var heldIndex: LogIndex? { get }
     /// The last entry of the slowest peer that is worth keeping the log for. Nil if there is none.
     func laggingIndex(_ state: borrowing NodeState) -> LogIndex?
+    /// The size of the commands that wait to be committed.
+    var uncommittedBytes: Int { get }
     /// When the role needs a `.tick`; nil for never.
     func deadline(_ state: borrowing NodeState) -> Instant?
     /// Adds to the status what only this role knows. With `withPeers`, also the parts that must visit every peer.
@@ -60,6 +62,7 @@ protocol RoleRules: Sendable {
 
 extension RoleRules {
     var heldIndex: LogIndex? { nil }
+    var uncommittedBytes: Int { 0 }
     func laggingIndex(_ state: borrowing NodeState) -> LogIndex? { nil }
     mutating func endStep(_ state: inout NodeState, _ effects: inout Effects) {}
     mutating func end(_ state: inout NodeState, _ effects: inout Effects) {}

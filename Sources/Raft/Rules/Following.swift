@@ -15,6 +15,7 @@ enum Following {
         }
         if state.leader == nil { effects.info("term \(state.currentTerm): node \(leader) leads") }
         state.leader = leader
+        state.restTerm = nil
         guard relay == nil else { return true }
         state.lastLeaderContact = state.now
         state.removedBy = nil
@@ -262,6 +263,7 @@ enum Following {
         state.commit(through: request.commit)
         state.orderApply(&effects)
         if path.isReusable { state.leaderPath = (request.stream, path) }
+        if request.rests, state.settings.share != nil { state.restTerm = state.currentTerm }
         relaySnapshot(request, &state, &effects)
         state.freshness.heard(request.freshMark, index: request.freshIndex)
         state.compareState(&effects)

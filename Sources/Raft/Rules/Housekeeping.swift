@@ -54,7 +54,10 @@ enum Housekeeping {
             effects.add(.fail([call], state.notLeader()))
         case .triggerSnapshot, .snapshotBuilt, .snapshotFailed, .snapshotUnreadable, .snapshotInstalled:
             _ = Snapshotting.handle(message, &state, &effects)
-        case .request, .initialize, .connectionBroke, .found, .tick, .overslept, .snapshotPiece:
+        case .connectionBroke(let peer):
+            if peer == state.leader { state.endRest() }
+            return nil
+        case .request, .initialize, .campaign, .found, .tick, .overslept, .snapshotPiece:
             return nil
         }
         return .stay
@@ -67,7 +70,9 @@ enum Housekeeping {
         }
         // A leader that is cut off would leave the caller without a result. Nothing has happened yet, so the caller can ask
         // another node.
-        if let contact = state.lastLeaderContact, state.now - contact > state.timing.heartbeatInterval * 4 {
+        if let contact = state.lastLeaderContact, !state.isResting,
+            state.now - contact > state.timing.heartbeatInterval * 4
+        {
             let error = RaftError(
                 .notLeader, "node \(leader.id) leads, but has been silent for \(state.now - contact); try again soon")
             return effects.add(.fail([proposal.call], error))

@@ -6,6 +6,10 @@ final class SnapshotBuilder: Sendable {
         var aborted: UInt64 = 0
         var newest: UInt64 = 0
         var hasStopped = false
+        /// The builds that wait for their turn on the loop, which other nodes may share.
+        var waiting: [UInt64: Block] = [:]
+        var isWriting = false
+        var afterWriting: Block?
     }
 
     let store: any SnapshotStore
@@ -34,25 +38,43 @@ final class SnapshotBuilder: Sendable {
             state.newest += 1
             return state.newest
         }
+        let job = Block { [self] in
+            do {
+                // The sessions come before the state. The manifest says where the state begins.
+                let front = sessions.encoded
+                let manifest = try write(number, front, view) { byteCount, checksum in
+                    SnapshotManifest(
+                        id: id, last: last, configuration: configuration, configurationID: configurationID,
+                        bootstrap: clusterGenerationID, byteCount: byteCount, checksum: checksum,
+                        sessionBytes: UInt64(front.count))
+                }
+                node.post(.snapshotBuilt(manifest))
+            } catch is Aborted {
+                node.post(.snapshotFailed(id, RaftError(.snapshotFailed, "the snapshot is no longer needed")))
+            } catch {
+                node.post(.snapshotFailed(id, RaftError(error, or: .snapshotFailed)))
+            }
+        }
+        state.withLock { if !$0.hasStopped { $0.waiting[number] = job } }
         builds.post(
             Block { [self] in
-                do {
-                    // The sessions come before the state. The manifest says where the state begins.
-                    let front = sessions.encoded
-                    let manifest = try write(number, front, view) { byteCount, checksum in
-                        SnapshotManifest(
-                            id: id, last: last, configuration: configuration, configurationID: configurationID,
-                            bootstrap: clusterGenerationID, byteCount: byteCount, checksum: checksum,
-                            sessionBytes: UInt64(front.count))
-                    }
-                    node.post(.snapshotBuilt(manifest))
-                } catch is Aborted {
-                    node.post(.snapshotFailed(id, RaftError(.snapshotFailed, "the snapshot is no longer needed")))
-                } catch {
-                    node.post(
-                        .snapshotFailed(id, RaftError(error, or: .snapshotFailed)))
+                run(number)
+                let next = state.withLock { state in
+                    state.isWriting = false
+                    return state.afterWriting.take()
                 }
+                next?.activate()
             })
+    }
+
+    /// The view of the state is released when this returns.
+    @inline(never)
+    private func run(_ number: UInt64) {
+        let job = state.withLock { state in
+            state.isWriting = state.waiting[number] != nil
+            return state.waiting.removeValue(forKey: number)
+        }
+        job?.activate()
     }
 
     private func write(
@@ -81,7 +103,25 @@ final class SnapshotBuilder: Sendable {
     }
 
     func abort() { state.withLock { $0.aborted = $0.newest } }
-    func stop() { state.withLock { $0.hasStopped = true } }
+
+    /// Ends the current build early, and drops those that have not begun.
+    func stop() {
+        // Their views are released outside the lock.
+        _ = state.withLock { state in
+            state.hasStopped = true
+            defer { state.waiting = [:] }
+            return state.waiting
+        }
+    }
+
+    /// Calls `body` once no view of the state is in use. Call it once, after ``stop()``.
+    func afterBuilds(_ body: @escaping @Sendable () -> Void) {
+        let isWriting = state.withLock { state in
+            if state.isWriting { state.afterWriting = Block(body) }
+            return state.isWriting
+        }
+        if !isWriting { body() }
+    }
 
     /// Opens a snapshot that is to be restored. If `isInline` is true, reads all of it first, because the loop of an
     /// inline state machine must not wait for a disk.

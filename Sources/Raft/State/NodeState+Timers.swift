@@ -42,6 +42,16 @@ extension NodeState {
         shortRounds = Self.maximumShortRounds
     }
 
+    /// Expects heartbeats again, because the link to a resting leader has closed, or its host has been silent for the
+    /// minimum election timeout. So that part of the wait is over.
+    mutating func endRest() {
+        guard isResting else { return }
+        restTerm = nil
+        guard mayCampaign else { return }
+        let (beat, range) = (timing.heartbeatInterval, timing.electionTimeout)
+        resetElectionTimer(within: beat...(beat + range.upperBound - range.lowerBound))
+    }
+
     /// Sets the timeout of an election round. Candidates that know the leader to be gone start within one heartbeat
     /// interval of each other. They split the vote more often, so their next rounds begin sooner than the election
     /// timeout.

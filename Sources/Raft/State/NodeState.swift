@@ -33,6 +33,8 @@ struct NodeState: ~Copyable, Sendable {
     /// The runs that the Applier has not finished yet, with their size in bytes.
     private var applying: Deque<(through: LogIndex, bytes: Int)> = []
     private var applyingBytes = 0
+    /// The part of its host's memory that this node may fill with uncommitted entries.
+    var allowedUncommittedBytes = Int.max
 
     // MARK: The current leader
     var leader: NodeID?
@@ -46,6 +48,8 @@ struct NodeState: ~Copyable, Sendable {
     var snapshotRecipient: HeartbeatRequest.Recipient?
     /// Which other members this node reaches, while its leader asks for that.
     var reach = ReachProbe()
+    /// The term in which this node's leader, which may be itself, has said that it rests; see ``Rest``.
+    var restTerm: Term?
     var electionTimer = ElectionTimer()
     var pace = ElectionPace()
     /// Whether this node has stepped down for voters that reach more zones. It is nearer to the next vote than they are, and
@@ -183,10 +187,13 @@ struct NodeState: ~Copyable, Sendable {
     /// Whether this node may win an election. A witness has no data to lead with.
     var mayLead: Bool { mayVote && !settings.isWitness }
 
+    var isResting: Bool { restTerm == currentTerm && leader != nil }
+
     /// Whether this node heard a leader so recently that it must refuse votes, whatever their term (dissertation
     /// §4.2.3).
     var hasHeardLeaderRecently: Bool {
         guard let lastLeaderContact else { return false }
+        if isResting { return true }
         return now - lastLeaderContact < max(timing.electionTimeout.lowerBound, membership.leaseWindow ?? .zero)
     }
 
@@ -359,6 +366,8 @@ extension NodeState {
         if let call = initializing.take() { effects.add(.succeed(call)) }
         return true
     }
+
+    mutating func shrinkTail(to footprint: Int) { log.evict(through: durableIndex, maximumFootprint: footprint) }
 
     mutating func noteLogRoom(_ shortage: RaftError?, _ effects: inout Effects) {
         logShortage = shortage

@@ -83,6 +83,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
     nonisolated func build(_ id: SnapshotID) { mailbox.post(.build(id)) }
     nonisolated func abortBuild() { builder?.abort() }
     nonisolated func stopBuilding() { builder?.stop() }
+    nonisolated func afterBuilds(_ body: @escaping @Sendable () -> Void) { builder?.afterBuilds(body) ?? body() }
     nonisolated func install(_ manifest: SnapshotManifest) { mailbox.post(.install(manifest)) }
     nonisolated func apply(_ run: CommittedRun) { mailbox.post(.apply(run)) }
     nonisolated var sessionCounts: SessionCounts { counts.withLock { $0 } }

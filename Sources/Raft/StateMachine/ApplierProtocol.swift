@@ -22,6 +22,8 @@ protocol ApplierProtocol: AnyObject, Sendable {
     func install(_ manifest: SnapshotManifest)
     /// Prevents new snapshot builds and ends the current one soon.
     func stopBuilding()
+    /// Calls `body` once no snapshot of this state machine is being written. Call it once, after ``stopBuilding()``.
+    func afterBuilds(_ body: @escaping @Sendable () -> Void)
     /// The number of sessions, and counts of what happened to their commands.
     var sessionCounts: SessionCounts { get }
     /// Lists the sessions once every run received so far is applied. `done` is called on the Applier's loop.

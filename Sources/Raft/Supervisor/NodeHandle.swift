@@ -169,6 +169,7 @@ final class NodeHandle: PeerReceiver, Sendable {
             published.hasEnded = true
             published.status.role = .stopped
             published.status.leader = nil
+            published.status.isResting = false
             published.status.endLeadership()
             if published.status.stopReason == nil { published.status.stopReason = reason }
             return published.isWatched

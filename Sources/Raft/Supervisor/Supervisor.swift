@@ -448,9 +448,8 @@ actor Supervisor: Activated {
         for message in handle.mailbox.close() { refuse(message) }
         writer.onLoop { writer in
             writer.close { [self] in
-                // Work that was started on a loop has ended when this block runs there. The state machine must not be
-                // closed while a snapshot of it is being written.
-                loops.builds.post(Block { [self] in applier.close { [self] in closeStores($0) } })
+                // The state machine must not be closed while a snapshot of it is being written.
+                applier.afterBuilds { [self] in applier.close { [self] in closeStores($0) } }
             }
         }
     }

@@ -170,6 +170,8 @@ public struct HeartbeatRequest: Hashable, Sendable {
     public var snapshotFor: Recipient?
     /// Whether the leader looks for a successor that reaches enough zones; see ``HeartbeatReply/reached``.
     public var asksWhoIsReached = false
+    /// Whether the leader will send no more heartbeats for as long as nothing happens.
+    package var rests = false
 
     /// A member that needs a snapshot.
     public struct Recipient: Hashable, Sendable {

@@ -80,6 +80,9 @@ extension PeerLinkObserver {
     public func linkOpened(to peer: Hello) { linkOpened(peer.incarnation) }
 }
 
+/// An observer that opens its link again after every failure. A transport may let it wait until the peer can be reached.
+package protocol PatientLinkObserver: PeerLinkObserver {}
+
 /// The reason why a link has ended, for the log and `NodeStatus`.
 public struct LinkFailure: Error, Hashable, Sendable, CustomStringConvertible {
     public var reason: String

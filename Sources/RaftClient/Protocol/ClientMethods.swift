@@ -55,6 +55,12 @@ package enum ClientMethods {
     package static let reloadCertificates = Method(
         id: 7, name: "raft.admin.v1.Node/ReloadCertificates", purpose: .admin, roles: [.admin])
 
+    package static let inGroup = Method(id: 20, name: "raft.admin.v1.Host/InGroup", purpose: .admin, roles: [.admin])
+    package static let listGroups = Method(
+        id: 21, name: "raft.admin.v1.Host/ListGroups", purpose: .admin, roles: [.admin])
+    package static let changeGroups = Method(
+        id: 22, name: "raft.admin.v1.Host/ChangeGroups", purpose: .admin, roles: [.admin])
+
     /// Only members call this, and they may forward it.
     package static let requestBackupTurn = Method(
         id: 17, name: "raft.admin.v1.Node/RequestBackupTurn", purpose: .admin, roles: [.peer])

@@ -34,7 +34,7 @@ struct SnapshotTrigger: AsyncParsableCommand {
             valueName: "host:port"))
     var endpoint: [String] = []
 
-    @OptionGroup var options: ClientOptions
+    @OptionGroup var options: AdminOptions
 
     func run() async throws {
         let answers = try await options.withClient(.admin) { client, context in
@@ -105,7 +105,7 @@ struct SnapshotPush: AsyncParsableCommand {
     @Argument(help: ArgumentHelp("The member's id. Default: every member but the leader.", valueName: "id"))
     var peer: UInt64?
 
-    @OptionGroup var options: ClientOptions
+    @OptionGroup var options: AdminOptions
 
     func validate() throws {
         if peer == 0 { throw ValidationError("node id 0; ids begin at 1") }

@@ -30,7 +30,7 @@ struct SnapshotSave: AsyncParsableCommand {
 
     @Flag(help: "Replace an existing file, once the new one is complete.") var replace = false
 
-    @OptionGroup var options: ClientOptions
+    @OptionGroup var options: AdminOptions
 
     func validate() throws {
         do throws(Failure) {

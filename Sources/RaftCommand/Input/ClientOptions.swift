@@ -44,7 +44,7 @@ struct ClientOptions: ParsableArguments {
     ///   - awaited: what the notice names; nil for the endpoints.
     func withClient<Result>(
         _ role: Role, writing write: WriteOptions? = nil, usesSessions: Bool = false,
-        forwarding: ForwardOption? = nil, saysWaiting: Bool = true, awaited: String? = nil,
+        forwarding: ForwardOption? = nil, saysWaiting: Bool = true, awaited: String? = nil, inGroup: String? = nil,
         _ body: (KeyValueClient, ClusterContext) async throws -> Result
     ) async throws -> Result {
         let context = try loadContext()
@@ -52,7 +52,7 @@ struct ClientOptions: ParsableArguments {
         let client = try Self.client(
             context, role, timeout: timeout.duration, usesSessions: write?.session ?? usesSessions,
             forwardsWrites: write?.forwarding.forward ?? forwarding?.forward ?? false, tracer: trace?.recorder,
-            connectTimeout: Self.connectTimeout)
+            connectTimeout: Self.connectTimeout, inGroup: inGroup)
         let notice = Task { [timeout] in
             try await Task.sleep(for: .seconds(1))
             guard saysWaiting else { return }
@@ -89,7 +89,7 @@ struct ClientOptions: ParsableArguments {
     static func client(
         _ context: ClusterContext, _ role: Role, timeout: Duration, usesSessions: Bool = false,
         spreadsReads: Bool = false, forwardsWrites: Bool = false, tracer: (any CallTracer)? = nil,
-        connectTimeout: Duration? = nil,
+        connectTimeout: Duration? = nil, inGroup: String? = nil,
         on group: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton
     ) throws(Failure) -> KeyValueClient {
         guard let credentials = role == .admin ? context.admin : context.client else {
@@ -120,6 +120,10 @@ struct ClientOptions: ParsableArguments {
         options.tracer = tracer
         options.reloadsCertificates = true
         if let connectTimeout { options.connectTimeout = connectTimeout }
+        if let inGroup {
+            return KeyValueClient(
+                inGroup: inGroup, endpoints: context.endpoints, tls: tls, group: group, options: options)
+        }
         return KeyValueClient(
             endpoints: context.endpoints, tls: tls, group: group, options: options)
     }

@@ -19,7 +19,7 @@ struct LeaderShow: AsyncParsableCommand {
             \(Failure.exitCodeHelp)
             """)
 
-    @OptionGroup var options: ClientOptions
+    @OptionGroup var options: AdminOptions
 
     func run() async throws {
         let view = try await options.withClient(.admin) { client, context in
@@ -48,7 +48,7 @@ struct LeaderTransfer: AsyncParsableCommand {
         transform: { try NodeArgument(parsing: $0) })
     var node: NodeArgument?
 
-    @OptionGroup var options: ClientOptions
+    @OptionGroup var options: AdminOptions
 
     func run() async throws {
         let view = try await options.withClient(.admin) { client, context in

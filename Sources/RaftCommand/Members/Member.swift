@@ -25,7 +25,7 @@ struct MemberChangeOptions: ParsableArguments {
             valueName: "index@term"), transform: { try EntryArgument(parsing: $0) })
     var ifEntry: EntryArgument?
 
-    @OptionGroup var client: ClientOptions
+    @OptionGroup var client: AdminOptions
 
     /// Makes the change, and prints the resulting members.
     func make(_ request: MembershipRequest, waiting: Bool = false, forced: Bool = false) async throws {

@@ -13,7 +13,7 @@ struct MemberList: AsyncParsableCommand {
             \(Failure.exitCodeHelp)
             """)
 
-    @OptionGroup var options: ClientOptions
+    @OptionGroup var options: AdminOptions
 
     func run() async throws {
         let (members, warnings) = try await options.withClient(.admin) { client, context in

@@ -1,4 +1,5 @@
 internal import ArgumentParser
+internal import Raft
 internal import RaftClient
 internal import RaftTransport
 
@@ -11,7 +12,9 @@ struct Status: AsyncParsableCommand {
             \(Failure.exitCodeHelp)
             """)
 
-    @OptionGroup var options: ClientOptions
+    private typealias Answer = (endpoint: String, result: Result<MemberStatus, RaftClientError>)
+
+    @OptionGroup var options: AdminOptions
 
     func run() async throws {
         let (status, warnings) = try await options.withClient(.admin) { client, context in
@@ -25,7 +28,8 @@ struct Status: AsyncParsableCommand {
         }
         switch options.output {
         case .table:
-            try Console.out("cluster \(status.cluster), term \(status.term)\n")
+            try Console.out(
+                "cluster \(status.cluster)\(options.group.map { ", group \($0)" } ?? ""), term \(status.term)\n")
             try Console.out(status.table.text(color: Console.usesColor))
             for note in status.notes { try Console.out("\(note)\n") }
         case .json: try Console.out(status.json.text + "\n")
@@ -44,10 +48,25 @@ struct Status: AsyncParsableCommand {
         if !answers.contains(where: { (try? $0.result.get()) != nil }) {
             var errors: [RaftClientError] = []
             for answer in answers { if case .failure(let error) = answer.result { errors.append(error) } }
+            if errors.allSatisfy(isWithoutReplica), let first = errors.first {
+                throw Failure(.absent, "\(first.message), nor has any other; `raft group list` shows the groups")
+            }
+            if let first = errors.first, errors.allSatisfy({ $0.code == .refused }) { throw first }
             let isRefused = errors.allSatisfy { $0.code == .notAuthorized }
             throw RaftClientError(
                 isRefused ? .notAuthorized : .unavailable, errors.map(\.message).joined(separator: "; "))
         }
+        // Certificates that rules accept name no cluster.
+        for (endpoint, result) in answers {
+            guard let name = try? result.get().cluster.prefix(while: { $0 != "/" }), name != context.cluster else {
+                continue
+            }
+            throw Failure(
+                .usage,
+                "\(endpoint) is of cluster \"\(name)\", but the context file names \"\(context.cluster)\"; correct the file"
+            )
+        }
+        answers = withoutBystanders(answers)
         let status = ClusterStatus(cluster: context.cluster, answers: answers)
         guard status.leading == nil, answers.contains(where: { (try? $0.result.get())?.leader != nil }) else {
             return status
@@ -57,6 +76,19 @@ struct Status: AsyncParsableCommand {
         return ClusterStatus(
             cluster: context.cluster, answers: answers.map { old in again.first { $0.endpoint == old.endpoint } ?? old }
         )
+    }
+
+    /// For one group of many, leaves out the hosts that are not its members.
+    private static func withoutBystanders(_ answers: [Answer]) -> [Answer] {
+        let current = answers.compactMap { try? $0.result.get() }.max { ($0.commit, $0.last) < ($1.commit, $1.last) }
+        guard let current, current.cluster.contains("/"), !current.members.isEmpty else { return answers }
+        return answers.filter { endpoint, result in
+            current.members.contains { $0.address == endpoint || $0.id == (try? result.get().id) }
+        }
+    }
+
+    private static func isWithoutReplica(_ error: RaftClientError) -> Bool {
+        error.message.contains(InGroupRequest.absence)
     }
 
     /// Asks the endpoints concurrently. The answers are in their order.

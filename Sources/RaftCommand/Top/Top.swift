@@ -29,7 +29,7 @@ struct Top: AsyncParsableCommand {
     @Option(help: "The order of the nodes: node, zone, writes, reads, lag, disk or certificate.")
     var sort = TopOrder.node
 
-    @OptionGroup var options: ClientOptions
+    @OptionGroup var options: AdminOptions
 
     func validate() throws {
         if options.output == .json, !once { throw ValidationError("-o json prints one picture; add --once") }

@@ -8,7 +8,7 @@ internal import RaftTransport
 ///
 /// It shares only the thread for TLS handshakes with the listener of members and clients.
 final class MetricsServer: Sendable {
-    let metrics = ServerMetrics()
+    let metrics: ServerMetrics
     private let server: RPCServer
     var port: Int { server.port }
 
@@ -26,7 +26,8 @@ final class MetricsServer: Sendable {
         return limits
     }()
 
-    init(listen endpoint: String, tls: TLSContext, group: any EventLoopGroup) throws(RaftError) {
+    init(listen endpoint: String, tls: TLSContext, group: any EventLoopGroup, ofNode: Bool) throws(RaftError) {
+        metrics = ServerMetrics(ofNode: ofNode)
         server = try RPCServer(
             listen: endpoint, tls: tls, group: group, limits: Self.limits, metrics: metrics.backend,
             label: "raft.metrics")
@@ -34,14 +35,15 @@ final class MetricsServer: Sendable {
 
     /// Starts to answer requests.
     func open(
-        _ node: RaftNode<some StateMachine>, _ main: RPCServer, _ tls: TLSContext, _ directory: DataDirectory,
+        _ status: @escaping @Sendable () -> NodeStatus?, _ main: RPCServer, _ tls: TLSContext,
+        _ directory: DataDirectory,
         _ backups: BackupMaker?, _ gauges: @escaping NodeHost.Gauges
     ) {
         server.servePage(Self.path, to: Self.roles) { [metrics, weak main] in
             if let main { metrics.noteMemory(main.memoryUse) }
             metrics.note(gauges())
             return metrics.page(
-                node.status, tls.status, connectionCount: main?.connectionCount ?? 0,
+                status(), tls.status, connectionCount: main?.connectionCount ?? 0,
                 logBytes: try? directory.logBytes(), disk: DiskSpace(of: directory.path), backups: backups?.status,
                 now: TLSContext.now)
         }

@@ -7,7 +7,8 @@ internal import RaftTransport
 /// All metrics of a server: those of the node, its disk and its certificates, and those that its listeners record.
 final class ServerMetrics: Sendable {
     let backend = PrometheusMetrics()
-    private let node: NodeMetrics
+    /// Nil for a host of many groups.
+    private let node: NodeMetrics?
     private let syncs: CoreMetrics.Timer
     private let logBytes, diskBytes, freeDiskBytes, connections, reloads, failedReloads, dropped: Meter
     private let backupInterval, backupAge, backupCount, backupFails: Meter
@@ -20,12 +21,12 @@ final class ServerMetrics: Sendable {
     private static let kinds = ["node", "authority", "revocation-list"]
 
     /// - Parameter now: the wall clock, in seconds since 1970-01-01 UTC.
-    init(now: Int64 = TLSContext.now) {
+    init(ofNode: Bool = true, now: Int64 = TLSContext.now) {
         let backend = backend
         func meter(_ name: String, _ dimensions: [(String, String)] = []) -> Meter {
             Meter(label: "raft_" + name, dimensions: dimensions, factory: backend)
         }
-        node = NodeMetrics(factory: backend)
+        node = ofNode ? NodeMetrics(factory: backend) : nil
         syncs = Timer(label: "raft_log_sync_seconds", factory: backend)
         start = now
         meter("start_time_seconds").set(Double(now))
@@ -77,10 +78,10 @@ final class ServerMetrics: Sendable {
     ///   - backups: nil if this node makes no regular backups.
     ///   - now: the wall clock, in seconds since 1970-01-01 UTC.
     func page(
-        _ status: NodeStatus, _ tls: TLSStatus, connectionCount: Int, logBytes: Int?, disk: DiskSpace? = nil,
+        _ status: NodeStatus?, _ tls: TLSStatus, connectionCount: Int, logBytes: Int?, disk: DiskSpace? = nil,
         backups: MemberStatus.Backups? = nil, now: Int64
     ) -> String {
-        node.report(status)
+        if let status { node?.report(status) }
         self.logBytes.set(logBytes.map(Double.init) ?? .nan)
         diskBytes.set(disk.map { Double($0.byteCount) } ?? .nan)
         freeDiskBytes.set(disk.map { Double($0.freeByteCount) } ?? .nan)

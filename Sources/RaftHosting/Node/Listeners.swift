@@ -15,7 +15,8 @@ struct Listeners: Sendable {
         var health: HealthServer?
         do throws(RaftError) {
             if let endpoint = settings.metrics {
-                metrics = try MetricsServer(listen: endpoint, tls: settings.tls, group: loops.handshakes)
+                metrics = try MetricsServer(
+                    listen: endpoint, tls: settings.tls, group: loops.handshakes, ofNode: !settings.hasGroups)
             }
             if let path = settings.health { health = try await HealthServer.start(at: path, on: loops.node) }
             server = try RPCServer(

@@ -93,7 +93,7 @@ package final class NodeHost: Sendable {
         )
     }
 
-    private static func fitToOpenFiles(_ wanted: TransportLimits, _ logger: Logger) -> TransportLimits {
+    static func fitToOpenFiles(_ wanted: TransportLimits, _ logger: Logger) -> TransportLimits {
         guard let openFiles = POSIXFileSystem.raiseOpenFileLimit() else { return wanted }
         let limits = ConnectionBudget.fit(wanted, into: openFiles)
         if limits.maximumConnections < wanted.maximumConnections {
@@ -142,17 +142,18 @@ package final class NodeHost: Sendable {
             RegularBackups($0, directory, node, snapshots, transport, turns, loop: loop, logger: logger)
         }
         running.withLock { $0.backups = backups }
-        AdminService(
+        let admin = AdminService(
             node: node, snapshots: reads, audit: audit, tls: tls, certificates: certificates,
             activity: { [weak server, activity, directory] in server.map { activity.report($0, directory) } },
             backups: backups?.maker, backupTurns: turns, isWitness: isWitness,
             holdsVersion: !configuration.raisesClusterVersion, now: { [loop] in loop.now }
-        ).offer(on: server, besides: own)
+        )
+        server.serve(.admin, admin.table(besides: own))
         // At once, because whoever has just started the node wants to know whether the folder is wrong.
         if let maker = backups?.maker { every(maker.interval, atOnce: true) { maker.check() } }
         every(AuditLog.tick) { [audit] in audit.check() }
         certificates.start { [weak node] in node?.announceCertificates($0, isUsed: $1) }
-        listeners.metrics?.open(node, server, tls, directory, backups?.maker, gauges)
+        listeners.metrics?.open({ node.status }, server, tls, directory, backups?.maker, gauges)
         listeners.health?.open(Readiness(node, isWitness: isWitness).check)
     }
 

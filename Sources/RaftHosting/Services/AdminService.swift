@@ -17,9 +17,11 @@ struct AdminService<Machine: StateMachine>: Sendable {
     let isWitness: Bool
     let holdsVersion: Bool
     let now: @Sendable () -> Instant
+    /// What the audit log says before an action.
+    var scope = ""
 
     /// - Parameter own: the methods of the state machine's service.
-    func offer(on server: RPCServer, besides own: ServiceTable) {
+    func table(besides own: ServiceTable = ServiceTable()) -> ServiceTable {
         var table = own
         table.register(ClientMethods.status) { call in
             do throws(RPCStatus) {
@@ -45,7 +47,7 @@ struct AdminService<Machine: StateMachine>: Sendable {
                     request, blocking: change.waiting, forced: change.forced, ifUnchangedSince: change.seen,
                     timeout: call.timeout
                 ) { result in
-                    let action = request.action + (change.forced ? ", by force" : "")
+                    let action = scope + request.action + (change.forced ? ", by force" : "")
                     audit.record(.members, by: call.principal, action, failure: result.failure)
                     switch result {
                     case .success: call.respond(ChangeMembershipResponse(hasRecordedPlace: recordsPlace).encoded())
@@ -81,7 +83,9 @@ struct AdminService<Machine: StateMachine>: Sendable {
                             .snapshotFailed,
                             "node \(node.status.id) is a witness and holds no data; save from another member"))
                 }
-                if request.offset == 0 { audit.record(.backup, by: call.principal, "read snapshot \(request.id)") }
+                if request.offset == 0 {
+                    audit.record(.backup, by: call.principal, scope + "read snapshot \(request.id)")
+                }
                 snapshots.read(request.id, at: request.offset) { result in
                     switch result {
                     case .success(let piece): call.respond(piece.encoded())
@@ -96,23 +100,7 @@ struct AdminService<Machine: StateMachine>: Sendable {
                 call.fail(error)
             }
         }
-        table.register(ClientMethods.reloadCertificates) { call in
-            do throws(RPCStatus) {
-                _ = try ReloadCertificatesRequest(decoding: call.request)
-                certificates.reload("requested by \(call.principal)") { [tls] result in
-                    switch result {
-                    case .success(let dropped):
-                        let response = ReloadCertificatesResponse(
-                            certificates: .init(tls.status), droppedCount: UInt64(dropped.count))
-                        call.respond(response.encoded())
-                    case .failure(let error):
-                        call.fail(RPCStatus(refusing: "kept the certificates in use: \(error.message)"))
-                    }
-                }
-            } catch {
-                call.fail(error)
-            }
-        }
+        table.registerReload(of: certificates, tls)
         table.register(ClientMethods.listSessions) { call in
             do throws(RPCStatus) {
                 _ = try ListSessionsRequest(decoding: call.request)
@@ -152,7 +140,29 @@ struct AdminService<Machine: StateMachine>: Sendable {
             }
         }
         table.onRefusal = audit.recordRefusal(of:_:)
-        server.serve(.admin, table)
+        return table
+    }
+}
+
+extension ServiceTable {
+    mutating func registerReload(of certificates: CertificateWatcher, _ tls: TLSContext) {
+        register(ClientMethods.reloadCertificates) { call in
+            do throws(RPCStatus) {
+                _ = try ReloadCertificatesRequest(decoding: call.request)
+                certificates.reload("requested by \(call.principal)") { [tls] result in
+                    switch result {
+                    case .success(let dropped):
+                        let response = ReloadCertificatesResponse(
+                            certificates: .init(tls.status), droppedCount: UInt64(dropped.count))
+                        call.respond(response.encoded())
+                    case .failure(let error):
+                        call.fail(RPCStatus(refusing: "kept the certificates in use: \(error.message)"))
+                    }
+                }
+            } catch {
+                call.fail(error)
+            }
+        }
     }
 }
 

@@ -34,6 +34,7 @@ public protocol FileSystem: Sendable {
     func open(_ path: String, _ mode: OpenMode) throws(RaftError) -> any FileHandle
     /// Renames a file, and atomically replaces `newPath` if it exists. Both paths are in the same directory.
     func rename(_ path: String, to newPath: String) throws(RaftError)
+    /// Removes a file, or an empty directory.
     func remove(_ path: String) throws(RaftError)
     /// Returns the names in a directory, sorted, without `.` and `..`.
     func list(_ directory: String) throws(RaftError) -> [String]

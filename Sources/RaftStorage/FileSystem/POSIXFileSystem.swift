@@ -56,7 +56,7 @@ public struct POSIXFileSystem: FileSystem {
     /// Calls `unlink`. The removal is durable once the directory is synced. The space of a large file is freed in
     /// steps, so that syncs at the same time need not wait; this makes the call slightly slower.
     public func remove(_ path: String) throws(RaftError) {
-        guard raft_remove(path) == 0 else { throw failed("remove", path) }
+        guard raft_remove(path) == 0 || (errno == EISDIR && rmdir(path) == 0) else { throw failed("remove", path) }
     }
 
     public func list(_ directory: String) throws(RaftError) -> [String] {

@@ -25,6 +25,10 @@ struct Extent: Sendable {
 /// A coarse index of where entries are. Finding an entry takes a binary search here and a scan of one extent's bytes.
 struct ExtentIndex: Sendable {
     private var extents: [Extent] = []
+    /// Replaces ``Extent/targetBytes`` for a log whose entries are read one by one.
+    let extentBytes: Int
+
+    init(extentBytes: Int = Extent.targetBytes) { self.extentBytes = extentBytes }
 
     var first: LogIndex? { extents.first?.first }
     var last: LogIndex? { extents.last?.last }
@@ -52,6 +56,9 @@ struct ExtentIndex: Sendable {
         return low < extents.count ? extents[low].segment.number : nil
     }
 
+    /// Returns the last entry in segments before `number`; nil when they have none.
+    func last(before number: UInt64) -> LogIndex? { extents.prefix { $0.segment.number < number }.last?.last }
+
     /// Removes all extents in segments before `number`.
     mutating func drop(before number: UInt64) {
         extents.removeFirst(extents.firstIndex { $0.segment.number >= number } ?? extents.count)
@@ -76,7 +83,7 @@ struct ExtentIndex: Sendable {
             return
         }
         if let open = extents.last, case .frames = open.content, !open.isClipped, open.segment === segment,
-            open.bytes.upperBound == frame.lowerBound, open.bytes.count < Extent.targetBytes
+            open.bytes.upperBound == frame.lowerBound, open.bytes.count < extentBytes
         {
             extents[extents.count - 1].bytes = open.bytes.lowerBound..<frame.upperBound
             extents[extents.count - 1].last = only.last
@@ -129,8 +136,8 @@ struct Piece {
 
 extension [Piece] {
     /// Adds the entries at `bytes`, to the last run if it has room.
-    mutating func add(_ first: LogIndex, through last: LogIndex, at bytes: Range<Int>) {
-        if let open = self.last, open.bytes.count + bytes.count <= Extent.targetBytes {
+    mutating func add(_ first: LogIndex, through last: LogIndex, at bytes: Range<Int>, extentBytes: Int) {
+        if let open = self.last, open.bytes.count + bytes.count <= extentBytes {
             self[count - 1].last = last
             self[count - 1].bytes = open.bytes.lowerBound..<bytes.upperBound
         } else {

@@ -6,6 +6,7 @@ internal import Raft
 struct LogFrameWriter {
     private let incarnation: Incarnation
     private let preparer: SegmentPreparer
+    var extentBytes = Extent.targetBytes
     private var segment: Segment
     /// The offset of the next frame in `segment`.
     private var offset: Int
@@ -99,10 +100,11 @@ struct LogFrameWriter {
         if keep == nil { keep = shape.last }
         var rest: EntryBatch? = batch
         while let part = rest {
-            let run = part.prefix(maximumBytes: Extent.targetBytes)
+            let run = part.prefix(maximumBytes: extentBytes)
             let start = frame.payloadLength
             frame.append(run.bytes)
-            pieces.add(run.firstIndex, through: run.lastIndex, at: start..<frame.payloadLength)
+            pieces.add(
+                run.firstIndex, through: run.lastIndex, at: start..<frame.payloadLength, extentBytes: extentBytes)
             rest = run.count == part.count ? nil : part.suffix(from: run.lastIndex.next)
         }
         shape.append(batch.first, through: batch.last, in: batch)

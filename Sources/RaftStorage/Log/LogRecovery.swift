@@ -17,7 +17,7 @@ struct LogRecovery {
     /// Every segment, in order.
     private(set) var segments: [Segment] = []
     private(set) var shape = LogShape()
-    private(set) var index = ExtentIndex()
+    var index = ExtentIndex()
     private(set) var configurations: [(id: LogID, payload: [UInt8])] = []
     /// The sequence number and the chain checksum of the last frame; 0 when there is none.
     private(set) var sequence: UInt64 = 0
@@ -178,7 +178,7 @@ struct LogRecovery {
                     configurations.append((record.id, Array(bytes.slice(record.payload))))
                 }
                 shape.append(record.id, through: record.id)
-                pieces.add(record.id.index, through: record.id.index, at: record.range)
+                pieces.add(record.id.index, through: record.id.index, at: record.range, extentBytes: index.extentBytes)
             }
             return walk.isAtEnd
         }

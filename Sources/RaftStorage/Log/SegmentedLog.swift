@@ -28,6 +28,8 @@ public final class SegmentedLog: LogStore, @unchecked Sendable {
     private var failure: RaftError?
     /// The operations that were accepted but not performed, because the disk was full.
     private var unfinished: [LogOperation] = []
+    /// How much is read to find one entry. Set before the log is opened.
+    var extentBytes = Extent.targetBytes
 
     /// - Parameters:
     ///   - directory: stays locked for as long as the log is open, even if the directory object is closed earlier.
@@ -74,6 +76,7 @@ public final class SegmentedLog: LogStore, @unchecked Sendable {
         let fileSystem = directory.fileSystem
         var recovery = LogRecovery(
             directory: directory.logPath, fileSystem: fileSystem, incarnation: incarnation)
+        recovery.index = ExtentIndex(extentBytes: extentBytes)
         try recovery.run()
         // Opening the vote file may repair it, so this comes after every check that can refuse the log.
         let vote = try VoteFile.open(directory.votePath, incarnation: incarnation, fileSystem: fileSystem)
@@ -90,6 +93,7 @@ public final class SegmentedLog: LogStore, @unchecked Sendable {
         var writer = LogFrameWriter(
             segment: tail, offset: recovery.torn?.offset ?? recovery.tailEnd, sequence: recovery.sequence,
             chain: recovery.chain, shape: recovery.shape, incarnation: incarnation, preparer: preparer)
+        writer.extentBytes = extentBytes
         // The last frame, and the name of a segment created in advance, may exist only in the kernel's cache: an
         // earlier process may have died before it synced them, or its sync may have failed. Make them durable before
         // anything is acknowledged that depends on them.
@@ -165,6 +169,19 @@ public final class SegmentedLog: LogStore, @unchecked Sendable {
     }
 
     public var shortage: RaftError? { writer?.shortage }
+
+    /// The number of the segment that holds the last frame.
+    var newestSegment: UInt64 { writer?.lastFrameSegment ?? 0 }
+
+    /// The size of the segments before that one, all of which a purge could remove.
+    var filledBytes: Int {
+        (lowest..<max(newestSegment, lowest)).reduce(0) { $0 + Format.segmentBytes(of: $1, atMost: segmentBytes) }
+    }
+
+    /// The entry through which a purge removes the oldest segment.
+    var endOfOldestSegment: LogIndex {
+        extents.withLock { $0.last(before: lowest + 1) ?? $0.first?.previous ?? 0 }
+    }
 
     /// The progress of a write.
     private struct WriteProgress {

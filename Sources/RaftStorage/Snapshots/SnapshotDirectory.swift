@@ -9,6 +9,8 @@ public final class SnapshotDirectory: SnapshotStore {
     private let path: String
     /// Newest first.
     private let manifests = Locked<[SnapshotManifest]>([])
+    /// Whether the folder is known to be durable; nil if ``open()`` makes it.
+    private let isMade: Locked<Bool>?
 
     private var fileSystem: any FileSystem { directory.fileSystem }
 
@@ -16,6 +18,14 @@ public final class SnapshotDirectory: SnapshotStore {
     public init(directory: DataDirectory) {
         self.directory = directory
         path = directory.path + "/snapshots"
+        isMade = nil
+    }
+
+    /// For one of many groups. Its folder is made with its first snapshot, in a parent that is durable.
+    init(directory: DataDirectory, folder: String) {
+        self.directory = directory
+        path = folder
+        isMade = Locked(false)
     }
 
     private static func temporaryName(_ origin: SnapshotOrigin) -> String {
@@ -25,8 +35,9 @@ public final class SnapshotDirectory: SnapshotStore {
     public func open() throws -> RecoveredSnapshots {
         let lock = try directory.locked()
         defer { lock.release() }
-        try fileSystem.makeDirectories(path)
         var found = RecoveredSnapshots(manifests: [], damaged: [])
+        if isMade != nil, try fileSystem.kind(of: path) == nil { return found }
+        try fileSystem.makeDirectories(path)
         for name in try fileSystem.list(path) {
             if [SnapshotOrigin.own, .leader].contains(where: { Self.temporaryName($0) == name }) {
                 try fileSystem.remove(path + "/" + name)
@@ -48,6 +59,12 @@ public final class SnapshotDirectory: SnapshotStore {
     }
 
     public func begin(_ origin: SnapshotOrigin) throws -> any SnapshotWriter {
+        try isMade?.withLock { isMade in
+            guard !isMade else { return }
+            if try fileSystem.kind(of: path) == nil { try fileSystem.makeDirectory(path) }
+            try fileSystem.syncDirectory(parentDirectory(of: path))
+            isMade = true
+        }
         do { return try makeWriter(origin) } catch {
             // Somebody may have removed the folder to make room.
             guard try fileSystem.kind(of: path) == nil else { throw error }

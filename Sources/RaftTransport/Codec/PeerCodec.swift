@@ -98,6 +98,7 @@ enum PeerCodec {
             body.fresh_mark = heartbeat.freshMark
             body.fresh_index = heartbeat.freshIndex.rawValue
             body.asks_who_is_reached = heartbeat.asksWhoIsReached ? 1 : 0
+            body.rests = heartbeat.rests ? 1 : 0
             body.snapshot_for = heartbeat.snapshotFor?.node.rawValue ?? 0
             body.snapshot_stream = heartbeat.snapshotFor?.stream.rawValue ?? 0
             body.snapshot_least = heartbeat.snapshotFor?.least.rawValue ?? 0
@@ -231,6 +232,7 @@ enum PeerCodec {
                     round: body.round, commit: LogIndex(body.commit), leaderCommit: LogIndex(body.leader_commit),
                     freshMark: body.fresh_mark, freshIndex: LogIndex(body.fresh_index))
                 heartbeat.asksWhoIsReached = body.asks_who_is_reached != 0
+                heartbeat.rests = body.rests != 0
                 if body.snapshot_for != 0 {
                     heartbeat.snapshotFor = .init(
                         node: NodeID(body.snapshot_for), stream: StreamID(rawValue: body.snapshot_stream),

@@ -145,7 +145,7 @@ final class TrustStore: @unchecked Sendable {
             case X509_V_ERR_CRL_HAS_EXPIRED:
                 "its authority's revocation list is past its next update; renew it with `raft cert revoke`"
             case X509_V_ERR_INVALID_PURPOSE:
-                "a node's certificate needs the extended key usages clientAuth and serverAuth, any other needs clientAuth"
+                "a node's certificate needs the extended key usages clientAuth and serverAuth, any other needs clientAuth; a key usage must include digitalSignature"
             case X509_V_ERR_EE_KEY_TOO_SMALL, X509_V_ERR_CA_KEY_TOO_SMALL, X509_V_ERR_CA_MD_TOO_WEAK:
                 "the key must have at least 2048 bits (RSA) or 224 bits (elliptic curve), and the signature must use SHA-256 or better"
             default: nil

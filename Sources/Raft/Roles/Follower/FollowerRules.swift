@@ -73,6 +73,9 @@ struct FollowerRules: RoleRules {
         case .found(let suspicion):
             if suspicion.confirm(&state, &effects) { state.shortenElectionTimeout() }
             return .stay
+        case .campaign:
+            if state.currentTerm == 0 { state.electionTimer.set(state.now) }
+            return .stay
         case .initialize(_, let call):
             Housekeeping.refuseInitialize(call, state, &effects)
             return .stay
@@ -158,6 +161,11 @@ struct FollowerRules: RoleRules {
     mutating func endStep(_ state: inout NodeState, _ effects: inout Effects) {
         reads.endStep(&state, &effects)
         earlyPreVotes.endStep(&state, &effects)
+        if state.isResting {
+            state.electionTimer.stop()
+        } else if state.electionTimer.deadline == nil, stopAt == nil {
+            state.resetElectionTimer()
+        }
     }
 
     mutating func end(_ state: inout NodeState, _ effects: inout Effects) {

@@ -97,6 +97,8 @@ extension LeaderRules {
 
     /// Reports the peers only if `withPeers` is true, because that costs more.
     func report(into status: inout NodeStatus, withPeers: Bool, _ state: borrowing NodeState) {
+        // Its peers have been silent on purpose.
+        if state.isResting, status.failureTolerance != nil { return }
         let withPeers = withPeers || status.copies.map { overstates($0, state) } == true
         guard withPeers || state.membership.current?.leaseWindow != nil else { return }
         status.leaseExpiry = leaseExpiry(state)

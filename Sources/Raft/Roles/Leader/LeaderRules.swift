@@ -18,6 +18,8 @@ struct LeaderRules: RoleRules {
     var pushes: [SnapshotPush] = []
     var states = StateComparison()
     var survey = ReachSurvey()
+    /// Nil if this leader never rests.
+    var rest: Rest?
     /// Callers that wait until everything through an index is on disk in so many zones.
     var copies: [(through: LogIndex, zones: Int, call: PendingCompletion)] = []
     private var gathered: [Proposal] = []
@@ -25,7 +27,7 @@ struct LeaderRules: RoleRules {
     /// The index of the blank entry that begins this term. Until it is committed, this leader cannot know which older
     /// entries are committed (Raft §8).
     private(set) var openingIndex: LogIndex = 0
-    private(set) var nextHeartbeat: Instant = .zero
+    var nextHeartbeat: Instant = .zero
     /// When to send entries that wait for others; see ``Progress/pause(beforeSending:now:)``.
     var nextAppend: Instant?
     /// When to tell some peer what is committed; see ``tellCommitted(_:_:)``.
@@ -39,6 +41,7 @@ struct LeaderRules: RoleRules {
 
     mutating func begin(_ state: inout NodeState, _ effects: inout Effects) -> Transition {
         state.leader = state.me
+        if state.settings.share?.rests == true { rest = Rest() }
         state.electionTimer.stop()
         state.stopRelayingSnapshot(&effects)
         let peers = state.membership.current?.members.map(\.id).filter { $0 != state.me } ?? []
@@ -85,6 +88,7 @@ struct LeaderRules: RoleRules {
         if !copies.isEmpty { effects.add(.fail(copies.map(\.call), state.notLeader())) }
         copies = []
         state.traces.stopLeading()
+        state.restTerm = nil
         if state.leader == state.me { state.leader = nil }
     }
 
@@ -92,6 +96,7 @@ struct LeaderRules: RoleRules {
 
     mutating func handle(_ message: Message, _ state: inout NodeState, _ effects: inout Effects) -> Transition {
         notePause(state)
+        if rest != nil, endsRest(message) { wake(&state) }
         switch message {
         case .propose(let proposal):
             propose(proposal, state, &effects)
@@ -148,7 +153,7 @@ struct LeaderRules: RoleRules {
             // A member refuses this leader only after it has stopped following it, so the successor's election has
             // begun.
             return .handOver(state.passiveRole)
-        case .removed, .connectionBroke, .found, .unreachable:
+        case .removed, .connectionBroke, .found, .unreachable, .campaign:
             break  // A leader relies on its quorum and on its replication streams instead.
         case .foundElsewhere(let peer, let address):
             membershipWork.found[peer] = address
@@ -193,9 +198,13 @@ struct LeaderRules: RoleRules {
         tellCommitted(state, &effects)
         finishTransfer(state, &effects)
         handLeadershipOn(state, &effects)
+        if rest != nil { restIfAgreed(&state) }
     }
 
+    var uncommittedBytes: Int { proposals.byteCount }
+
     func deadline(_ state: borrowing NodeState) -> Instant? {
+        if state.isResting { return nil }
         let next = earliest(
             earliest(nextHeartbeat, earliest(nextAppend, nextNotice)), mayConfirmReads ? reads.nextRoundAt : nil)
         return earliest(next, earliest(transfer?.deadline, membershipWork.stepDownDeadline))
@@ -232,13 +241,17 @@ struct LeaderRules: RoleRules {
                 .outOfSpace,
                 "node \(state.me) leads but accepts no commands until its log has room again: \(shortage.message)")
             effects.add(.fail([proposal.call], error))
-        } else if proposals.byteCount + gatheredBytes + bytes > state.settings.maximumUncommittedBytes,
+        } else if case let limit = min(state.settings.maximumUncommittedBytes, state.allowedUncommittedBytes),
+            proposals.byteCount + gatheredBytes + bytes > limit,
             proposals.byteCount + gatheredBytes > 0
         {
             state.settings.reached(.overloaded)
+            let setting =
+                limit < state.settings.maximumUncommittedBytes
+                ? "this group's part of the host's maximumMemoryBytes" : "maximumUncommittedBytes"
             let error = RaftError(
                 .overloaded,
-                "\(proposals.byteCount + gatheredBytes) bytes wait to be committed; the limit is \(state.settings.maximumUncommittedBytes) (maximumUncommittedBytes). Try again soon"
+                "\(proposals.byteCount + gatheredBytes) bytes wait to be committed; the limit is \(limit) (\(setting)). Try again soon"
             )
             effects.add(.fail([proposal.call], error))
         } else {
@@ -317,6 +330,7 @@ struct LeaderRules: RoleRules {
             effects.add(.sweepSessions)
         }
         beginHeartbeatRound(state)
+        if rest != nil { countIdleRound(state) }
         for at in progress.indices {
             let peer = progress[at]
             progress[at].checkRelayedSnapshot(timing, now: state.now)
@@ -366,7 +380,7 @@ struct LeaderRules: RoleRules {
     }
 
     /// Whether this node and the peers that meet a condition are a quorum.
-    private func isQuorum(_ state: borrowing NodeState, where counts: (Progress) -> Bool) -> Bool {
+    func isQuorum(_ state: borrowing NodeState, where counts: (Progress) -> Bool) -> Bool {
         guard let configuration = state.membership.current else { return false }
         let me = state.me
         return VoterQuorum(configuration).isReached { id in

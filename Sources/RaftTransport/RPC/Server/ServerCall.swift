@@ -114,7 +114,3 @@ public final class ServerCall: Sendable {
         outbox.post(.answer(self, answer))
     }
 }
-
-extension Result {
-    fileprivate var failure: Failure? { if case .failure(let error) = self { error } else { nil } }
-}

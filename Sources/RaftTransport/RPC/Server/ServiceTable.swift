@@ -90,6 +90,14 @@ public struct ServiceTable: Sendable {
         return table
     }
 
+    /// Serves a call as one of a unary method of this table, with another request.
+    package func serve(_ call: ServerCall, as id: UInt32, _ request: [UInt8]) {
+        guard let entry = UInt16(exactly: id).flatMap({ entries[$0] }), case .unary(let handler) = entry.service,
+            entry.method.admits(call.principal.role)
+        else { return call.fail(RPCStatus(.unimplemented, "a group has no method \(id) for \(call.principal)")) }
+        handler(ServerCall(entry.method, principal: call.principal, request: request, forwardedBy: call))
+    }
+
     /// All methods, ordered by id: for tests that check who may call what.
     public var methods: [Method] { entries.values.map(\.method).sorted { $0.id < $1.id } }
 

@@ -19,7 +19,7 @@ extension LeaderRules {
                 progress[at].notice.tellAt = nil
                 continue
             }
-            let due = progress[at].notice.tellAt ?? state.now + Self.noticeDelay
+            let due = progress[at].notice.tellAt ?? state.now + (state.settings.share?.noticeDelay ?? Self.noticeDelay)
             if due <= state.now {
                 progress[at].notice.tellAt = nil
                 sendHeartbeat(at, state, &effects)

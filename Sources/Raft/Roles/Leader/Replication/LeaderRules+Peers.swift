@@ -178,6 +178,7 @@ extension LeaderRules {
             commit: min(progress[at].matchIndex, state.commitIndex), leaderCommit: state.commitIndex,
             freshMark: progress[at].marks.fresh.mark, freshIndex: progress[at].marks.fresh.index)
         heartbeat.asksWhoIsReached = survey.isOpen
+        heartbeat.rests = rest?.firstRound != nil
         heartbeat.snapshotFor = snapshotRecipient(of: progress[at].peer)
         progress[at].notice.told(committedThrough: heartbeat.commit)
         effects.add(.heartbeat(progress[at].peer, stream, heartbeat))

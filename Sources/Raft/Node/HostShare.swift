@@ -1,0 +1,61 @@
+/// The memory that all nodes of one host may fill with entries.
+package final class MemoryBudget: @unchecked Sendable {
+    // @unchecked: the nodes of a host share one loop, and only that uses it.
+
+    /// Each node may take half of what the others leave free, so there is room for one more however many are busy.
+    fileprivate struct Account {
+        let limit: Int
+        var used = 0
+
+        /// Returns the most that the node may hold from now on.
+        mutating func change(_ held: inout Int, to bytes: Int) -> Int {
+            used += bytes - held
+            held = bytes
+            return max(limit - used + held, 0) / 2
+        }
+    }
+
+    fileprivate var tails: Account
+    fileprivate var uncommitted: Account
+
+    package init(byteCount: Int) {
+        tails = Account(limit: byteCount / 4)
+        uncommitted = Account(limit: byteCount - byteCount / 4)
+    }
+
+    package var usedByteCount: Int { tails.used + uncommitted.used }
+}
+
+/// What differs for a node that is one of many groups on a host.
+package final class HostShare: @unchecked Sendable {
+    // @unchecked: only the node's loop uses what changes.
+
+    /// Whether an idle leader ends its heartbeats. The transport must then report each silent host, and the end of each link
+    /// on which a leader has said so, with ``PeerReceiver/connectionBroke(from:)``.
+    let rests: Bool
+    /// Replaces ``LeaderRules/noticeDelay``. Each of many groups is written to rarely, and would send a heartbeat per write.
+    let noticeDelay: Duration
+    private let budget: MemoryBudget
+    private var tailBytes = 0
+    private var uncommittedBytes = 0
+
+    package init(_ budget: MemoryBudget, rests: Bool, noticeDelay: Duration) {
+        self.budget = budget
+        self.rests = rests
+        self.noticeDelay = noticeDelay
+    }
+
+    /// Counts what a node holds after a step, and tells it what it may hold.
+    func settle(_ state: inout NodeState, uncommitted: Int) {
+        state.allowedUncommittedBytes = budget.uncommitted.change(&uncommittedBytes, to: uncommitted)
+        let allowed = budget.tails.change(&tailBytes, to: state.log.footprint)
+        state.shrinkTail(to: state.isResting ? 0 : allowed)
+        _ = budget.tails.change(&tailBytes, to: state.log.footprint)
+    }
+
+    /// Gives everything back, once the node has ended.
+    package func release() {
+        _ = budget.tails.change(&tailBytes, to: 0)
+        _ = budget.uncommitted.change(&uncommittedBytes, to: 0)
+    }
+}

@@ -1,0 +1,130 @@
+internal import ArgumentParser
+internal import Raft
+internal import RaftClient
+internal import RaftTransport
+
+struct Group: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        abstract: "List, create, move and delete the groups on hosts of many groups.",
+        discussion: """
+            For programs that use withRaftHost. If a change ends with exit code 5, the same command completes it. For one \
+            group, `raft status`, `top`, `member`, `leader` and `snapshot` take --group.
+            """,
+        subcommands: [GroupListCommand.self, GroupCreate.self, GroupMove.self, GroupDelete.self, GroupDrain.self])
+
+    /// Makes a change, and says so.
+    ///
+    /// - Parameter host: the host to ask; nil for any.
+    static func make(_ change: GroupChange, at host: NodeID? = nil, _ options: ClientOptions, _ done: String)
+        async throws
+    {
+        try await options.withClient(.admin, awaited: "the hosts") { client, context in
+            let deadline = ContinuousClock.now + options.timeout.duration
+            let endpoint = try await GroupTable.find(host, client, context)
+            do throws(RaftClientError) {
+                try await client.change(change, at: endpoint, timeout: deadline - .now)
+            } catch  where error.code == .unavailable {
+                let advice = error.message.hasSuffix("repeat the call") ? "" : "; repeat the command"
+                throw Failure(.unknown, error.message + advice)
+            } catch  where error.message.contains("no host has a group") {
+                throw Failure(.absent, error.message)
+            }
+        }
+        let text = options.output == .table ? done : JSON.object([.init("result", .string(done))]).text
+        try Console.out(text + "\n", orExitWith: .unwritten)
+    }
+}
+
+struct GroupListCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "list", abstract: "List the hosts and the groups, those in trouble first.",
+        discussion: Failure.exitCodeHelp)
+
+    @Option(
+        help: ArgumentHelp(
+            "The most groups to print; 0 for all. Default: 50 in a table, and all as JSON.", valueName: "n"))
+    var limit: UInt32?
+
+    @OptionGroup var options: ClientOptions
+
+    func run() async throws {
+        let table = try await options.withClient(.admin) { try await GroupTable($0, $1) }
+        let count = Int(limit ?? (options.output == .table ? 50 : 0))
+        switch options.output {
+        case .table: try Console.out(table.text(limit: count == 0 ? .max : count, color: Console.usesColor))
+        case .json: try Console.out(table.json(limit: count == 0 ? .max : count).text + "\n")
+        }
+    }
+}
+
+struct GroupCreate: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "create", abstract: "Create a group, unless it exists.", discussion: Failure.exitCodeHelp)
+
+    @Argument(help: "The group's name.") var name: String
+    @Option(
+        help: ArgumentHelp("The hosts of its replicas, such as 1,2,3.", valueName: "ids"),
+        transform: {
+            try HostList(
+                ids: $0.split(separator: ",").map { try NodeArgument(parsing: String($0.filter { $0 != " " })).id })
+        })
+    var on: HostList
+    @OptionGroup var options: ClientOptions
+
+    struct HostList { let ids: [NodeID] }
+
+    func run() async throws { try await Group.make(.create(name, on: on.ids), options, "group \(name) has a leader") }
+}
+
+struct GroupMove: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "move", abstract: "Move a replica to another host.",
+        discussion: """
+            The old host need not run. With the same host twice, that host gets a replica if it has none, such as after the \
+            loss of its disk.
+
+            \(Failure.exitCodeHelp)
+            """)
+
+    @Argument(help: "The group's name.") var name: String
+    @Option(
+        help: ArgumentHelp("The host that has the replica.", valueName: "id"),
+        transform: { try NodeArgument(parsing: $0) })
+    var from: NodeArgument
+    @Option(help: ArgumentHelp("The host that gets it.", valueName: "id"), transform: { try NodeArgument(parsing: $0) })
+    var to: NodeArgument
+    @OptionGroup var options: ClientOptions
+
+    func run() async throws {
+        try await Group.make(
+            .move(name, from: from.id, to: to.id), options, "host \(to.id) is a voter of group \(name)")
+    }
+}
+
+struct GroupDelete: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "delete", abstract: "Delete a group and its data. Its name can never be used again.",
+        discussion: Failure.exitCodeHelp)
+
+    @Argument(help: "The group's name.") var name: String
+    @Flag(help: "Delete it without a leader, if it has lost its majority.") var force = false
+    @OptionGroup var options: ClientOptions
+
+    func run() async throws { try await Group.make(.delete(name, force: force), options, "group \(name) is deleted") }
+}
+
+struct GroupDrain: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "drain", abstract: "Make a host hand all its leaderships to others, until its next start.",
+        discussion: Failure.exitCodeHelp)
+
+    @Argument(help: "The host's id.", transform: { try NodeArgument(parsing: $0) }) var host: NodeArgument
+    @Flag(help: "Let the host lead again.") var end = false
+    @OptionGroup var options: ClientOptions
+
+    func run() async throws {
+        try await Group.make(
+            .drain(!end), at: host.id, options,
+            "host \(host.id) \(end ? "may lead again" : "is drained, and keeps only groups without another voter")")
+    }
+}

@@ -1,0 +1,173 @@
+internal import Raft
+internal import RaftClient
+
+/// The hosts and their groups, assembled from each host's own answer.
+struct GroupTable {
+    typealias Answer = (endpoint: String, result: Result<GroupList, RaftClientError>)
+
+    struct Row {
+        /// The leader's replica, or else the one that knows most.
+        var replica: GroupList.Replica
+        var leader: NodeID?
+        var problem: String?
+    }
+
+    let hosts: [Answer]
+    /// Those without a leader first, and then those with another problem.
+    let rows: [Row]
+
+    init(_ hosts: [Answer]) {
+        self.hosts = hosts.sorted { Self.order($0) < Self.order($1) }
+        var replicas: [String: [(host: NodeID, replica: GroupList.Replica)]] = [:]
+        let lists = self.hosts.compactMap { try? $0.result.get() }
+        for list in lists {
+            for replica in list.replicas { replicas[replica.group, default: []].append((list.host, replica)) }
+        }
+        let answering = Set(lists.map(\.host))
+        rows = replicas.values.compactMap { Self.row($0, answering) }.sorted {
+            ($0.leader == nil ? 0 : $0.problem == nil ? 2 : 1, $0.replica.group)
+                < ($1.leader == nil ? 0 : $1.problem == nil ? 2 : 1, $1.replica.group)
+        }
+    }
+
+    private static func order(_ answer: Answer) -> (NodeID, String) {
+        ((try? answer.result.get().host) ?? NodeID(.max), answer.endpoint)
+    }
+
+    private static func row(_ all: [(host: NodeID, replica: GroupList.Replica)], _ answering: Set<NodeID>) -> Row? {
+        func rank(_ replica: GroupList.Replica) -> (UInt64, Int, UInt64) {
+            (replica.term, replica.role == "leader" ? 1 : 0, replica.applied)
+        }
+        guard let best = all.max(by: { rank($0.replica) < rank($1.replica) })?.replica else { return nil }
+        // A leader that has answered speaks for itself.
+        let leader = best.leader.flatMap { best.role == "leader" || !answering.contains($0) ? $0 : nil }
+        let stopped = all.first { $0.replica.role == "stopped" }?.replica.problem
+        let lacking = best.voters.first { voter in !all.contains { $0.host == voter } }.map {
+            answering.contains($0) ? "host \($0) has no replica" : "host \($0) does not answer"
+        }
+        let problem = stopped ?? lacking ?? best.problem ?? all.compactMap(\.replica.problem).first
+        return Row(
+            replica: best, leader: leader,
+            problem: leader == nil ? "no leader" + (problem.map { "; \($0)" } ?? "") : problem)
+    }
+
+    // MARK: Asking
+
+    /// Asks the endpoints, and then the hosts that they know.
+    init(_ client: KeyValueClient, _ context: ClusterContext) async throws {
+        var answers = await Self.ask(client, context.endpoints)
+        let known = answers.flatMap { (try? $0.result.get().addresses) ?? [] }
+        answers += await Self.ask(client, Set(known).subtracting(context.endpoints).sorted())
+        var seen: Set<NodeID> = []
+        answers.removeAll { (try? $0.result.get().host).map { !seen.insert($0).inserted } ?? false }
+        guard !seen.isEmpty else { throw Self.failure(answers.compactMap(\.result.failure)) }
+        self.init(answers)
+    }
+
+    private static func ask(_ client: KeyValueClient, _ endpoints: [String]) async -> [Answer] {
+        await withTaskGroup { group in
+            for endpoint in endpoints { group.addTask { await ask(client, endpoint, onlyHost: false) } }
+            return await group.reduce(into: []) { $0.append($1) }
+        }
+    }
+
+    private static func ask(_ client: KeyValueClient, _ endpoint: String, onlyHost: Bool) async -> Answer {
+        do { return (endpoint, .success(try await client.groups(of: endpoint, onlyHost: onlyHost))) } catch {
+            return (endpoint, .failure(error))
+        }
+    }
+
+    /// Returns the address of a host, or for nil of the first one that answers.
+    static func find(_ host: NodeID?, _ client: KeyValueClient, _ context: ClusterContext) async throws -> String {
+        try await withThrowingTaskGroup(of: Answer.self) { group in
+            defer { group.cancelAll() }
+            var (asked, found, errors): (Set<String>, [NodeID], [RaftClientError]) = ([], [], [])
+            func add(_ endpoints: [String]) {
+                for endpoint in endpoints where asked.insert(endpoint).inserted {
+                    group.addTask { await ask(client, endpoint, onlyHost: true) }
+                }
+            }
+            add(context.endpoints)
+            while let answer = try await group.next() {
+                switch answer.result {
+                case .failure(let error): errors.append(error)
+                case .success(let list):
+                    if list.host == host ?? list.host { return answer.endpoint }
+                    found.append(list.host)
+                    add(list.addresses)
+                }
+            }
+            guard let host, !found.isEmpty else { throw failure(errors) }
+            throw Failure(
+                errors.isEmpty ? .absent : .unavailable, "the hosts \(Set(found).sorted()) answer, but not host \(host)"
+            )
+        }
+    }
+
+    private static func failure(_ errors: [RaftClientError]) -> RaftClientError {
+        if errors.allSatisfy({ $0.code == .refused }) {
+            return RaftClientError(.refused, "these are single nodes, and have no groups; use `raft status`")
+        }
+        let isRefused = errors.allSatisfy { $0.code == .notAuthorized }
+        return RaftClientError(isRefused ? .notAuthorized : .unavailable, errors.map(\.message).joined(separator: "; "))
+    }
+
+    // MARK: Printing
+
+    func text(limit: Int, color: Bool) -> String {
+        var top = Table(["HOST", "ADDRESS", "GROUPS", "LEADS", "STATE"])
+        for (endpoint, result) in hosts {
+            switch result {
+            case .failure(let error):
+                top.add([.init("?"), .init(endpoint), .init("?"), .init("?"), .init(error.message, .red)])
+            case .success(let list):
+                let cells = [
+                    "\(list.host)", endpoint, "\(list.replicas.count)", "\(list.leaderCount)",
+                    list.isDraining ? "drained" : "ok",
+                ]
+                top.add(cells.map { .init($0) })
+            }
+        }
+        var table = Table(["GROUP", "LEADER", "VOTERS", "TERM", "APPLIED", "STATE"])
+        for row in rows.prefix(limit) {
+            let replica = row.replica
+            let cells = [
+                replica.group, row.leader.map { "\($0)" } ?? "-", replica.voters.map { "\($0)" }.joined(separator: ","),
+                "\(replica.term)", "\(replica.applied)",
+            ]
+            table.add(
+                cells.map { .init($0) } + [
+                    row.problem.map { .init($0, .red) } ?? .init(replica.isResting ? "resting" : "ok")
+                ])
+        }
+        let more = rows.count > limit ? "; --limit 0 prints all" : ""
+        let counts = "groups: \(rows.count), in trouble: \(rows.count { $0.problem != nil })\(more)"
+        return top.text(color: color) + "\n" + (rows.isEmpty ? "" : table.text(color: color)) + counts + "\n"
+    }
+
+    func json(limit: Int) -> JSON {
+        let hosts = hosts.map { endpoint, result in
+            let list = try? result.get()
+            return JSON.object([
+                .init("id", .number(list?.host.rawValue)), .init("address", .string(endpoint)),
+                .init("groups", .number(list.map { UInt64($0.replicas.count) })),
+                .init("leads", .number(list.map { UInt64($0.leaderCount) })),
+                .init("drained", list.map { .bool($0.isDraining) } ?? .null),
+                .init("problem", .string(result.failure?.message)),
+            ])
+        }
+        let groups = rows.prefix(limit).map { row in
+            JSON.object([
+                .init("name", .string(row.replica.group)), .init("leader", .number(row.leader?.rawValue)),
+                .init("voters", .array(row.replica.voters.map { .number($0.rawValue) })),
+                .init("term", .number(row.replica.term)), .init("applied", .number(row.replica.applied)),
+                .init("resting", .bool(row.replica.isResting)), .init("problem", .string(row.problem)),
+            ])
+        }
+        return .object([.init("hosts", .array(hosts)), .init("groups", .array(groups))])
+    }
+}
+
+extension GroupList {
+    fileprivate var leaderCount: Int { replicas.count { $0.role == "leader" } }
+}

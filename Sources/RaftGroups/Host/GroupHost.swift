@@ -1,0 +1,286 @@
+package import Logging
+package import Raft
+package import RaftStorage
+
+/// Runs the replicas of many groups on one log, one network and a fixed set of threads. It has no tasks, so the simulator
+/// runs it unchanged.
+package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @unchecked Sendable {
+    // @unchecked: belongs to its loop. What other threads may use has a lock, or moves to the loop first.
+
+    package struct Loops: Sendable {
+        /// Runs the host and all its nodes.
+        package var loop: any Loop
+        package var disk: any Loop
+        /// Makes the log's next file; nil to make it when it is needed.
+        package var preparation: (any Loop)?
+        /// Each returns a loop for one replica: see ``NodeLoops``.
+        package var apply, reads, builds: @Sendable () -> any Loop
+
+        package init(
+            loop: any Loop, disk: any Loop, preparation: (any Loop)?, apply: @escaping @Sendable () -> any Loop,
+            reads: @escaping @Sendable () -> any Loop, builds: @escaping @Sendable () -> any Loop
+        ) {
+            (self.loop, self.disk, self.preparation) = (loop, disk, preparation)
+            (self.apply, self.reads, self.builds) = (apply, reads, builds)
+        }
+    }
+
+    /// What other threads may use of a replica.
+    package struct Group: Sendable {
+        package let node: RaftNode<Machine>
+        package let incarnation: Incarnation
+        package let snapshots: SnapshotDirectory
+        package let reads: any Loop
+    }
+
+    final class Replica: @unchecked Sendable {
+        // @unchecked: belongs to the host's loop.
+        let name: String
+        let incarnation: Incarnation
+        let founding: ClusterConfiguration?
+        let port: Port
+        var node: RaftNode<Machine>?
+        /// Why there is no node.
+        var failure: RaftError?
+        /// When it was last in order, or last looked after; see `GroupHost+Census.swift`.
+        var tendedAt: Instant
+        var joinCount = 0
+        var isChecking = false
+
+        init(_ name: String, _ incarnation: Incarnation, founding: ClusterConfiguration?, _ board: Switchboard) {
+            self.name = name
+            self.incarnation = incarnation
+            self.founding = founding
+            port = Port(board)
+            tendedAt = board.loop.now
+        }
+    }
+
+    /// So that heartbeats and calls get their turns while thousands of replicas start.
+    private static var startBatchCount: Int { 128 }
+
+    package let id: NodeID
+    package let loop: any Loop
+    let settings: HostConfiguration
+    /// The settings of every replica.
+    package let template: Configuration
+    let board: Switchboard
+    let log: SharedLog
+    let directory: Incarnation
+    let logger: Logger
+    let budget: MemoryBudget
+    let groups = Locked<[String: Group]>([:])
+    /// Why replicas have no node.
+    let startFailures = Locked<[String: RaftError]>([:])
+    let published = Locked(HostStatus())
+    var random: RandomSource
+    var replicas: [String: Replica] = [:]
+    var tombstones: [String: Tombstone] = [:]
+    /// The names whose replica begins or ends at the moment, and the requests that wait for that.
+    var changing: [String: [@Sendable () -> Void]] = [:]
+    var isStarted = false
+    var isDrained = false
+    var sessionsSweptAt = Instant.zero
+    private(set) var isStopping = false
+    private let grid: GridLoop
+    private let loops: Loops
+    private let makeMachine: @Sendable (String) throws -> sending Machine
+    private let logBudget: GroupLog.Budget
+
+    /// Replays the log, and starts nothing.
+    ///
+    /// - Parameters:
+    ///   - hosts: the addresses of the hosts, this one among them.
+    ///   - failed: called on the loop if the log cannot be written any more. The host must then be stopped.
+    package init(
+        _ settings: HostConfiguration, template: Configuration, hosts: [NodeID: String], directory: DataDirectory,
+        network: any HostNetwork, loops: Loops, seed: UInt64, logger: Logger,
+        machine: @escaping @Sendable (String) throws -> sending Machine, failed: @escaping @Sendable (RaftError) -> Void
+    ) throws(RaftError) {
+        var template = template
+        template.zone = settings.zone ?? template.zone
+        template.maximumSnapshotBytesPerSecond = settings.maximumSnapshotBytesPerSecond.map {
+            $0 / Switchboard.maximumTransferCount
+        }
+        // The hosts' own heartbeats have one interval for all groups.
+        template.timingBounds = nil
+        (id, self.settings, self.template, self.loops) = (template.id, settings, template, loops)
+        (self.logger, makeMachine) = (logger, machine)
+        grid = GridLoop(loops.loop)
+        loop = grid
+        self.directory = directory.identity.incarnation
+        random = RandomSource(seed: seed)
+        budget = MemoryBudget(byteCount: settings.maximumMemoryBytes)
+        logBudget = GroupLog.Budget(grid)
+        board = Switchboard(
+            id, hosts: hosts, zone: template.zone, timing: template.timing(recorded: nil), network, on: grid,
+            logger: logger)
+        log = try SharedLog(
+            directory: directory, maximumBytes: settings.maximumLogBytes, loop: grid, disk: loops.disk,
+            preparation: loops.preparation)
+        try log.open(SharedLog.Events(failed: failed) { [weak self] in self?.makeRoom($0) })
+    }
+
+    var baseLoop: any Loop { loops.loop }
+    package func group(_ name: String) -> Group? { groups.withLock { $0[name] } }
+    package var allGroups: [String: Group] { groups.withLock { $0 } }
+    package var failures: [String: RaftError] { startFailures.withLock { $0 } }
+    package var status: HostStatus { published.withLock { $0 } }
+
+    // MARK: Start and stop
+
+    /// Starts all replicas. One that cannot start stays stopped, and does not hold up the others.
+    package func start(_ done: @escaping @Sendable () -> Void) {
+        loop.post(
+            Block { [self] in
+                let contents = log.contents
+                tombstones = contents.tombstones
+                let found = contents.replicas.map { Replica($1.name, $0, founding: $1.founding, board) }
+                for replica in found { replicas[replica.name] = replica }
+                sessionsSweptAt = loop.now
+                board.beat.isDraining = true
+                board.start(self)
+                tick()
+                start(found[...], done)
+            })
+    }
+
+    private func start(_ waiting: ArraySlice<Replica>, _ done: @escaping @Sendable () -> Void) {
+        guard !waiting.isEmpty, !isStopping else {
+            isStarted = true
+            if !isStopping { takeCensus() }
+            return done()
+        }
+        let batch = Countdown(on: loop) { [self] in start(waiting.dropFirst(Self.startBatchCount), done) }
+        for replica in waiting.prefix(Self.startBatchCount) where !replica.port.isStopped {
+            start(replica, batch.add())
+        }
+        batch.begin()
+    }
+
+    /// - Parameter done: called on any thread.
+    func start(_ replica: Replica, _ done: @escaping @Sendable () -> Void) {
+        var configuration = template
+        configuration.cluster = "\(template.cluster)/\(replica.name)"
+        let share = HostShare(budget, rests: settings.restsIdleGroups, noticeDelay: template.heartbeatInterval / 4)
+        configuration.share = share
+        let (snapshots, store) = (log.snapshots(of: replica.incarnation), ReplicaStore(log, replica.incarnation))
+        let own = NodeLoops(
+            loop: loop, disk: loops.disk, apply: Machine.execution == .inline ? loop : loops.apply(),
+            reads: loops.reads(), builds: loops.builds(), release: { share.release() })
+        let handler = GroupLog(replica.name, logger, logBudget)
+        do {
+            let node = try RaftNode(
+                configuration: configuration, machine: try makeMachine(replica.name), store: store,
+                transport: replica.port, loops: own, bootstrap: try store.open().last == .zero ? replica.founding : nil,
+                snapshots: snapshots, peers: ReplicaPeers(log, replica.incarnation, hold: replica.port.hold),
+                seed: random.next(), logger: Logger(label: logger.label) { _ in handler })
+            replica.node = node
+            groups.withLock {
+                $0[replica.name] = Group(
+                    node: node, incarnation: replica.incarnation, snapshots: snapshots, reads: own.reads)
+            }
+            node.start { _ in done() }
+        } catch {
+            replica.failure = RaftError(error, or: .stateMachine, "its state machine could not be made: ")
+            startFailures.withLock { $0[replica.name] = replica.failure }
+            replica.port.stop()
+            logger.error("group \(replica.name) cannot start: \(error)")
+            done()
+        }
+    }
+
+    private func tick() {
+        guard board.owner != nil else { return }
+        board.tick()
+        if isStarted, !isStopping, isCensusDue { takeCensus() }
+        loop.after(template.heartbeatInterval, Block { [self] in tick() })
+    }
+
+    /// Hands the leaderships over, stops all replicas, and closes the connections and the log.
+    package func stop(_ done: @escaping @Sendable () -> Void) {
+        loop.post(
+            Block { [self] in
+                isStopping = true
+                board.beat.isDraining = true
+                let nodes = Countdown(on: loop) { [self] in close(done) }
+                for node in replicas.sorted(by: { $0.key < $1.key }).compactMap(\.value.node) {
+                    let stopped = nodes.add()
+                    node.stop { _ in stopped() }
+                }
+                nodes.begin()
+            })
+    }
+
+    private func close(_ done: @escaping @Sendable () -> Void) {
+        guard changing.isEmpty else { return loop.after(.milliseconds(10), Block { [self] in close(done) }) }
+        board.stop()
+        replicas = [:]
+        groups.withLock { $0 = [:] }
+        grid.end()
+        loops.disk.post(
+            Block { [log] in
+                log.close()
+                done()
+            })
+    }
+
+    /// Ends the host as if its process had been killed. Call it after its loops have ended.
+    package func abandon() {
+        for replica in replicas.values {
+            replica.node?.abandon()
+            replica.port.stop()
+        }
+        board.stop()
+        (replicas, changing) = ([:], [:])
+        groups.withLock { $0 = [:] }
+        grid.end()
+    }
+
+    // MARK: For the switchboard
+
+    func port(for cluster: String) -> Result<Port, LinkEnd> {
+        let name = String(decoding: cluster.utf8.dropFirst(template.cluster.utf8.count + 1), as: UTF8.self)
+        if tombstones[name] == .deleted { return .failure(LinkEnd("group \(name) was deleted", .groupDeleted)) }
+        guard let replica = replicas[name] else {
+            return .failure(LinkEnd("host \(id) has no replica of group \(name.cut(toBytes: 200))"))
+        }
+        guard !replica.port.isStopped else {
+            let reason = (replica.failure ?? replica.node?.status.stopReason).map { ": \($0.message)" } ?? ""
+            return .failure(LinkEnd("the replica on host \(id) has stopped\(reason)"))
+        }
+        return .success(replica.port)
+    }
+
+    func heardDeleted(_ port: Port) {
+        guard let cluster = port.receiver?.hello.cluster else { return }
+        serve(.bury, String(cluster.dropFirst(template.cluster.count + 1))) { _ in }
+    }
+}
+
+/// Calls a function on a loop once all parts of some work are done.
+final class Countdown: Sendable {
+    private let left = Locked(1)
+    private let loop: any Loop
+    private let done: Block
+
+    init(on loop: any Loop, _ done: @escaping @Sendable () -> Void) {
+        self.loop = loop
+        self.done = Block(done)
+    }
+
+    /// Adds a part, and returns what to call at its end, on any thread.
+    func add() -> @Sendable () -> Void {
+        left.withLock { $0 += 1 }
+        return begin
+    }
+
+    /// Call it after the last ``add()``.
+    @Sendable func begin() {
+        let isLast = left.withLock { left in
+            left -= 1
+            return left == 0
+        }
+        if isLast { loop.post(done) }
+    }
+}

@@ -1,0 +1,78 @@
+public import Raft
+
+/// The settings that all groups of a host share.
+public struct HostConfiguration: Sendable {
+    /// The data center, rack or cloud zone of this host.
+    public var zone: String?
+    /// The zones whose hosts should lead; empty for all. Give every host the same.
+    public var leaderZones: Set<String> = []
+    /// Whether leadership moves until the hosts lead about as many groups each. A host can be drained in any case.
+    public var balancesLeaders = true
+    /// Whether a group without calls ends its heartbeats.
+    public var restsIdleGroups = true
+    /// The size of the log above which its oldest part is freed. The log grows to twice what the groups still need if that is
+    /// more.
+    public var maximumLogBytes = 128 << 20
+    /// The memory for the entries of all groups: three quarters for uncommitted ones, the rest for recent ones.
+    public var maximumMemoryBytes = 256 << 20
+    /// The rate at which this host sends snapshots, two at a time; nil for no limit.
+    public var maximumSnapshotBytesPerSecond: Int?
+
+    public init() {}
+
+    package func validate() throws(RaftError) {
+        for (name, value, least) in [
+            ("maximumLogBytes", maximumLogBytes, 32 << 10), ("maximumMemoryBytes", maximumMemoryBytes, 1),
+            ("maximumSnapshotBytesPerSecond", maximumSnapshotBytesPerSecond ?? 2, 2),
+        ] where value < least {
+            throw RaftError(.invalidConfiguration, "\(name) is \(value); it must be at least \(least)")
+        }
+        for name in [zone] + leaderZones.sorted() {
+            if let reason = ClusterConfiguration.fault(ofZone: name) {
+                throw RaftError(.invalidConfiguration, "zone: \(reason)")
+            }
+        }
+    }
+}
+
+extension Configuration {
+    /// The defaults for each of many groups: slower timers that are not derived, and less memory and log.
+    package init(onHost id: NodeID, cluster: String) {
+        self.init(id: id, cluster: cluster)
+        heartbeatInterval = .milliseconds(200)
+        electionTimeout = .milliseconds(1200)...(.milliseconds(2000))
+        maximumBackoff = .seconds(10)
+        maximumInflightSnapshotPieces = 8
+        snapshotPolicy = SnapshotPolicy(logBytes: 16 << 20)
+        maximumKeptEntries = 100
+        maximumKeptBytes = 1 << 20
+        maximumHeldBytes = 64 << 20
+    }
+}
+
+/// The groups of one host, as counted every five heartbeat intervals; every fifteen while thousands rest.
+public struct HostStatus: Hashable, Sendable {
+    /// The groups of which this host has a replica.
+    public var groupCount = 0
+    /// Those that it leads.
+    public var leaderCount = 0
+    /// Those that rest.
+    public var restingCount = 0
+    /// Those for which it knows no leader.
+    public var leaderlessCount = 0
+    /// Those whose replica has stopped here; see ``NodeStatus/stopReason``.
+    public var stoppedCount = 0
+    /// The other hosts that do not answer.
+    public var unreachableHosts: [NodeID] = []
+    /// Whether the host hands its leaderships to others.
+    public var isDraining = false
+    /// The part of the log that is still needed.
+    public var liveLogBytes = 0
+    /// What is in use of ``HostConfiguration/maximumMemoryBytes``.
+    public var memoryBytes = 0
+
+    /// The addresses of the other hosts.
+    package var addresses: [String] = []
+
+    package init() {}
+}

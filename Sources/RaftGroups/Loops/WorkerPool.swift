@@ -1,0 +1,122 @@
+internal import DequeModule
+internal import Glibc
+package import Raft
+internal import Synchronization
+
+/// A fixed number of threads for any number of loops. A loop whose work blocks holds up one thread, and no other loop.
+///
+/// One thread does all short work, because waking another one costs more. The next joins when work has waited.
+package final class WorkerPool: Sendable {
+    private struct State {
+        var ready: Deque<(loop: PooledLoop, check: Int)> = []
+        var idle: [ThreadLoop]
+        var isWatching = false
+        var checkCount = 0
+    }
+    private static let patience = Duration.milliseconds(1)
+
+    private let threads: [ThreadLoop]
+    fileprivate let timers: any Loop
+    private let state: Locked<State>
+
+    /// - Parameter timers: keeps the time for the pool and its loops.
+    package init(name: String, threadCount: Int, isBackground: Bool = false, timers: any Loop) {
+        threads = (1...threadCount).map { ThreadLoop(name: "\(name)-\($0)", isBackground: isBackground) }
+        self.timers = timers
+        state = Locked(State(idle: threads))
+    }
+
+    package func makeLoop() -> any Loop { PooledLoop(self) }
+
+    package func stop() { for thread in threads { thread.stop() } }
+
+    fileprivate func schedule(_ loop: PooledLoop) {
+        let (thread, watches) = state.withLock { state -> (ThreadLoop?, Bool) in
+            state.ready.append((loop, state.checkCount))
+            if state.idle.count == threads.count { return (state.idle.removeLast(), false) }
+            defer { state.isWatching = true }
+            return (nil, !state.isWatching)
+        }
+        if let thread { begin(thread) }
+        if watches { watch() }
+    }
+
+    private func watch() {
+        timers.after(
+            Self.patience,
+            Block { [self] in
+                let (thread, continues) = state.withLock { state -> (ThreadLoop?, Bool) in
+                    state.checkCount += 1
+                    state.isWatching = !state.ready.isEmpty && !state.idle.isEmpty
+                    let isLate = state.ready.first.map { $0.check < state.checkCount - 1 } ?? false
+                    return (isLate ? state.idle.popLast() : nil, state.isWatching)
+                }
+                if let thread { begin(thread) }
+                if continues { watch() }
+            })
+    }
+
+    private func begin(_ thread: ThreadLoop) {
+        thread.post(
+            Block { [self] in
+                while let loop = next(for: thread) { loop.run() }
+            })
+    }
+
+    private func next(for thread: ThreadLoop) -> PooledLoop? {
+        state.withLock { state in
+            if state.ready.isEmpty { state.idle.append(thread) }
+            return state.ready.popFirst()?.loop
+        }
+    }
+}
+
+private final class PooledLoop: Loop {
+    private struct State {
+        var work: [any Activated] = []
+        var isScheduled = false
+    }
+
+    private let pool: WorkerPool
+    private let state = Locked(State())
+    /// The thread that runs this loop at the moment; 0 for none.
+    private let thread = Atomic<UInt>(0)
+
+    init(_ pool: WorkerPool) { self.pool = pool }
+
+    var now: Instant { pool.timers.now }
+
+    func post(_ unit: any Activated) {
+        let wasScheduled = state.withLock { state in
+            state.work.append(unit)
+            defer { state.isScheduled = true }
+            return state.isScheduled
+        }
+        if !wasScheduled { pool.schedule(self) }
+    }
+
+    func run() {
+        let work = state.withLock { state in
+            defer { state.work = [] }
+            return state.work
+        }
+        thread.store(UInt(pthread_self()), ordering: .relaxed)
+        for unit in work { unit.activate() }
+        thread.store(0, ordering: .relaxed)
+        let hasMore = state.withLock { state in
+            state.isScheduled = !state.work.isEmpty
+            return state.isScheduled
+        }
+        if hasMore { pool.schedule(self) }
+    }
+
+    func after(_ delay: Duration, _ unit: any Activated) { pool.timers.after(delay, Block { [self] in post(unit) }) }
+
+    func enqueue(_ job: consuming ExecutorJob) {
+        let job = UnownedJob(job)
+        post(Block { [self] in job.runSynchronously(on: asUnownedSerialExecutor()) })
+    }
+
+    func checkIsolated() { precondition(isIsolatingCurrentContext() == true, "not on this loop of a host's pool") }
+    func isIsolatingCurrentContext() -> Bool? { thread.load(ordering: .relaxed) == UInt(pthread_self()) }
+}

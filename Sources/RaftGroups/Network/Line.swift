@@ -1,0 +1,126 @@
+internal import DequeModule
+internal import Raft
+
+/// One connection to another host, and what waits to be sent on it. What one pass of the loop sends leaves together.
+///
+/// The requests of busy links take turns in the bulk lane, so that they delay neither the quiet links nor each other for long.
+final class Line: HostListener, Activated, @unchecked Sendable {
+    // @unchecked: belongs to the host's loop.
+
+    /// The most bytes of bulk requests that the other host has not confirmed.
+    private static let window = 8 << 20
+    private static let maximumBatchBytes = 128 << 10
+
+    let host: NodeID
+    let isDialled: Bool
+    private unowned let board: Switchboard
+    private let loop: any Loop
+    private var connection: (any HostChannel)?
+    private(set) var isEnded = false
+    var heardAt: Instant
+    var isSilent = false
+    /// The links that this host has opened on a line that it has dialled, or else the other host's.
+    @exclusivity(unchecked) var links: [UInt64: Link] = [:]
+
+    @exclusivity(unchecked) private var light: [HostMessage] = []
+    @exclusivity(unchecked) private var bulk: [HostMessage] = []
+    /// The links with a backlog, in the order of their turns.
+    @exclusivity(unchecked) private var busy: Deque<Link> = []
+    private var unconfirmedBytes = 0
+    private var isPosted = false
+
+    init(to host: NodeID, isDialled: Bool, _ board: Switchboard, _ connection: (any HostChannel)? = nil) {
+        self.host = host
+        self.isDialled = isDialled
+        self.board = board
+        self.connection = connection
+        loop = board.loop
+        heardAt = loop.now
+    }
+
+    var isOpen: Bool { connection != nil }
+    var sortedLinks: [Link] { links.values.sorted { $0.id < $1.id } }
+
+    // MARK: Sending
+
+    func send(_ message: HostMessage) {
+        guard !isEnded else { return }
+        if !isDialled, message.byteCount > Link.largeBytes { bulk.append(message) } else { light.append(message) }
+        post()
+    }
+
+    func send(inTurn message: HostMessage, of link: Link) {
+        if link.backlog.isEmpty { busy.append(link) }
+        link.backlog.append(message)
+        post()
+    }
+
+    private func post() {
+        guard !isPosted else { return }
+        isPosted = true
+        loop.post(self)
+    }
+
+    func activate() {
+        isPosted = false
+        guard let connection else { return }
+        while unconfirmedBytes < Self.window, let link = busy.popFirst() {
+            guard let message = link.backlog.popFirst() else { continue }
+            unconfirmedBytes += message.byteCount
+            bulk.append(message)
+            if !link.backlog.isEmpty { busy.append(link) }
+        }
+        flush(&light, to: connection, isBulk: false)
+        flush(&bulk, to: connection, isBulk: true)
+    }
+
+    private func flush(_ messages: inout [HostMessage], to connection: any HostChannel, isBulk: Bool) {
+        var (start, byteCount) = (0, 0)
+        for position in messages.indices {
+            let size = messages[position].byteCount
+            if position > start, byteCount + size > Self.maximumBatchBytes {
+                connection.send(Array(messages[start..<position]), isBulk: isBulk)
+                (start, byteCount) = (position, 0)
+            }
+            byteCount += size
+        }
+        if start < messages.count { connection.send(start == 0 ? messages : Array(messages[start...]), isBulk: isBulk) }
+        messages.removeAll(keepingCapacity: messages.count <= 1024)
+    }
+
+    func close(_ reason: String) {
+        guard !isEnded else { return }
+        activate()
+        connection?.close(reason)
+        ended(reason, isBroken: false)
+    }
+
+    // MARK: From the network
+
+    func opened(_ connection: any HostChannel) {
+        guard !isEnded else { return connection.close("it is no longer needed") }
+        self.connection = connection
+        heardAt = loop.now
+        board.opened(self)
+    }
+
+    func received(_ messages: [HostMessage], isBulk: Bool) {
+        guard !isEnded else { return }
+        (heardAt, isSilent) = (loop.now, false)
+        for message in messages where !isEnded {
+            guard case .credit(let count) = message else {
+                board.received(message, on: self)
+                continue
+            }
+            unconfirmedBytes -= min(max(count, 0), unconfirmedBytes)
+            if !busy.isEmpty { post() }
+        }
+        if isBulk, !isDialled { send(.credit(messages.reduce(0) { $0 + $1.byteCount })) }
+    }
+
+    func ended(_ reason: String, isBroken: Bool) {
+        guard !isEnded else { return }
+        (isEnded, connection, light, bulk, busy) = (true, nil, [], [], [])
+        board.ended(self, reason, isBroken: isBroken)
+    }
+}

@@ -1,0 +1,112 @@
+internal import DequeModule
+internal import Raft
+
+/// One end of a link between two replicas of a group: the end that sends requests, or the one that replies.
+final class Link: PeerLink, ReplyPath, @unchecked Sendable {
+    // @unchecked: belongs to the host's loop, to which the methods for nodes move first.
+
+    /// A message above this size travels in the bulk lane.
+    static let largeBytes = 32 << 10
+    /// So do all further requests of a link that sends this much in a heartbeat interval.
+    private static let busyBytes = 64 << 10
+    private static let maximumEarlyCount = 64
+
+    let id: UInt64
+    let host: NodeID
+    let port: Port
+    let isSnapshot: Bool
+    private let loop: any Loop
+    /// Nil while the link waits for a connection, and once it has ended.
+    var line: Line?
+    /// Of the end that sends requests; nil once the link has ended.
+    var observer: (any PeerLinkObserver)?
+    /// Of the end that replies: what the other end has said.
+    let hello: Hello?
+    var isOpen = false
+    var isEnded = false
+    /// Whether the last request was a leader's word that it rests.
+    var rests = false
+    @exclusivity(unchecked) var backlog: Deque<HostMessage> = []
+    private var early: [PeerRequest] = []
+    private var sent = (beat: 0, byteCount: 0)
+    private var isBusy: Bool
+
+    init(
+        _ id: UInt64, with host: NodeID, _ port: Port, observer: (any PeerLinkObserver)? = nil, hello: Hello? = nil,
+        isSnapshot: Bool = false
+    ) {
+        self.id = id
+        self.host = host
+        self.port = port
+        self.observer = observer
+        self.hello = hello
+        self.isSnapshot = isSnapshot
+        isBusy = isSnapshot
+        loop = port.loop
+    }
+
+    private var isOnLoop: Bool { loop.isIsolatingCurrentContext() == true }
+
+    func send(_ request: PeerRequest) {
+        guard isOnLoop else { return loop.post(Block { [self] in send(request) }) }
+        guard !isEnded else { return }
+        guard isOpen else { return early.count < Self.maximumEarlyCount ? early.append(request) : () }
+        rests = request.rests
+        emit(.request(link: id, request))
+    }
+
+    func send(_ reply: PeerReply) {
+        guard isOnLoop else { return loop.post(Block { [self] in send(reply) }) }
+        emit(.reply(link: id, reply))
+    }
+
+    func close() {
+        guard isOnLoop else { return loop.post(Block { [self] in close() }) }
+        observer = nil
+        end(LinkEnd("the link was closed"), tellsOtherEnd: true)
+    }
+
+    /// Sends a message once everything that the replica remembers of its peers is durable.
+    func emit(_ message: HostMessage) {
+        guard let line else { return }
+        guard port.holdCount == 0 else { return port.held.append((self, message)) }
+        switch message {
+        // Whatever keeps its order with entries.
+        case .request(_, .append), .request(_, .snapshot), .request(_, .forward), .request(_, .timeoutNow):
+            let (beat, size) = (port.board.beatCount, message.byteCount)
+            if sent.beat != beat {
+                // Nothing can be overtaken after a whole interval without such a message.
+                if beat > sent.beat + 1, backlog.isEmpty { isBusy = isSnapshot }
+                sent = (beat, 0)
+            }
+            sent.byteCount += size
+            if size > Self.largeBytes || sent.byteCount > Self.busyBytes { isBusy = true }
+            if isBusy { line.send(inTurn: message, of: self) } else { line.send(message) }
+        default: line.send(message)
+        }
+    }
+
+    func opened(to hello: Hello) {
+        isOpen = true
+        observer?.linkOpened(to: hello)
+        for request in early { send(request) }
+        early = []
+    }
+
+    func end(_ end: LinkEnd, tellsOtherEnd: Bool) {
+        guard !isEnded else { return }
+        isEnded = true
+        if let line = line.take() {
+            line.links[id] = nil
+            if tellsOtherEnd { line.send(.close(link: id, end)) }
+        }
+        (backlog, early) = ([], [])
+        port.forget(self)
+        if rests, hello != nil { port.receiver?.connectionBroke(from: host) }
+        observer.take()?.linkClosed(LinkFailure(end.reason, isRemoval: end.kind == .removed))
+    }
+}
+
+extension PeerRequest {
+    var rests: Bool { if case .heartbeat(let heartbeat) = self { heartbeat.rests } else { false } }
+}

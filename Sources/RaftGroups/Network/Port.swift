@@ -1,0 +1,73 @@
+internal import Raft
+
+/// The transport of one replica: its links on the host's connections.
+final class Port: Transport, @unchecked Sendable {
+    // @unchecked: belongs to the host's loop, which is its node's.
+    let board: Switchboard
+    let loop: any Loop
+    /// Nil before the node has started, and after it has stopped.
+    private(set) var receiver: (any PeerReceiver)?
+    private(set) var isStopped = false
+    private var links: [Link] = []
+    /// How many records about peers are not yet durable, and the messages that wait for them.
+    private(set) var holdCount = 0
+    var held: [(link: Link, message: HostMessage)] = []
+
+    init(_ board: Switchboard) {
+        self.board = board
+        loop = board.loop
+    }
+
+    var linkCount: Int { links.count }
+    func add(_ link: Link) { links.append(link) }
+
+    func forget(_ link: Link) {
+        links.removeAll { $0 === link }
+        board.forget(link)
+    }
+
+    /// Holds back all messages until the result is called.
+    func hold() -> @Sendable () -> Void {
+        holdCount += 1
+        return { [self] in
+            holdCount -= 1
+            guard holdCount == 0 else { return }
+            let waiting = held
+            held = []
+            for (link, message) in waiting { link.emit(message) }
+        }
+    }
+
+    /// Ends all links, and takes no more.
+    func close(_ end: LinkEnd) {
+        isStopped = true
+        for link in links { link.end(end, tellsOtherEnd: true) }
+        (receiver, held) = (nil, [])
+    }
+
+    // MARK: Transport
+
+    func start(_ receiver: any PeerReceiver) {
+        guard !isStopped else { return }
+        self.receiver = receiver
+        // Not during this call.
+        loop.post(Block { [self] in for link in links where link.hello != nil && !link.isOpen { board.admit(link) } })
+    }
+
+    func connect(to peer: NodeID, at address: String, observer: any PeerLinkObserver) -> any PeerLink {
+        board.connect(self, to: peer, at: address, observer, isSnapshot: false)
+    }
+
+    func connectForSnapshot(to peer: NodeID, at address: String, observer: any PeerLinkObserver) -> any PeerLink {
+        board.connect(self, to: peer, at: address, observer, isSnapshot: true)
+    }
+
+    func probe(_ peer: NodeID, at address: String, refused: @escaping @Sendable () -> Void) {
+        board.probe(peer, refused: refused)
+    }
+
+    func stop() {
+        for link in links { link.observer = nil }
+        close(LinkEnd("the replica on host \(board.me) has stopped"))
+    }
+}

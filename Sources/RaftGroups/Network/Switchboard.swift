@@ -1,0 +1,274 @@
+internal import DequeModule
+internal import Logging
+internal import Raft
+
+/// What a ``Switchboard`` needs of its host.
+protocol SwitchboardOwner: AnyObject {
+    /// The port of the replica with this ``Hello/cluster``, or the reason why there is none.
+    func port(for cluster: String) -> Result<Port, LinkEnd>
+    /// Another host says that the group of this port is deleted.
+    func heardDeleted(_ port: Port)
+    func serve(_ request: GroupRequest, _ group: String, answer: @escaping Switchboard.Answer)
+}
+
+extension LinkEnd: Error {}
+
+/// Keeps one connection to each other host, and carries the links of all groups and the hosts' own questions on them.
+final class Switchboard: @unchecked Sendable {
+    // @unchecked: belongs to the host's loop.
+    typealias Answer = @Sendable (Result<GroupReport, RaftError>) -> Void
+
+    /// Another host.
+    final class Peer {
+        let id: NodeID
+        var address: String
+        var line: Line?
+        /// Why the last connection has failed; nil once one is open.
+        var failure: String?
+        var dialsAt = Instant.zero
+        var beat: HostBeat?
+        /// The links that wait for a connection.
+        var parked: [UInt64: Link] = [:]
+        /// Those who wait for the current probe; nil without one.
+        var probes: [@Sendable () -> Void]?
+        var hasRefusedProbe = false
+
+        init(_ id: NodeID, at address: String) {
+            self.id = id
+            self.address = address
+        }
+
+        var isReachable: Bool { line.map { $0.isOpen && !$0.isSilent } ?? false }
+    }
+    struct Question {
+        let host: NodeID
+        let deadline: Instant
+        /// Nil once it is sent.
+        var message: HostMessage?
+        let answer: Answer
+    }
+
+    static let maximumTransferCount = 2
+
+    let me: NodeID
+    let loop: any Loop
+    let logger: Logger
+    /// Nil once the host has stopped.
+    weak var owner: (any SwitchboardOwner)?
+    var beat: HostBeat
+    private(set) var beatCount = 0
+    private(set) var peers: [NodeID: Peer] = [:]
+    var accepted: [Line] = []
+    var questions: [UInt64: Question] = [:]
+    private let network: any HostNetwork
+    private let timing: ClusterTiming
+    /// The hosts whose address the operator has given. Others are learned from the hosts and from configurations.
+    private let listed: Set<NodeID>
+    private var lastID: UInt64 = 0
+    private var transferCount = 0
+    private var waitingTransfers: Deque<Link> = []
+
+    init(
+        _ me: NodeID, hosts: [NodeID: String], zone: String?, timing: ClusterTiming, _ network: any HostNetwork,
+        on loop: any Loop, logger: Logger
+    ) {
+        self.me = me
+        self.timing = timing
+        self.network = network
+        self.loop = loop
+        self.logger = logger
+        listed = Set(hosts.keys)
+        beat = HostBeat(address: hosts[me] ?? "", zone: zone)
+        for (id, address) in hosts where id != me { peers[id] = Peer(id, at: address) }
+    }
+
+    var sortedPeers: [Peer] { peers.values.sorted { $0.id < $1.id } }
+
+    func start(_ owner: any SwitchboardOwner) {
+        self.owner = owner
+        network.start { [self] host, connection in
+            let line = Line(to: host, isDialled: false, self, connection)
+            if self.owner == nil || host == me {
+                loop.post(Block { line.close("host \(self.me) has stopped, or has called itself") })
+            } else {
+                accepted.append(line)
+            }
+            return line
+        }
+    }
+
+    func stop() {
+        owner = nil
+        for line in sortedPeers.compactMap(\.line) + accepted { line.close("host \(me) has stopped") }
+        failQuestions("host \(me) has stopped") { _ in true }
+    }
+
+    /// Called once per heartbeat interval.
+    func tick() {
+        beatCount += 1
+        let now = loop.now
+        for peer in sortedPeers {
+            if peer.line == nil, now >= peer.dialsAt { dial(peer) }
+            if let line = peer.line, line.isOpen { line.send(.beat(beat)) }
+        }
+        for line in sortedPeers.compactMap(\.line) + accepted
+        where line.isOpen && !line.isSilent && now - line.heardAt >= timing.electionTimeout.lowerBound {
+            line.isSilent = true
+            for link in line.sortedLinks where link.rests { link.port.receiver?.connectionBroke(from: line.host) }
+        }
+        failQuestions("it does not answer") { $0.deadline <= now || peers[$0.host]?.line?.isSilent == true }
+    }
+
+    // MARK: Hosts
+
+    @discardableResult
+    func learn(_ host: NodeID, at address: String) -> Peer {
+        let peer = peers[host] ?? Peer(host, at: address)
+        peers[host] = peer
+        // What the host itself has said is newer than a configuration.
+        if !listed.contains(host) { peer.address = peer.beat?.address ?? address }
+        return peer
+    }
+
+    func dial(_ peer: Peer) {
+        guard peer.line == nil, owner != nil else { return }
+        let line = Line(to: peer.id, isDialled: true, self)
+        peer.line = line
+        network.dial(peer.id, at: peer.address, line)
+    }
+
+    func opened(_ line: Line) {
+        guard let peer = peers[line.host] else { return }
+        if peer.failure.take() != nil { logger.notice("host \(peer.id) can be reached again") }
+        line.send(.beat(beat))
+        for link in peer.parked.values.sorted(by: { $0.id < $1.id }) { begin(link) }
+        for id in questions.keys.sorted() where questions[id]?.host == peer.id {
+            if let message = questions[id]?.message.take() { line.send(message) }
+        }
+    }
+
+    func ended(_ line: Line, _ reason: String, isBroken: Bool) {
+        accepted.removeAll { $0 === line }
+        if let peer = peers[line.host], peer.line === line {
+            if peer.failure != reason, owner != nil { logger.warning("host \(peer.id) cannot be reached: \(reason)") }
+            // Soon after a connection that has worked; otherwise the other host's own call ends the pause.
+            peer.dialsAt = loop.now + (peer.failure == nil ? .zero : timing.heartbeatInterval * 5)
+            (peer.line, peer.failure) = (nil, reason)
+            for link in peer.parked.values.sorted(by: { $0.id < $1.id }) where !isPatient(link) {
+                link.end(LinkEnd(reason), tellsOtherEnd: false)
+            }
+            failQuestions(reason) { $0.host == peer.id }
+        }
+        for link in line.sortedLinks {
+            if isBroken, !line.isDialled, !link.rests { link.port.receiver?.connectionBroke(from: line.host) }
+            link.end(LinkEnd(reason), tellsOtherEnd: false)
+        }
+    }
+
+    /// All groups whose leader was on a host ask at the same moment, and share one probe.
+    func probe(_ host: NodeID, refused: @escaping @Sendable () -> Void) {
+        guard let peer = peers[host] else { return }
+        guard !peer.hasRefusedProbe else { return loop.post(Block(refused)) }
+        guard peer.probes?.append(refused) == nil else { return }
+        peer.probes = [refused]
+        network.probe(host, at: peer.address) { [self] in
+            guard let peer = peers[host], let waiting = peer.probes else { return }
+            (peer.probes, peer.hasRefusedProbe) = ([], true)
+            for refused in waiting { refused() }
+        }
+        loop.after(
+            timing.heartbeatInterval * 2,
+            Block { [self] in
+                peers[host]?.probes = nil
+                peers[host]?.hasRefusedProbe = false
+            })
+    }
+
+    // MARK: Links that this host opens
+
+    func connect(
+        _ port: Port, to host: NodeID, at address: String, _ observer: any PeerLinkObserver, isSnapshot: Bool
+    ) -> Link {
+        lastID += 1
+        let link = Link(lastID, with: host, port, observer: observer, isSnapshot: isSnapshot)
+        port.add(link)
+        guard host != ClusterConfiguration.endMark else { return link }
+        learn(host, at: address)
+        if isSnapshot {
+            waitingTransfers.append(link)
+            beginTransfers()
+        } else {
+            begin(link)
+        }
+        return link
+    }
+
+    /// Thousands of replication streams would otherwise try a host that is down again and again.
+    private func isPatient(_ link: Link) -> Bool { link.observer is any PatientLinkObserver }
+
+    private func begin(_ link: Link) {
+        guard let peer = peers[link.host] else { return }
+        if let line = peer.line, line.isOpen, let hello = link.port.receiver?.hello {
+            peer.parked[link.id] = nil
+            link.line = line
+            line.links[link.id] = link
+            link.emit(.open(link: link.id, hello))
+        } else if let reason = link.port.isStopped ? "this replica is ending" : isPatient(link) ? nil : peer.failure {
+            loop.post(Block { link.end(LinkEnd(reason), tellsOtherEnd: false) })
+        } else {
+            peer.parked[link.id] = link
+            if peer.failure == nil { dial(peer) }
+        }
+    }
+
+    private func beginTransfers() {
+        while transferCount < Self.maximumTransferCount, let link = waitingTransfers.popFirst() {
+            transferCount += 1
+            begin(link)
+        }
+    }
+
+    func forget(_ link: Link) {
+        guard link.hello == nil else { return }
+        peers[link.host]?.parked[link.id] = nil
+        guard link.isSnapshot, link.host != ClusterConfiguration.endMark else { return }
+        if let position = waitingTransfers.firstIndex(where: { $0 === link }) {
+            waitingTransfers.remove(at: position)
+        } else {
+            transferCount -= 1
+            beginTransfers()
+        }
+    }
+
+    // MARK: Questions
+
+    /// - Parameter answer: called once, later, on the loop.
+    func ask(_ host: NodeID, _ request: GroupRequest, _ group: String, answer: @escaping Answer) {
+        guard host != me, let peer = peers[host], peer.isReachable || peer.failure == nil && peer.line?.isOpen != true,
+            owner != nil
+        else {
+            return loop.post(
+                Block { [self] in
+                    if host == me, let owner { return owner.serve(request, group, answer: answer) }
+                    answer(.failure(unreachable(host, peers[host]?.failure ?? "it does not answer")))
+                })
+        }
+        lastID += 1
+        let message = HostMessage.ask(id: lastID, group: group, request)
+        questions[lastID] = Question(
+            host: host, deadline: loop.now + timing.electionTimeout.upperBound * 3,
+            message: peer.isReachable ? nil : message, answer: answer)
+        if peer.isReachable { peer.line?.send(message) } else { dial(peer) }
+    }
+
+    private func unreachable(_ host: NodeID, _ reason: String) -> RaftError {
+        RaftError(.transport, "host \(host) cannot be reached: \(reason)")
+    }
+
+    private func failQuestions(_ reason: String, where isOver: (Question) -> Bool) {
+        for id in questions.filter({ isOver($0.value) }).keys.sorted() {
+            guard let question = questions.removeValue(forKey: id) else { continue }
+            question.answer(.failure(unreachable(question.host, reason)))
+        }
+    }
+}

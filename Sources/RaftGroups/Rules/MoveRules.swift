@@ -1,0 +1,57 @@
+internal import Raft
+
+/// Decides the next step of moving a replica, from the committed configuration alone. So any leader can continue a move.
+enum MoveRules {
+    enum Step: Equatable {
+        case done
+        /// Ask the target for a replica, and decide again with its incarnation.
+        case join(replacing: Incarnation?)
+        case change(MembershipRequest)
+        case refuse(RaftError)
+    }
+
+    /// - Parameter replica: the incarnation on the target, once it was asked.
+    static func next(
+        _ configuration: ClusterConfiguration, from source: NodeID, to target: NodeID, at address: String,
+        replica: Incarnation?
+    ) -> Step {
+        func refuse(_ code: RaftError.Code, _ reason: String) -> Step {
+            .refuse(RaftError(code, "\(reason); the group has the voters \(configuration.voters)"))
+        }
+        if source != target {
+            let hasLeft = !configuration.contains(source) && configuration.removed.contains { $0.id == source }
+            if hasLeft, configuration.isVoter(target) { return .done }
+            if !configuration.contains(source), !configuration.learners.contains(target) {
+                return refuse(.unknownNode, "host \(source) has no replica to move")
+            }
+            if configuration.isVoter(target) {
+                return refuse(.invalidConfiguration, "host \(target) has a replica; choose one without")
+            }
+        }
+        guard let replica else { return .join(replacing: nil) }
+        guard let member = configuration.member(target) else {
+            // The replica has left earlier, and its host has not noticed yet.
+            if configuration.removed.contains(.init(id: target, incarnation: replica)) {
+                return .join(replacing: replica)
+            }
+            return .change(.add(target, address: address, promotedWhenReady: false))
+        }
+        // The host has lost its disk.
+        if let bound = member.incarnation, bound != replica { return .change(.remove(target)) }
+        if configuration.isVoter(target) { return .done }
+        if source != target, configuration.learners.contains(source) { return .change(.remove(source)) }
+        return .change(.replaceVoters(configuration.voters.filter { $0 != source } + [target], keepingOthers: false))
+    }
+
+    /// Whether a replica may be removed from its host.
+    ///
+    /// - Parameters:
+    ///   - confirmed: the committed configuration of a leader that a quorum has confirmed after the question.
+    ///   - hasChanged: whether the replica has stored anything since the question. It may have been added meanwhile.
+    static func hasLeft(
+        _ host: NodeID, _ replica: Incarnation, confirmed: ClusterConfiguration, hasChanged: Bool
+    ) -> Bool {
+        guard !hasChanged else { return false }
+        return confirmed.member(host).map { $0.incarnation != nil && $0.incarnation != replica } ?? true
+    }
+}

@@ -1,0 +1,150 @@
+internal import Raft
+internal import RaftClient
+internal import RaftGroups
+internal import RaftTransport
+
+/// Implements the methods of Protos/admin.proto for a host of many groups.
+final class GroupService<Machine: StateMachine>: Sendable {
+    private static var pageCount: Int { 4000 }
+
+    private let host: GroupHost<Machine>
+    private let audit: AuditLog
+    private let tls: TLSContext
+    private let certificates: CertificateWatcher
+    /// Makes lists, which would delay the heartbeats of all groups.
+    private let worker: any Loop
+    private let activity: @Sendable () -> MemberStatus.Activity?
+    /// The readers of the replicas whose snapshots are being saved.
+    private let readers = Locked<[String: (node: ObjectIdentifier, reads: SnapshotReads)]>([:])
+
+    init(
+        _ host: GroupHost<Machine>, audit: AuditLog, tls: TLSContext, certificates: CertificateWatcher,
+        worker: any Loop,
+        activity: @escaping @Sendable () -> MemberStatus.Activity?
+    ) {
+        (self.host, self.audit, self.tls, self.certificates) = (host, audit, tls, certificates)
+        (self.worker, self.activity) = (worker, activity)
+    }
+
+    var table: ServiceTable {
+        var table = ServiceTable()
+        func register(_ method: Method, _ body: @escaping @Sendable (ServerCall) throws(RPCStatus) -> Void) {
+            table.register(method) { call in
+                do throws(RPCStatus) { try body(call) } catch { call.fail(error) }
+            }
+        }
+        register(ClientMethods.inGroup, serveInGroup)
+        register(ClientMethods.changeGroups, change)
+        register(ClientMethods.listGroups) { [self] call throws(RPCStatus) in
+            let request = try ListGroupsRequest(decoding: call.request)
+            worker.post(Block { [self] in call.respond(list(after: request.after).encoded()) })
+        }
+        table.registerReload(of: certificates, tls)
+        for method in [
+            ClientMethods.status, ClientMethods.changeMembership, ClientMethods.triggerSnapshot,
+            ClientMethods.pushSnapshot,
+            ClientMethods.readSnapshot, ClientMethods.transferLeadership, ClientMethods.listSessions,
+        ] {
+            table.register(method) {
+                $0.fail(
+                    RPCStatus(
+                        refusing: "this is a host of many groups; name one with --group, or run `raft group list`"))
+            }
+        }
+        table.onRefusal = audit.recordRefusal(of:_:)
+        return table
+    }
+
+    // MARK: One group
+
+    @Sendable private func serveInGroup(_ call: ServerCall) throws(RPCStatus) {
+        let request = try InGroupRequest(decoding: call.request)
+        let name = request.group
+        guard let group = host.group(name) else {
+            // With this code a client asks the next host.
+            throw RPCStatus(
+                RaftError(.notLeader, "host \(host.id) \(InGroupRequest.absence) \(name.cut(toBytes: 200))"))
+        }
+        var service = AdminService(
+            node: group.node, snapshots: reader(of: group, name), audit: audit, tls: tls, certificates: certificates,
+            activity: activity, backups: nil, backupTurns: BackupTurns(), isWitness: false,
+            holdsVersion: !host.template.raisesClusterVersion, now: { [host] in host.loop.now })
+        service.scope = "group \(name): "
+        let table = service.table()
+        guard request.method == ClientMethods.changeMembership.id, group.node.withStatus({ $0.role == .leader }),
+            case .add(let id, let address, _)? = try ChangeMembershipRequest(decoding: request.request).request
+                .membership
+        else { return table.serve(call, as: request.method, request.request) }
+        let prepared = HostCall { result in
+            guard case .failure(let error) = result else {
+                return table.serve(call, as: request.method, request.request)
+            }
+            call.fail(RPCStatus(refusing: "\(error.message); start that host first"))
+        }
+        host.prepare(name, on: id, at: address, prepared)
+    }
+
+    private func reader(of group: GroupHost<Machine>.Group, _ name: String) -> SnapshotReads {
+        readers.withLock { readers in
+            if let known = readers[name], known.node == ObjectIdentifier(group.node) { return known.reads }
+            if readers.count >= 64 { readers = readers.filter { $0.value.reads.openCount > 0 } }
+            let reads = SnapshotReads(group.snapshots, on: group.reads)
+            readers[name] = (ObjectIdentifier(group.node), reads)
+            return reads
+        }
+    }
+
+    // MARK: All groups
+
+    @Sendable private func change(_ call: ServerCall) throws(RPCStatus) {
+        let change = try GroupChange(decoding: call.request)
+        let action =
+            switch change {
+            case .create(let name, let hosts): "create group \(name) on the hosts \(hosts)"
+            case .move(let name, let source, let target): "move group \(name) from host \(source) to \(target)"
+            case .delete(let name, let force): "delete group \(name)\(force ? ", by force" : "")"
+            case .drain(let isWanted): isWanted ? "drain this host" : "end the drain of this host"
+            }
+        let made = HostCall { [audit] result in
+            audit.record(.members, by: call.principal, action, failure: result.failure)
+            if let error = result.failure { call.fail(RPCStatus(error)) } else { call.respond([]) }
+        }
+        // Before the caller gives up, so that it hears what the change waits for.
+        host.make(change, within: (call.timeout ?? .seconds(60)) * 0.9, made)
+    }
+
+    private func list(after: String) -> GroupList {
+        let (groups, failures, status) = (host.allGroups, host.failures, host.status)
+        let names = (Array(groups.keys) + failures.keys).filter { $0 > after }.sorted()
+        var list = GroupList(host: host.id)
+        (list.isDraining, list.hasMore, list.addresses) = (
+            status.isDraining, names.count > Self.pageCount, status.addresses
+        )
+        for name in names.prefix(Self.pageCount) {
+            var replica = GroupList.Replica(of: name)
+            replica.problem = failures[name]?.message
+            groups[name]?.node.withStatus { node in
+                (replica.role, replica.term, replica.applied) = (
+                    node.role.rawValue, node.currentTerm.rawValue, node.lastApplied.rawValue
+                )
+                replica.leader = node.role == .leader ? node.id : node.leader?.id
+                (replica.voters, replica.isResting) = (node.configuration?.voters ?? [], node.isResting)
+                replica.problem = Self.problem(of: node)
+            }
+            replica.problem = replica.problem?.cut(toBytes: 300)
+            list.replicas.append(replica)
+        }
+        return list
+    }
+
+    private static func problem(of node: NodeStatus) -> String? {
+        if let error = node.stopReason ?? node.logShortage { return "host \(node.id): \(error.message)" }
+        if let peer = node.peers.first(where: { !$0.isReachable }) {
+            return "host \(peer.id) cannot be reached\(peer.lastFailure.map { ": \($0)" } ?? "")"
+        }
+        if let id = node.differingMembers.first { return "the state on host \(id) differs" }
+        return node.peers.lazy.compactMap { peer in
+            (peer.incompatibility ?? peer.stall).map { "host \(peer.id): \($0)" }
+        }.first
+    }
+}

@@ -1,0 +1,180 @@
+internal import CProtobufC
+internal import CRaftProtos
+internal import Raft
+internal import RaftGroups
+internal import RaftKeyValueModel
+internal import RaftTransport
+
+/// Encodes and decodes the messages of Protos/host.proto.
+enum HostCodec {
+    private static let maximumTextBytes = 1024
+
+    static func encode(_ messages: [HostMessage]) -> [UInt8] {
+        var (batch, head): ([UInt8], [UInt8]) = ([], [])
+        batch.reserveCapacity(messages.count * 128)
+        for message in messages {
+            let (kind, id, body) = parts(of: message)
+            // By hand, because the packer would copy each body once more.
+            head.removeAll(keepingCapacity: true)
+            head.put(plain: 1, UInt64(kind.rawValue))
+            head.put(plain: 2, id)
+            head.append(3 << 3 | 2)
+            Varint.write(UInt64(body.count), to: &head)
+            batch.append(1 << 3 | 2)
+            Varint.write(UInt64(head.count + body.count), to: &batch)
+            batch += head
+            batch += body
+        }
+        return batch
+    }
+
+    private static func parts(of message: HostMessage) -> (Raft__Host__V1__Kind, UInt64, [UInt8]) {
+        var body: [UInt8] = []
+        switch message {
+        case .request(let link, let request): return (RAFT__HOST__V1__KIND__REQUEST, link, PeerBytes.encode(request))
+        case .reply(let link, let reply): return (RAFT__HOST__V1__KIND__REPLY, link, PeerBytes.encode(reply))
+        case .open(let link, let hello): return (RAFT__HOST__V1__KIND__OPEN, link, PeerBytes.encode(hello))
+        case .opened(let link, let hello): return (RAFT__HOST__V1__KIND__OPENED, link, PeerBytes.encode(hello))
+        case .credit(let count): return (RAFT__HOST__V1__KIND__CREDIT, UInt64(clamping: count), [])
+        case .beat(let beat):
+            body.put(plain: 1, Array(beat.address.utf8))
+            body.put(plain: 2, Array((beat.zone ?? "").utf8))
+            body.put(plain: 3, UInt64(clamping: beat.leaderCount))
+            body.put(plain: 4, beat.isDraining ? 1 : 0)
+            return (RAFT__HOST__V1__KIND__BEAT, 0, body)
+        case .close(let link, let end):
+            body.put(plain: 1, UInt64(end.kind.rawValue))
+            body.put(plain: 2, Array(end.reason.cut(toBytes: maximumTextBytes).utf8))
+            return (RAFT__HOST__V1__KIND__CLOSE, link, body)
+        case .ask(let id, let group, let request): return (RAFT__HOST__V1__KIND__ASK, id, encode(request, group))
+        case .answer(let id, .failure(let error)):
+            body.put(plain: 1, Array(error.code.description.utf8))
+            body.put(plain: 2, Array(error.message.cut(toBytes: maximumTextBytes).utf8))
+            return (RAFT__HOST__V1__KIND__ANSWER, id, body)
+        case .answer(let id, .success(let report)):
+            body.put(plain: 3, UInt64(report.knowledge.rawValue))
+            body.put(plain: 4, report.incarnation.rawValue)
+            body.put(plain: 5, report.founding?.encoded ?? [])
+            body.put(plain: 6, report.configuration?.encoded ?? [])
+            body.put(plain: 7, report.leader?.rawValue ?? 0)
+            body.put(plain: 8, report.isDone ? 1 : 0)
+            return (RAFT__HOST__V1__KIND__ANSWER, id, body)
+        }
+    }
+
+    private static func encode(_ request: GroupRequest, _ group: String) -> [UInt8] {
+        var body: [UInt8] = []
+        body.put(plain: 1, Array(group.utf8))
+        switch request {
+        case .inquire: body.put(plain: 2, 1)
+        case .confirm: body.put(plain: 2, 2)
+        case .found(let founding):
+            body.put(plain: 2, 3)
+            body.put(plain: 3, founding.encoded)
+        case .campaign: body.put(plain: 2, 4)
+        case .join(let replaced):
+            body.put(plain: 2, 5)
+            body.put(plain: 4, replaced?.rawValue ?? 0)
+        case .move(let source, let target):
+            body.put(plain: 2, 6)
+            body.put(plain: 5, source.rawValue)
+            body.put(plain: 6, target.rawValue)
+        case .end: body.put(plain: 2, 7)
+        case .bury: body.put(plain: 2, 8)
+        }
+        return body
+    }
+
+    // MARK: Decoding
+
+    static func decode(_ bytes: [UInt8]) throws(RPCStatus) -> [HostMessage] {
+        // A batch has at most a few thousand messages.
+        try ProtobufCodec.decode(bytes, budget: bytes.count + (1 << 20), unpack: raft__host__v1__batch__unpack) {
+            batch throws(RPCStatus) in
+            var messages: [HostMessage] = []
+            messages.reserveCapacity(batch.pointee.n_messages)
+            for case let message? in UnsafeBufferPointer(start: batch.pointee.messages, count: batch.pointee.n_messages)
+            {
+                messages.append(
+                    try decode(message.pointee.kind, message.pointee.id, ProtobufCodec.bytes(message.pointee.body)))
+            }
+            return messages
+        }
+    }
+
+    private static func decode(_ kind: Raft__Host__V1__Kind, _ id: UInt64, _ body: [UInt8]) throws(RPCStatus)
+        -> HostMessage
+    {
+        switch kind {
+        case RAFT__HOST__V1__KIND__REQUEST: return .request(link: id, try PeerBytes.request(body))
+        case RAFT__HOST__V1__KIND__REPLY: return .reply(link: id, try PeerBytes.reply(body))
+        case RAFT__HOST__V1__KIND__OPEN: return .open(link: id, try PeerBytes.hello(body))
+        case RAFT__HOST__V1__KIND__OPENED: return .opened(link: id, try PeerBytes.hello(body))
+        case RAFT__HOST__V1__KIND__CREDIT: return .credit(Int(clamping: id))
+        case RAFT__HOST__V1__KIND__BEAT:
+            return try ProtobufCodec.decode(body, budget: 8192, unpack: raft__host__v1__beat__unpack) {
+                let zone = ProtobufCodec.string($0.pointee.zone)
+                var beat = HostBeat(address: ProtobufCodec.string($0.pointee.address), zone: zone.isEmpty ? nil : zone)
+                (beat.leaderCount, beat.isDraining) = (Int($0.pointee.leader_count), $0.pointee.is_draining != 0)
+                return .beat(beat)
+            }
+        case RAFT__HOST__V1__KIND__CLOSE:
+            return try ProtobufCodec.decode(body, budget: 8192, unpack: raft__host__v1__close__unpack) {
+                let kind = LinkEnd.Kind(rawValue: UInt8(clamping: $0.pointee.kind)) ?? .ordinary
+                return .close(link: id, LinkEnd(ProtobufCodec.string($0.pointee.reason), kind))
+            }
+        case RAFT__HOST__V1__KIND__ASK:
+            return try ProtobufCodec.decode(body, unpack: raft__host__v1__question__unpack) {
+                question throws(RPCStatus) in
+                .ask(id: id, group: ProtobufCodec.string(question.pointee.group), try request(question.pointee))
+            }
+        case RAFT__HOST__V1__KIND__ANSWER:
+            return try ProtobufCodec.decode(body, unpack: raft__host__v1__answer__unpack) { answer throws(RPCStatus) in
+                .answer(id: id, try result(answer.pointee))
+            }
+        default: throw unknown("message")
+        }
+    }
+
+    private static func request(_ question: Raft__Host__V1__Question) throws(RPCStatus) -> GroupRequest {
+        switch question.kind {
+        case 1: return .inquire
+        case 2: return .confirm
+        case 3: if let founding = try configuration(question.founding) { return .found(founding) }
+        case 4: return .campaign
+        case 5: return .join(replacing: question.replaced == 0 ? nil : Incarnation(rawValue: question.replaced))
+        case 6: return .move(from: NodeID(question.source), to: NodeID(question.target))
+        case 7: return .end
+        case 8: return .bury
+        default: break
+        }
+        throw unknown("question")
+    }
+
+    private static func result(_ answer: Raft__Host__V1__Answer) throws(RPCStatus) -> Result<GroupReport, RaftError> {
+        let code = ProtobufCodec.string(answer.code)
+        guard code.isEmpty else {
+            return .failure(
+                RaftError(RaftError.Code(named: code), ProtobufCodec.string(answer.message), outcome: .unknown))
+        }
+        guard let knowledge = GroupReport.Knowledge(rawValue: UInt8(clamping: answer.knowledge)) else {
+            throw unknown("answer")
+        }
+        var report = GroupReport(knowledge, Incarnation(rawValue: answer.incarnation))
+        report.founding = try configuration(answer.founding)
+        report.configuration = try configuration(answer.configuration)
+        (report.leader, report.isDone) = (answer.leader == 0 ? nil : NodeID(answer.leader), answer.is_done != 0)
+        return .success(report)
+    }
+
+    private static func configuration(_ field: ProtobufCBinaryData) throws(RPCStatus) -> ClusterConfiguration? {
+        guard field.len > 0 else { return nil }
+        do { return try ClusterConfiguration(decoding: ProtobufCodec.bytes(field)) } catch {
+            throw RPCStatus(.invalidArgument, error.message)
+        }
+    }
+
+    private static func unknown(_ what: String) -> RPCStatus {
+        RPCStatus(.invalidArgument, "an unknown kind of \(what); the host may be of a newer release")
+    }
+}

@@ -1,0 +1,59 @@
+internal import Raft
+internal import RaftGroups
+internal import RaftTransport
+
+/// Carries the messages of hosts over mutual TLS.
+struct TLSHostNetwork: HostNetwork {
+    let wire: HostWire
+
+    func start(accepting: @escaping @Sendable (NodeID, any HostChannel) -> any HostListener) {
+        wire.start { host, line in
+            let connection = TLSHostChannel(line: line)
+            connection.listener = accepting(host, connection)
+            return connection
+        }
+    }
+
+    func dial(_ host: NodeID, at address: String, _ listener: any HostListener) {
+        let connection = TLSHostChannel(line: nil)
+        connection.listener = listener
+        wire.dial(host, at: address, connection)
+    }
+
+    func probe(_ host: NodeID, at address: String, refused: @escaping @Sendable () -> Void) {
+        wire.probe(host, at: address, refused: refused)
+    }
+}
+
+private final class TLSHostChannel: HostChannel, HostWire.Listener, @unchecked Sendable {
+    // @unchecked: belongs to the host's loop.
+    private var line: HostWire.Line?
+    var listener: (any HostListener)?
+
+    init(line: HostWire.Line?) { self.line = line }
+
+    func send(_ messages: [HostMessage], isBulk: Bool) { line?.send(HostCodec.encode(messages), isBulk: isBulk) }
+
+    func close(_ reason: String) {
+        listener = nil
+        line.take()?.close(reason)
+    }
+
+    func opened(_ line: HostWire.Line) {
+        self.line = line
+        listener?.opened(self)
+    }
+
+    func received(_ bytes: [UInt8], isBulk: Bool) {
+        do { listener?.received(try HostCodec.decode(bytes), isBulk: isBulk) } catch {
+            let reason = "a message cannot be read: \(error.message)"
+            line?.close(reason)
+            ended(reason, isBroken: false)
+        }
+    }
+
+    func ended(_ reason: String, isBroken: Bool) {
+        line = nil
+        listener.take()?.ended(reason, isBroken: isBroken)
+    }
+}

@@ -1,0 +1,87 @@
+public import Raft
+internal import RaftClient
+public import RaftGroups
+internal import RaftHosting
+
+/// A process's replicas of many Raft groups: see ``withRaftHost(id:directory:listen:tls:hosts:options:configure:logger:machine:_:)``.
+///
+/// Any host can create, move and delete any group. After an error or a crash, the same call completes the work, here or at
+/// another host. The calls throw ``RaftError/Code/deadlineExceeded`` with what they were waiting for.
+public final class RaftHost<Machine: StateMachine>: Sendable {
+    private let host: GroupHost<Machine>
+    /// The calls that wait; nil once the host stops.
+    private let calls = Locked<[ObjectIdentifier: HostCall]?>([:])
+
+    init(_ host: GroupHost<Machine>) { self.host = host }
+
+    /// The id of this host, which is that of its node in every group.
+    public var id: NodeID { host.id }
+    /// The groups of which this host runs a replica, in no order.
+    public var groupNames: [String] { Array(host.allGroups.keys) }
+    /// Counts of the groups.
+    public var status: HostStatus { host.status }
+
+    /// Returns this host's replica of a group. It stops when the group is moved away or deleted.
+    ///
+    /// - Throws: ``RaftError/Code/unknownNode`` if there is none, or why its state machine could not be made.
+    public func group(_ name: String) throws(RaftError) -> RaftNode<Machine> {
+        if let group = host.group(name) { return group.node }
+        throw host.failures[name]
+            ?? RaftError(
+                .unknownNode, "host \(id) has no replica of group \(name); `raft group list` shows where the group is")
+    }
+
+    /// Creates a group, unless it exists, and waits until it has a leader. All of `hosts` must answer for a new group.
+    ///
+    /// - Parameter name: 1 to 128 ASCII letters, digits and signs.
+    /// - Throws: ``RaftError/Code/alreadyInitialized`` if the group was deleted, or created on other hosts.
+    public func create(_ name: String, on hosts: [NodeID], timeout: Duration = .seconds(30)) async throws(RaftError) {
+        try await make(.create(name, on: hosts), timeout)
+    }
+
+    /// Moves a replica: `target` catches up as a learner, and then replaces `source` as a voter. `source` need not run.
+    /// With the same host twice, it gives a replica to a host that has none, such as after the loss of its disk.
+    public func move(
+        _ name: String, from source: NodeID, to target: NodeID, timeout: Duration = .seconds(300)
+    ) async throws(RaftError) {
+        try await make(.move(name, from: source, to: target), timeout)
+    }
+
+    /// Ends a group and removes its data. Its name can never be used again. Hosts that are down learn it when they return.
+    ///
+    /// - Parameter force: whether to delete it without a leader, for a group that has lost its majority.
+    public func delete(_ name: String, force: Bool = false, timeout: Duration = .seconds(30)) async throws(RaftError) {
+        try await make(.delete(name, force: force), timeout)
+    }
+
+    /// Hands all leaderships to other hosts, and keeps doing so until ``endDrain()`` or the next start.
+    public func drain(timeout: Duration = .seconds(60)) async throws(RaftError) {
+        try await make(.drain(true), timeout)
+    }
+
+    /// Lets this host lead again.
+    public func endDrain() async throws(RaftError) { try await make(.drain(false), .seconds(60)) }
+
+    private func make(_ change: GroupChange, _ timeout: Duration) async throws(RaftError) {
+        let (results, done) = AsyncStream.makeStream(of: Result<Void, RaftError>.self)
+        let call = HostCall { done.yield($0) }
+        defer { calls.withLock { $0?[ObjectIdentifier(call)] = nil } }
+        // Under the lock, so that the loop is still there.
+        let isBegun = calls.withLock { calls in
+            calls?[ObjectIdentifier(call)] = call
+            if calls != nil { host.make(change, within: timeout, call) }
+            return calls != nil
+        }
+        guard isBegun else { throw RaftError(.stopped, "host \(id) has stopped") }
+        for await result in results { return try result.get() }
+        let error = RaftError(.cancelled, "the task was cancelled; repeat the call to complete it", outcome: .unknown)
+        call.end(.failure(error))
+        throw error
+    }
+
+    func endCalls() {
+        for call in (calls.withLock { $0.take() } ?? [:]).values {
+            call.end(.failure(RaftError(.stopped, "host \(id) has stopped", outcome: .unknown)))
+        }
+    }
+}

@@ -1,0 +1,99 @@
+public import Logging
+public import Raft
+internal import RaftApplication
+public import RaftGroups
+internal import RaftHosting
+internal import RaftStorage
+public import RaftTransport
+
+/// The settings of a host, and what it serves besides other hosts and administrators.
+public struct HostOptions: Sendable {
+    /// Zones, leaders and the budgets that all groups share.
+    public var configuration = HostConfiguration()
+    /// The `host:port` at which certificates of role `metrics` or `admin` get `/metrics`, in the format of Prometheus.
+    public var metrics: String?
+    /// The path of a Unix socket for `raft health`.
+    public var health: String?
+    /// The file that records changes of groups and members, backups and refusals; nil for the host's logger.
+    public var audit: String?
+    /// Limits for connections and messages.
+    public var limits = TransportLimits()
+
+    public init() {}
+}
+
+/// Runs a host of many Raft groups for as long as `body` takes. They share one directory, one port, one certificate and a
+/// fixed number of threads.
+///
+/// ```swift
+/// try await withRaftHost(
+///     id: 1, directory: "/var/lib/shop", listen: "0.0.0.0:7001", tls: tls, hosts: [1: "a:7001", 2: "b:7001", 3: "c:7001"],
+///     machine: { name in Cart() }
+/// ) { host in
+///     try await host.create("cart-17", on: [1, 2, 3])
+///     try await host.group("cart-17").propose(.add("tea"), forwarding: .toLeader())
+/// }
+/// ```
+///
+/// When `body` ends or the task is cancelled, the host passes its leaderships on and closes everything. If its disk fails,
+/// `body` is cancelled. A state machine that fails stops only its own replica.
+///
+/// - Parameters:
+///   - id: of this host, above zero. The certificate must name it as a peer.
+///   - directory: made at the first start.
+///   - listen: `host:port` to listen on.
+///   - tls: the certificate, its key, and the authority of the cluster.
+///   - hosts: the addresses of this host and of others. Those that call are learned.
+///   - options: what all groups share.
+///   - configure: changes the settings of every group; give all hosts the same timers.
+///   - logger: hears of the host, and the warnings of its groups.
+///   - machine: returns the state of the named group before its first command, for each start of a replica. It must not block.
+///   - body: gets the host once all its replicas have started.
+/// - Throws: what `body` throws, why the log failed, or the errors of a start as for a single node.
+public func withRaftHost<Machine: StateMachine, Value: Sendable>(
+    id: NodeID, directory: String, listen: String, tls: TLSFiles, hosts: [NodeID: String],
+    options: HostOptions = HostOptions(), configure: (inout Configuration) -> Void = { _ in },
+    logger: Logger = Logger(label: "raft"), machine: @escaping @Sendable (_ group: String) throws -> sending Machine,
+    _ body: @escaping @Sendable (RaftHost<Machine>) async throws -> Value
+) async throws -> Value {
+    guard !(Machine.self is any Application.Type), !(Machine.self is WitnessMachine.Type) else {
+        throw RaftError(
+            .invalidConfiguration,
+            "a host runs neither applications nor witnesses; run \(Machine.self) with withRaftNode")
+    }
+    try options.configuration.validate()
+    try check(hosts, of: id)
+    let context = try TLSContext(tls, ofNode: id)
+    var template = Configuration(onHost: id, cluster: context.principal.cluster)
+    try template.change(by: configure, for: context.principal)
+    var settings = HostSettings(
+        NodeStart(template, in: directory, .join, members: nil, by: .program), directory: directory, listen: listen,
+        tls: context)
+    (settings.metrics, settings.health, settings.audit) = (options.metrics, options.health, options.audit)
+    settings.limits = options.limits
+    let server = try await GroupServer(settings, options.configuration, hosts: hosts, logger: logger, machine: machine)
+    let host = RaftHost(server.host)
+    await server.start()
+    let result: Result<Value, any Error> = await withTaskGroup(of: Result<Value, any Error>?.self) { group in
+        group.addTask { do { return .success(try await body(host)) } catch { return .failure(error) } }
+        group.addTask { await server.failures.first { _ in true }.map { .failure($0) } }
+        defer { group.cancelAll() }
+        for await case let result? in group { return result }
+        return .failure(CancellationError())
+    }
+    host.endCalls()
+    await server.close()
+    return try result.get()
+}
+
+private func check(_ hosts: [NodeID: String], of id: NodeID) throws(RaftError) {
+    guard hosts[id] != nil else {
+        throw RaftError(
+            .invalidConfiguration, "hosts names \(hosts.keys.sorted()), but not host \(id); add its own address")
+    }
+    for (host, address) in hosts.sorted(by: { $0.key < $1.key }) {
+        var fault = MemberText.fault(ofAddress: address, anyPort: hosts.count == 1)
+        if host.rawValue == 0 || host == ClusterConfiguration.endMark { fault = "this id is reserved" }
+        if let fault { throw RaftError(.invalidConfiguration, "host \(host): \(fault)") }
+    }
+}

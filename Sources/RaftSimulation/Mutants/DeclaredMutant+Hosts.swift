@@ -1,0 +1,37 @@
+extension DeclaredMutant {
+    static let ofHosts: [DeclaredMutant] = [
+        .init(
+            "61.1", "cleaning-drops-entries", "A segment is removed without a copy of its entries",
+            from: "the shared log", in: "RaftStorage/Groups/SharedLog+Cleaning", profile: .hosts),
+        .init(
+            "61.2", "cleaning-drops-tombstones", "A segment is removed without a copy of its tombstones",
+            from: "the shared log", in: "RaftStorage/Groups/SharedLog+Cleaning", profile: .hosts),
+        .init(
+            "61.3", "shared-ack-before-sync", "A group's write counts before the shared sync", from: "the shared log",
+            in: "RaftStorage/Groups/SharedLog", profile: .hosts),
+        .init(
+            "61.4", "shared-log-never-cleaned", "The log grows for ever", from: "the shared log",
+            in: "RaftStorage/Groups/SharedLog+Cleaning", profile: .hosts),
+        .init(
+            "62.1", "founds-after-lost-disk", "A founder's incarnation does not depend on its directory",
+            from: "the life of a group", in: "RaftGroups/Rules/FoundingRules", profile: .hosts),
+        .init(
+            "62.2", "member-is-tidied-away", "A host removes a replica that is still a member",
+            from: "the life of a group", in: "RaftGroups/Rules/MoveRules", profile: .hosts),
+        .init(
+            "62.3", "left-replica-stays", "A host keeps a replica that has moved away", from: "the life of a group",
+            in: "RaftGroups/Rules/MoveRules", profile: .hosts),
+        .init(
+            "62.4", "move-ends-as-learner", "A move is done once the target is a learner", from: "the life of a group",
+            in: "RaftGroups/Rules/MoveRules", profile: .hosts),
+        .init(
+            "63.1", "rests-beside-silent-host", "A host's silence wakes no group", from: "the rule for rest",
+            in: "RaftGroups/Network/Switchboard", profile: .hosts),
+        .init(
+            "63.2", "rests-after-closed-link", "A closed link wakes no follower", from: "the rule for rest",
+            in: "RaftGroups/Network/Link", profile: .hosts),
+        .init(
+            "64.1", "drained-host-leads", "A drained host keeps its leaderships", from: "the rule for leaders",
+            in: "RaftGroups/Rules/BalanceRules", profile: .hosts),
+    ]
+}

@@ -1,0 +1,58 @@
+package import Raft
+
+// Begins and ends the replicas of a shared log. Their snapshots are in `groups/INCARNATION`.
+
+extension SharedLog {
+    /// The replicas and tombstones, in the order of their names.
+    package var contents: (replicas: [(Incarnation, ReplicaHeader)], tombstones: [String: Tombstone]) {
+        index.withLock { index in
+            let replicas = index.replicas.compactMap { key, replica in replica.header.map { (key, $0) } }
+            return (replicas.sorted { $0.1.name < $1.1.name }, index.tombstones.mapValues(\.kind))
+        }
+    }
+
+    /// The size of the records that are still needed.
+    package var liveBytes: Int { index.withLock { $0.liveBytes } }
+
+    /// Begins an empty replica. `completion` is called on the owner's loop once that is durable, or has failed.
+    package func begin(
+        _ replica: Incarnation, of name: String, founding: ClusterConfiguration?, completion: @escaping Completion
+    ) {
+        let header = ReplicaHeader(name: name, founding: founding)
+        add([SharedRecord(replica: replica, content: .header(header))], waitsForRoom: true, completion: completion)
+    }
+
+    /// Replaces a replica, whose node has stopped, or an earlier tombstone. `completion` is called as for a beginning.
+    package func end(_ replica: Incarnation?, of name: String, _ kind: Tombstone, completion: @escaping Completion) {
+        let record = SharedRecord(replica: replica ?? Incarnation(rawValue: 0), content: .tombstone(name, kind))
+        add([record], waitsForRoom: true, completion: completion)
+    }
+
+    package func snapshots(of replica: Incarnation) -> SnapshotDirectory {
+        SnapshotDirectory(directory: directory, folder: "\(snapshotsPath)/\(replica)")
+    }
+
+    /// Call it once the replica's end is durable. The next start removes what is left after an error.
+    package func removeSnapshots(of replica: Incarnation) throws(RaftError) {
+        let (fileSystem, folder) = (directory.fileSystem, "\(snapshotsPath)/\(replica)")
+        guard try fileSystem.kind(of: folder) == .directory else { return }
+        for name in try fileSystem.list(folder) { try fileSystem.remove(folder + "/" + name) }
+        try fileSystem.syncDirectory(folder)
+        try fileSystem.remove(folder)
+    }
+
+    private var snapshotsPath: String { directory.path + "/groups" }
+
+    func removeUnusedSnapshots() throws(RaftError) {
+        try directory.fileSystem.makeDirectories(snapshotsPath)
+        // The process that made a folder may have died before its name was durable.
+        try directory.fileSystem.syncDirectory(directory.path)
+        try directory.fileSystem.syncDirectory(snapshotsPath)
+        for name in try directory.fileSystem.list(snapshotsPath) {
+            guard let replica = UInt64(name, radix: 16).map(Incarnation.init), "\(replica)" == name,
+                index.withLock({ $0.replicas[replica] == nil })
+            else { continue }
+            try removeSnapshots(of: replica)
+        }
+    }
+}

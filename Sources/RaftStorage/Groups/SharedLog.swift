@@ -1,0 +1,279 @@
+internal import DequeModule
+package import Raft
+
+/// The logs, terms and votes of all groups on a host, as records in one ``SegmentedLog``. One frame and one sync serve all
+/// groups that wait. `SharedLog+Cleaning.swift` keeps it bounded.
+package final class SharedLog: Activated, @unchecked Sendable {
+    // @unchecked: `queue` and `index` have locks. Everything else that changes belongs to the disk loop.
+
+    package typealias Completion = @Sendable (QueueingLogStore.Outcome) -> Void
+
+    /// What the owner hears, on its loop.
+    package struct Events: Sendable {
+        /// A write or a sync has failed, and nothing can be written any more.
+        package var failed: @Sendable (RaftError) -> Void
+        /// These replicas should make a snapshot, because so many bytes of the log are theirs.
+        package var crowded: @Sendable ([(replica: Incarnation, byteCount: Int)]) -> Void
+
+        package init(
+            failed: @escaping @Sendable (RaftError) -> Void,
+            crowded: @escaping @Sendable ([(replica: Incarnation, byteCount: Int)]) -> Void
+        ) {
+            self.failed = failed
+            self.crowded = crowded
+        }
+    }
+
+    private struct Write {
+        var records: ArraySlice<SharedRecord>
+        /// Whether the caller hears nothing of a full disk, and waits until there is room.
+        let waitsForRoom: Bool
+        let completion: Completion
+    }
+    private struct Queue {
+        var writes: [Write] = []
+        var isPosted = false
+    }
+
+    /// The term of all records.
+    static let term = Term(1)
+    /// A record is read as a whole, so a large append becomes several.
+    static let maximumRecordBytes = 256 << 10
+    private static let maximumPassBytes = 8 << 20
+    /// What one of several writes may add to a pass, so that a large one does not delay the others.
+    private static let maximumTurnBytes = 1 << 20
+
+    let directory: DataDirectory
+    let log: SegmentedLog
+    let index = Locked(SharedIndex())
+    let loop: any Loop
+    var cleaning: Cleaning
+    private(set) var events: Events?
+    private let disk: any Loop
+    private let queue = Locked(Queue())
+    /// Taken from the queue, and not yet given to the log.
+    private var waiting: Deque<Write> = []
+    /// Given to the log, and not yet durable. Empty between passes, unless the disk is full.
+    private(set) var unsynced: [SharedRecord] = []
+    private var waitingForRoom: [Completion] = []
+    private var isRetrying = false
+    private var lastDurable = LogIndex.zero
+    private var failure: RaftError?
+    private var scratch: [UInt8] = []
+
+    /// - Parameters:
+    ///   - maximumBytes: the size above which old segments are cleaned.
+    ///   - loop: gets the results of writes.
+    ///   - disk: writes and syncs.
+    ///   - preparation: as for ``SegmentedLog``.
+    package init(
+        directory: DataDirectory, maximumBytes: Int, loop: any Loop, disk: any Loop, preparation: (any Loop)?
+    ) throws(RaftError) {
+        self.directory = directory
+        self.loop = loop
+        self.disk = disk
+        cleaning = Cleaning(maximumBytes: maximumBytes)
+        let segmentBytes = min(max(maximumBytes / 8 / 4096, 1) * 4096, SegmentedLog.defaultSegmentBytes)
+        log = try SegmentedLog(directory: directory, segmentBytes: segmentBytes, preparation: preparation)
+        log.extentBytes = 2048
+    }
+
+    /// The name of the cluster in a host's directory. Nodes of one group, of every release, refuse it.
+    package static func identity(of cluster: String) -> String { "\(cluster) (host of many groups)" }
+
+    /// Replays the records. Call it before anything is written.
+    ///
+    /// - Throws: the errors of ``SegmentedLog/open()``.
+    package func open(_ events: Events) throws(RaftError) {
+        self.events = events
+        do {
+            let recovered = try log.open()
+            var (next, replayed) = (recovered.purged.index.next, SharedIndex())
+            while next <= recovered.last.index {
+                let batch = try log.read(from: next, through: recovered.last.index, maximumBytes: 1 << 20)
+                for position in 0..<batch.count {
+                    replayed.apply(try SharedRecord(decoding: batch[position].payload), at: next)
+                    next = next.next
+                }
+            }
+            if let gap = replayed.gap {
+                throw RaftError(.corrupt, "\(directory.logPath): \(gap); start this host with an empty directory")
+            }
+            lastDurable = recovered.last.index
+            // Nothing else refers to the replicas.
+            nonisolated(unsafe) let found = replayed
+            index.withLock { $0 = found }
+            try removeUnusedSnapshots()
+        } catch {
+            log.close()
+            throw RaftError(error, or: .storage)
+        }
+    }
+
+    /// Call it on the disk loop, or when that has ended.
+    package func close() {
+        failure = failure ?? RaftError(.stopped, "the host has stopped")
+        events = nil
+        log.close()
+    }
+
+    // MARK: Writing
+
+    /// - Parameter completion: called on the owner's loop.
+    func add(_ records: [SharedRecord], waitsForRoom: Bool, completion: @escaping Completion) {
+        let write = Write(records: records[...], waitsForRoom: waitsForRoom, completion: completion)
+        let wasPosted = queue.withLock { queue in
+            queue.writes.append(write)
+            defer { queue.isPosted = true }
+            return queue.isPosted
+        }
+        if !wasPosted { disk.post(self) }
+    }
+
+    package func activate() {
+        let writes = queue.withLock { queue in
+            defer { queue = Queue() }
+            return queue.writes
+        }
+        waiting += writes
+        pass()
+        let wantsMore = failure == nil && unsynced.isEmpty && clean()
+        guard wantsMore || !waiting.isEmpty else { return }
+        let wasPosted = queue.withLock { queue in
+            defer { queue.isPosted = true }
+            return queue.isPosted
+        }
+        if !wasPosted { disk.post(self) }
+    }
+
+    private func pass() {
+        var (records, ended): ([SharedRecord], [Write]) = ([], [])
+        let turnBytes = waiting.count == 1 ? Self.maximumPassBytes : Self.maximumTurnBytes
+        var (turnCount, passBytes) = (waiting.count, 0)
+        while turnCount > 0, passBytes < Self.maximumPassBytes, var write = waiting.popFirst() {
+            let limit = passBytes + turnBytes
+            while passBytes < limit, let record = write.records.popFirst() {
+                records.append(record)
+                passBytes += record.entries?.byteCount ?? 0
+            }
+            if write.records.isEmpty { ended.append(write) } else { waiting.append(write) }
+            turnCount -= 1
+        }
+        let outcome = write(records)
+        var completions: [Completion] = []
+        if case .failure(let error) = outcome, error.code == .outOfSpace {
+            for write in ended {
+                if write.waitsForRoom {
+                    waitingForRoom.append(write.completion)
+                } else {
+                    completions.append(write.completion)
+                }
+            }
+        } else {
+            completions = waitingForRoom + ended.map(\.completion)
+            waitingForRoom = []
+        }
+        guard !completions.isEmpty else { return }
+        loop.post(Block { [completions] in for completion in completions { completion(outcome) } })
+    }
+
+    /// Makes records durable, after those that have waited for room. Call it on the disk loop.
+    func write(_ records: [SharedRecord], purgingThrough end: LogIndex? = nil) -> QueueingLogStore.Outcome {
+        if let failure { return .failure(failure) }
+        let byteCount = records.reduce(0) { $0 + 64 + ($1.entries?.byteCount ?? 0) }
+        var builder = EntryBatch.Builder(
+            first: lastDurable.advanced(by: unsynced.count + 1), term: Self.term, reservingBytes: byteCount,
+            count: records.count)
+        for record in records {
+            scratch.removeAll(keepingCapacity: scratch.count < 2 * Self.maximumRecordBytes)
+            record.encode(into: &scratch)
+            builder.append(.command, scratch)
+        }
+        unsynced += records
+        var operations = builder.finish().map { [LogOperation.append($0)] } ?? []
+        if let end { operations.append(.purge(through: LogID(term: Self.term, index: end))) }
+        do { try log.write(operations) } catch { return .failure(note(RaftError(error, or: .storage))) }
+        index.withLock { index in
+            for record in unsynced {
+                lastDurable = lastDurable.next
+                index.apply(record, at: lastDurable)
+            }
+        }
+        unsynced.removeAll(keepingCapacity: true)
+        return .success(log.shortage)
+    }
+
+    /// Returns the error again.
+    @discardableResult
+    func note(_ error: RaftError) -> RaftError {
+        guard error.code == .outOfSpace else {
+            failure = error
+            if let events { loop.post(Block { events.failed(error) }) }
+            return error
+        }
+        if !isRetrying {
+            isRetrying = true
+            disk.after(
+                .seconds(1),
+                Block { [self] in
+                    isRetrying = false
+                    activate()
+                })
+        }
+        return error
+    }
+
+    // MARK: Reading
+
+    /// As ``LogStore/read(from:through:maximumBytes:)``.
+    func read(of replica: Incarnation, from first: LogIndex, through last: LogIndex, maximumBytes: Int) throws
+        -> EntryBatch
+    {
+        func find() -> [SharedIndex.Span] {
+            index.withLock { index in
+                guard let found = index.replicas[replica], let header = found.header, first > header.purged.index,
+                    first <= last, last <= header.last.index
+                else { return [] }
+                var (spans, byteCount): ([SharedIndex.Span], Int) = ([], 0)
+                for span in found.spans[found.position(of: first)...] {
+                    // The first one may begin long before `first`. Half of a span's size may be that of its record.
+                    guard span.first <= last, byteCount / 3 <= maximumBytes else { break }
+                    if !spans.isEmpty { byteCount += Int(span.byteCount) }
+                    spans.append(span)
+                }
+                return spans
+            }
+        }
+        var spans = find()
+        while true {
+            guard !spans.isEmpty else {
+                throw RaftError(.storage, "entries \(first) through \(last) are not all in the log")
+            }
+            do { return try read(spans, of: replica, from: first, through: last, maximumBytes: maximumBytes) } catch {
+                // Their segment may have been cleaned meanwhile.
+                let moved = find()
+                guard !moved.map(\.record).starts(with: spans.map(\.record)) else { throw error }
+                spans = moved
+            }
+        }
+    }
+
+    func read(
+        _ spans: some Sequence<SharedIndex.Span>, of replica: Incarnation, from first: LogIndex, through last: LogIndex,
+        maximumBytes: Int
+    ) throws -> EntryBatch {
+        var bytes: [UInt8] = []
+        for span in spans where bytes.count < maximumBytes || bytes.isEmpty {
+            let outer = try log.read(from: span.record, through: span.record, maximumBytes: 1)
+            let record = try SharedRecord(decoding: outer[0].payload)
+            guard record.replica == replica, let batch = record.entries, batch.firstIndex == span.first,
+                let part = batch.suffix(from: first)?.prefix(through: min(last, span.last))
+            else {
+                throw RaftError(
+                    .corrupt, "\(directory.logPath): record \(span.record) lacks entry \(span.first) of \(replica)")
+            }
+            bytes.append(contentsOf: part.bytes)
+        }
+        return try EntryBatch(parsing: bytes).prefix(maximumBytes: maximumBytes)
+    }
+}

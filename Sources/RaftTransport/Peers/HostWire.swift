@@ -1,0 +1,131 @@
+internal import NIOCore
+package import Raft
+
+/// The TLS connections between hosts of many groups: two streams of bytes on each. Everything happens on one loop.
+package final class HostWire: Sendable {
+    /// Hears of one connection, never during a call of the wire or a line.
+    package protocol Listener: AnyObject, Sendable {
+        func opened(_ line: Line)
+        func received(_ bytes: [UInt8], isBulk: Bool)
+        func ended(_ reason: String, isBroken: Bool)
+    }
+
+    /// One connection.
+    package final class Line: RPCStreamHandler, @unchecked Sendable {
+        // @unchecked: belongs to the wire's loop.
+        fileprivate var listener: (any Listener)?
+        fileprivate var light, bulk: RPCStream?
+        fileprivate var dialled: RPCConnection?
+        fileprivate weak var accepted: Connection?
+
+        package func send(_ bytes: [UInt8], isBulk: Bool) {
+            guard let stream = isBulk ? bulk : light, !stream.send(bytes), !stream.isEnded else { return }
+            stream.end(
+                RPCStatus(.resourceExhausted, "\(bytes.count) bytes could not be sent: the host reads too slowly"))
+        }
+
+        /// The listener hears nothing more.
+        package func close(_ reason: String) {
+            listener = nil
+            // Also releases the connection, after what was sent.
+            (light ?? bulk)?.outbox.post(.close(reason))
+            (light, bulk, dialled) = (nil, nil, nil)
+        }
+
+        package func streamReceived(_ message: [UInt8], on stream: RPCStream) {
+            stream.consumed(message.count)
+            listener?.received(message, isBulk: stream.method.id == HostWire.bulk.id)
+        }
+
+        package func streamFinished(_ stream: RPCStream) { streamEnded(nil, on: stream) }
+
+        package func streamEnded(_ status: RPCStatus?, on stream: RPCStream) {
+            let (listener, isBroken) = (listener, accepted?.isBroken == true)
+            var reason = status?.message ?? "the host has ended the connection"
+            if status?.code == .unimplemented { reason = "it runs a single node, and no host of many groups" }
+            close(reason)
+            listener?.ended(reason, isBroken: isBroken)
+        }
+    }
+
+    private static let light = Method(id: 4, name: "raft.host.v1.Host/Light", purpose: .peer, roles: [.peer])
+    private static let bulk = Method(id: 5, name: "raft.host.v1.Host/Bulk", purpose: .peer, roles: [.peer])
+
+    private let server: RPCServer
+    private let tls: TLSContext
+    private let eventLoop: any EventLoop
+    private let limits: TransportLimits
+    /// Never started.
+    private let prober: TLSTransport
+
+    package init(server: RPCServer, tls: TLSContext, loop: NIOLoop, limits: TransportLimits) {
+        (self.server, self.tls, self.limits, eventLoop) = (server, tls, limits, loop.eventLoop)
+        prober = TLSTransport(server: server, tls: tls, loop: loop, limits: limits)
+    }
+
+    /// Starts the server.
+    package func start(accepting: @escaping @Sendable (NodeID, Line) -> any Listener) {
+        var table = ServiceTable()
+        table.register(PeerService.hello(.peer)) {
+            $0.fail(RPCStatus(.failedPrecondition, "this is a host of many groups, and takes no single nodes"))
+        }
+        table.add(
+            Self.light,
+            .connectedStream { stream, connection in
+                guard connection.attachment == nil else { return .failure(Self.disorder) }
+                let line = Line()
+                (line.light, line.accepted, connection.attachment) = (stream, connection, line)
+                return .success(line)
+            })
+        table.add(
+            Self.bulk,
+            .connectedStream { stream, connection in
+                guard let line = connection.attachment as? Line, line.light != nil, line.bulk == nil,
+                    let host = connection.principal.node
+                else { return .failure(Self.disorder) }
+                line.bulk = stream
+                line.listener = accepting(host, line)
+                return .success(line)
+            })
+        server.serve(.peer, table, on: eventLoop)
+        server.start()
+    }
+
+    private static var disorder: RPCStatus {
+        RPCStatus(.failedPrecondition, "open the light stream and then the bulk stream, once each")
+    }
+
+    package func dial(_ host: NodeID, at address: String, _ listener: any Listener) {
+        let dial = Dial(to: address, tls: tls, purpose: .peer, on: eventLoop, limits: limits) { result in
+            switch result {
+            case .failure(let status): listener.ended(status.message, isBroken: false)
+            case .success(let connection):
+                let line = Line()
+                (line.listener, line.dialled) = (listener, connection)
+                line.light = connection.open(Self.light, line)
+                line.bulk = connection.open(Self.bulk, line)
+                listener.opened(line)
+            }
+        }
+        dial.begin(timeout: limits.handshakeTimeout) { principal in
+            principal.node == host
+                ? nil : "its certificate names \(principal), but host \(host) was dialled; correct the address"
+        }
+    }
+
+    package func probe(_ host: NodeID, at address: String, refused: @escaping @Sendable () -> Void) {
+        prober.probe(host, at: address, refused: refused)
+    }
+}
+
+/// The messages between nodes, as hosts carry them.
+package enum PeerBytes {
+    package static func encode(_ request: PeerRequest) -> [UInt8] { PeerCodec.encode(request) }
+    package static func encode(_ reply: PeerReply) -> [UInt8] { PeerCodec.encode(reply) }
+    package static func encode(_ hello: Hello) -> [UInt8] { PeerCodec.encode(hello) }
+    package static func request(_ bytes: [UInt8]) throws(RPCStatus) -> PeerRequest {
+        try PeerCodec.decodeRequest(bytes)
+    }
+    package static func reply(_ bytes: [UInt8]) throws(RPCStatus) -> PeerReply { try PeerCodec.decodeReply(bytes) }
+    package static func hello(_ bytes: [UInt8]) throws(RPCStatus) -> Hello { try PeerCodec.decodeHello(bytes) }
+}

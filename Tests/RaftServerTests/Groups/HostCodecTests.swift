@@ -1,0 +1,52 @@
+import Raft
+import RaftGroups
+import Testing
+
+@testable import RaftHosting
+
+@Suite("The messages between hosts")
+struct HostCodecTests {
+    private static func samples() throws -> [HostMessage] {
+        let founding = try ClusterConfiguration(voters: [.init(id: 1, address: "a:1"), .init(id: 2, address: "b:2")])
+        let hello = Hello(
+            cluster: "test/g", node: 1, incarnation: Incarnation(rawValue: 7), bootstrap: 3, configuration: .zero)
+        var beat = HostBeat(address: "a:1", zone: "east")
+        (beat.leaderCount, beat.isDraining) = (12, true)
+        var report = GroupReport(.replica, Incarnation(rawValue: 9))
+        (report.founding, report.configuration, report.leader, report.isDone) = (founding, founding, 2, true)
+        var heartbeat = HeartbeatRequest(
+            term: 3, leader: 1, stream: StreamID(rawValue: 4), round: 5, commit: 6, leaderCommit: 7)
+        heartbeat.rests = true
+        let requests: [GroupRequest] = [
+            .inquire, .confirm, .found(founding), .campaign, .join(replacing: nil),
+            .join(replacing: report.incarnation),
+            .move(from: 1, to: 2), .end, .bury,
+        ]
+        return requests.map { .ask(id: 1, group: "g", $0) } + [
+            .beat(beat), .open(link: 2, hello), .opened(link: 3, hello), .request(link: 4, .heartbeat(heartbeat)),
+            .close(link: 5, LinkEnd("why", .groupDeleted)), .credit(6), .answer(id: 7, .success(report)),
+            .answer(id: 8, .failure(RaftError(.notLeader, "no", outcome: .unknown))),
+        ]
+    }
+
+    @Test("Every kind arrives as it was sent")
+    func roundTrip() throws {
+        let samples = try Self.samples()
+        #expect(try HostCodec.decode(HostCodec.encode(samples)).map { "\($0)" } == samples.map { "\($0)" })
+    }
+
+    @Test("Damaged bytes are refused, or read as other messages")
+    func damage() throws {
+        let bytes = HostCodec.encode(try Self.samples())
+        var random = RandomSource(seed: 1)
+        let refusedCount = (0..<5000).count { _ in
+            var damaged = Array(
+                bytes.prefix(random.next() % 4 == 0 ? 1 + Int(random.next() % UInt64(bytes.count)) : .max))
+            for _ in 0...random.next() % 3 {
+                damaged[Int(random.next() % UInt64(damaged.count))] = UInt8(random.next() % 256)
+            }
+            return (try? HostCodec.decode(damaged)) == nil
+        }
+        #expect((1000..<5000).contains(refusedCount))
+    }
+}

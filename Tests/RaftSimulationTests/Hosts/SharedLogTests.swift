@@ -1,0 +1,201 @@
+import Raft
+import TestSupport
+import Testing
+
+@testable import RaftSimulation
+@testable import RaftStorage
+
+/// What a shared log holds, without any of its code.
+private struct Contents: Equatable {
+    struct Replica: Equatable {
+        var incarnation: Incarnation
+        var term = Term(0)
+        var purged = LogID.zero
+        var ids: [LogID] = []
+        var payloads: [[UInt8]] = []
+        var last: LogID { ids.last ?? purged }
+    }
+    var replicas: [String: Replica] = [:]
+    var tombstones: [String: Tombstone] = [:]
+}
+
+private final class OpenLog {
+    let scheduler = Scheduler(seed: 1)
+    let log: SharedLog
+
+    init(_ disk: SimulatedFileSystem) throws {
+        var random = RandomSource(seed: 1)
+        let loop = SimulatedLoop(scheduler: scheduler, lifetime: ProcessLifetime(node: 1), latency: 1...1, seed: 1)
+        let directory = try DataDirectory.open(
+            "/data", cluster: "test", node: 1, mode: .create, fileSystem: disk, using: &random)
+        log = try SharedLog(directory: directory, maximumBytes: 32 << 10, loop: loop, disk: loop, preparation: nil)
+        try log.open(.init(failed: { _ in }, crowded: { _ in }))
+    }
+
+    deinit { log.close() }
+
+    func settle() { while scheduler.step() {} }
+
+    func read() throws -> Contents {
+        var contents = Contents(tombstones: log.contents.tombstones)
+        for (incarnation, header) in log.contents.replicas {
+            let store = ReplicaStore(log, incarnation)
+            let found = try store.open()
+            var replica = Contents.Replica(
+                incarnation: incarnation, term: found.hardState.currentTerm, purged: found.purged)
+            while replica.last.index < found.last.index {
+                let batch = try store.read(from: replica.last.index.next, through: found.last.index, maximumBytes: 2000)
+                for position in 0..<batch.count {
+                    replica.ids.append(batch[position].id)
+                    replica.payloads.append(Array(batch[position].payload))
+                }
+            }
+            guard replica.last == found.last else {
+                throw Unexpected("the entries end at \(replica.last), not \(found.last)")
+            }
+            contents.replicas[header.name] = replica
+        }
+        return contents
+    }
+}
+
+/// Writes to a few groups at once. One of them stays quiet after its first entries, so that it is copied.
+private final class Script {
+    let disk = SimulatedFileSystem()
+    let open: OpenLog
+    /// The contents after each record, with the numbers of changes of the disk when it was written and acknowledged.
+    private(set) var steps: [(contents: Contents, written: Int, acknowledged: Int)] = [(Contents(), 0, 0)]
+    private var contents = Contents()
+    private var random: RandomSource
+
+    init(seed: UInt64) throws {
+        random = RandomSource(seed: seed)
+        open = try OpenLog(disk)
+        disk.settle()
+    }
+
+    func run(passes: Int) {
+        for pass in 0..<passes {
+            let (first, written, acknowledged) = (steps.count, disk.changeCount, Locked(0))
+            for name in ["a", "b", "c", "quiet", "gone"] where pass < 4 || name.count == 1 && random.next() % 3 > 0 {
+                change(name, deletes: name == "gone" && pass == 3) { [disk] _ in
+                    acknowledged.withLock { $0 = disk.changeCount }
+                }
+                steps.append((contents, written, 0))
+            }
+            open.settle()
+            for at in first..<steps.count { steps[at].acknowledged = acknowledged.withLock { $0 } }
+        }
+    }
+
+    private func change(_ name: String, deletes: Bool, _ done: @escaping SharedLog.Completion) {
+        guard var replica = contents.replicas[name] else {
+            let incarnation = Incarnation(rawValue: random.next())
+            (contents.replicas[name], contents.tombstones[name]) = (.init(incarnation: incarnation), nil)
+            return open.log.begin(incarnation, of: name, founding: nil, completion: done)
+        }
+        let operation: LogOperation
+        let kind = name.count == 1 ? random.next() % 24 : 23
+        if deletes || kind == 0 {
+            (contents.replicas[name], contents.tombstones[name]) = (nil, deletes ? .deleted : .left)
+            return open.log.end(replica.incarnation, of: name, deletes ? .deleted : .left, completion: done)
+        }
+        let count = Int(random.next() % UInt64(replica.ids.count + 1))
+        switch kind {
+        case 1, 2:
+            replica.term = Term(replica.term.rawValue + 1)
+            operation = .hardState(HardState(currentTerm: replica.term))
+        case 3, 4:
+            replica.ids.removeLast(count)
+            replica.payloads.removeLast(count)
+            operation = .truncate(through: replica.last)
+        case 5...8 where count > 0:
+            replica.purged = replica.ids[count - 1]
+            replica.ids.removeFirst(count)
+            replica.payloads.removeFirst(count)
+            operation = .purge(through: replica.purged)
+        case 9:
+            replica.purged = LogID(term: replica.last.term, index: replica.last.index.advanced(by: 3))
+            (replica.ids, replica.payloads) = ([], [])
+            operation = .reset(to: replica.purged)
+        default:
+            var builder = EntryBatch.Builder(
+                first: replica.last.index.next, term: replica.term, reservingBytes: 0, count: 3)
+            for _ in 0...random.next() % 3 {
+                replica.ids.append(LogID(term: replica.term, index: replica.last.index.next))
+                replica.payloads.append(
+                    [UInt8](repeating: UInt8(truncatingIfNeeded: random.next()), count: Int(random.next() % 300)))
+                builder.append(.command, replica.payloads[replica.payloads.count - 1])
+            }
+            operation = .append(builder.finish()!)
+        }
+        contents.replicas[name] = replica
+        ReplicaStore(open.log, replica.incarnation).write([operation], completion: done)
+    }
+
+    var hasCleaned: Bool { disk.contents(of: "/data/log/" + Segment.name(of: 3)) == nil }
+}
+
+@Suite("The log that the groups of a host share", .heavy)
+struct SharedLogTests {
+    @Test(
+        "After a power cut at any moment, it has what was acknowledged, and takes more", arguments: [1, 2] as [UInt64])
+    func crashStates(seed: UInt64) throws {
+        let script = try Script(seed: seed)
+        let first = script.disk.changeCount
+        script.disk.beginHistory()
+        script.run(passes: 90)
+        #expect(script.hasCleaned)
+        var seen: Set<[Int]> = []
+        for (offset, moment) in script.disk.endHistory().enumerated() {
+            let least = try #require(script.steps.lastIndex { $0.acknowledged <= first + offset })
+            let allowed = script.steps[least...].prefix { $0.written <= first + offset }.map(\.contents)
+            let settled = moment.settledHashes
+            for survivors in moment.survivors {
+                var image = moment
+                image.crash(leaving: survivors)
+                guard seen.insert([image.imageHash(settled), least]).inserted else { continue }
+                let disk = SimulatedFileSystem(image)
+                var open = try OpenLog(disk)
+                var found = try open.read()
+                try #require(allowed.contains(found), "after \(moment.lastChange), with \(survivors)")
+                guard seen.count % 8 == 0 else { continue }
+                open.log.end(nil, of: "later", .deleted) { _ in }
+                open.settle()
+                found.tombstones["later"] = .deleted
+                disk.killProcess()
+                open = try OpenLog(disk)
+                try #require(try open.read() == found)
+            }
+        }
+        #expect(seen.count > 500)
+    }
+
+    @Test("A flipped bit is refused, or changes nothing")
+    func bitFlips() throws {
+        let script = try Script(seed: 3)
+        script.run(passes: 90)
+        // Damage in the last write cannot be told from a power cut during it.
+        script.open.log.end(nil, of: "last", .deleted) { _ in }
+        script.open.settle()
+        script.disk.beginHistory()
+        let image = try #require(script.disk.endHistory().last)
+        var refusedCount = 0
+        for (path, bytes) in image.snapshot() where path.hasPrefix("/data/log/") {
+            for offset in stride(from: 0, to: bytes.count, by: 29) {
+                let disk = SimulatedFileSystem(image)
+                disk.killProcess()
+                disk.damage(path, at: offset, mask: 1 << (offset % 8))
+                do {
+                    var found = try OpenLog(disk).read()
+                    found.tombstones["last"] = nil
+                    try #require(found == script.steps.last?.contents, "byte \(offset) of \(path)")
+                } catch let error as RaftError {
+                    #expect(error.code == .corrupt, "\(error)")
+                    refusedCount += 1
+                }
+            }
+        }
+        #expect(refusedCount > 300)
+    }
+}
