@@ -55,6 +55,7 @@ let package = Package(
                 .product(name: "RaftClient", package: "swift-raft"),
                 .product(name: "RaftKeyValue", package: "swift-raft"),
                 .product(name: "RaftKeyValueModel", package: "swift-raft"),
+                .product(name: "RaftRuntime", package: "swift-raft"),
                 .product(name: "RaftStorage", package: "swift-raft"),
                 .product(name: "RaftTransport", package: "swift-raft"),
                 .product(name: "Logging", package: "swift-log"),

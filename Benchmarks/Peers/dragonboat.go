@@ -1,4 +1,4 @@
-// Three nodes of dragonboat, on disk with mutual TLS.
+// Three nodes of dragonboat, on disk with mutual TLS. Each Raft group ("shard") has a replica on every node.
 //
 // To build it with Go 1.25 or later, in a copy of this folder:
 //
@@ -16,21 +16,37 @@ import (
 	"net"
 	"os"
 	"time"
+	_ "unsafe" // for go:linkname
 
 	"github.com/lni/dragonboat/v4"
+	"github.com/lni/dragonboat/v4/client"
 	"github.com/lni/dragonboat/v4/config"
 	"github.com/lni/dragonboat/v4/logger"
+	tanplugin "github.com/lni/dragonboat/v4/plugin/tan"
+	"github.com/lni/dragonboat/v4/raftio"
 	"github.com/lni/dragonboat/v4/statemachine"
 )
 
-const shard = 1
+var (
+	groups = flag.Int("groups", 1, "the number of Raft groups; client i writes to group i % groups")
+	tan    = flag.Bool("tan", false, "store the logs in multiplexed Tan instead of Pebble")
+	logs   = flag.Uint64("logs", 1, "the number of logs on each node: 1, 2, 4, 8, or 16 (dragonboat's default)")
+)
 
 func main() {
 	flag.Parse()
 	if *data == "" {
 		check(errors.New("--data is missing: dragonboat has no log in memory"))
 	}
-	for _, name := range []string{"config", "dragonboat", "grpc", "logdb", "raft", "rsm", "settings", "tan", "transport"} {
+	if *groups < 1 {
+		check(fmt.Errorf("--groups %d: at least 1", *groups))
+	}
+	if *logs == 0 || 16%*logs != 0 {
+		check(fmt.Errorf("--logs %d: 1, 2, 4, 8 or 16", *logs))
+	}
+	for _, name := range []string{
+		"config", "dragonboat", "grpc", "logdb", "pebblekv", "raft", "rsm", "settings", "tan", "transport",
+	} {
 		logger.GetLogger(name).SetLevel(logger.ERROR)
 	}
 	check(os.MkdirAll(*data, 0o700))
@@ -39,26 +55,47 @@ func main() {
 	check(os.WriteFile(certificateFile, certificate, 0o600))
 	check(os.WriteFile(keyFile, key, 0o600))
 
+	// Each log has its own worker and fsync. With few cores and one disk, fewer logs batch better.
+	expert, stride := config.GetDefaultExpertConfig(), uint64(1)
+	if *tan {
+		// Tan always writes to log shard % 16, so the shard ids determine how many logs are used.
+		expert.LogDBFactory, stride = multiplexedTan{tanplugin.Factory}, 16 / *logs
+	} else {
+		expert.Engine.ExecShards, expert.LogDB.Shards = *logs, *logs
+	}
+	// Every group ticks and sends its own heartbeats, so many groups need a longer tick: 500 ms for 1,000.
+	tick := uint64(max(100, *groups/2))
 	members := addresses()
 	nodes := map[uint64]*dragonboat.NodeHost{}
 	for id, address := range members {
 		node, err := dragonboat.NewNodeHost(config.NodeHostConfig{
-			NodeHostDir: fmt.Sprintf("%s/node-%d", *data, id), RaftAddress: address, RTTMillisecond: 100,
-			MutualTLS: true, CAFile: certificateFile, CertFile: certificateFile, KeyFile: keyFile,
+			NodeHostDir: fmt.Sprintf("%s/node-%d", *data, id), RaftAddress: address, RTTMillisecond: tick,
+			MutualTLS: true, CAFile: certificateFile, CertFile: certificateFile, KeyFile: keyFile, Expert: expert,
 		})
 		check(err)
-		check(node.StartReplica(members, false, newMachine, config.Config{
-			ReplicaID: id, ShardID: shard, ElectionRTT: 10, HeartbeatRTT: 1, CheckQuorum: true,
-		}))
 		nodes[id] = node
 	}
-	leader := leader(nodes)
-	session := leader.GetNoOPSession(shard)
-	measure(func(command []byte) error {
+	var sessions []*client.Session
+	for shard := stride; len(sessions) < *groups; shard += stride {
+		for id, node := range nodes {
+			check(node.StartReplica(members, false, newMachine, config.Config{
+				ReplicaID: id, ShardID: shard, ElectionRTT: 10, HeartbeatRTT: 1, CheckQuorum: true,
+			}))
+		}
+		sessions = append(sessions, nodes[leader(shard)].GetNoOPSession(shard))
+	}
+	spreadLeaders(nodes, sessions)
+	measure(func(client int, command []byte) error {
+		session := sessions[client%*groups]
 		timeout, cancel := context.WithTimeout(context.Background(), time.Minute)
 		defer cancel()
-		_, err := leader.SyncPropose(timeout, session, command)
-		return err
+		for {
+			_, err := nodes[leader(session.ShardID)].SyncPropose(timeout, session, command)
+			if !errors.Is(err, dragonboat.ErrSystemBusy) && !errors.Is(err, dragonboat.ErrShardNotReady) {
+				return err
+			}
+			time.Sleep(time.Millisecond)
+		}
 	})
 }
 
@@ -74,15 +111,45 @@ func addresses() map[uint64]string {
 	return found
 }
 
-func leader(nodes map[uint64]*dragonboat.NodeHost) *dragonboat.NodeHost {
-	for deadline := time.Now().Add(30 * time.Second); time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
-		if id, _, found, err := nodes[1].GetLeaderID(shard); err == nil && found {
-			return nodes[id]
+// leader returns the node that should lead the shard.
+func leader(shard uint64) uint64 { return shard%3 + 1 }
+
+// spreadLeaders waits until every shard is led by leader(shard). It repeats transfers, because they can fail silently.
+func spreadLeaders(nodes map[uint64]*dragonboat.NodeHost, sessions []*client.Session) {
+	for deadline := time.Now().Add(2 * time.Minute); time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
+		ready := 0
+		for _, session := range sessions {
+			shard := session.ShardID
+			id, _, found, err := nodes[leader(shard)].GetLeaderID(shard)
+			check(err)
+			if found && id == leader(shard) {
+				ready++
+			} else if found {
+				_ = nodes[id].RequestLeaderTransfer(shard, leader(shard))
+			}
+		}
+		if ready == len(sessions) {
+			return
 		}
 	}
-	check(errors.New("no leader was elected within 30 seconds"))
-	return nil
+	check(errors.New("the leaders were not elected and spread within 2 minutes"))
 }
+
+// multiplexedTan creates a Tan log in which shards share files. The public factory gives each shard its own file.
+type multiplexedTan struct{ config.LogDBFactory }
+
+func (multiplexedTan) Create(
+	host config.NodeHostConfig, callback config.LogDBCallback, directories, logDirectories []string,
+) (raftio.ILogDB, error) {
+	return createMultiplexedTan(struct{}{}, host, callback, directories, logDirectories)
+}
+
+// dragonboat does not export this factory. The first parameter is its empty receiver.
+//
+//go:linkname createMultiplexedTan github.com/lni/dragonboat/v4/internal/tan.multiplexLogFactory.Create
+func createMultiplexedTan(
+	struct{}, config.NodeHostConfig, config.LogDBCallback, []string, []string,
+) (raftio.ILogDB, error)
 
 // machine is a state machine that does nothing.
 type machine struct{}

@@ -49,7 +49,7 @@ func main() {
 		nodes = append(nodes, node)
 	}
 	leader := leader(nodes)
-	measure(func(command []byte) error { return leader.Apply(command, time.Minute).Error() })
+	measure(func(_ int, command []byte) error { return leader.Apply(command, time.Minute).Error() })
 }
 
 func name(id int) raft.ServerID { return raft.ServerID(fmt.Sprint(id)) }

@@ -29,18 +29,18 @@ var (
 	data      = flag.String("data", "", "a new directory for the nodes' logs; without it, they are in memory")
 )
 
-// measure calls write from all clients at once, and prints the rate. Each client makes its next call when it gets its
-// answer. A warm-up of a tenth of the time comes first.
-func measure(write func(command []byte) error) {
+// measure calls write from all clients at once, and prints the rate. Clients are numbered from 0. Each client makes its
+// next call when it gets its answer. A warm-up of a tenth of the time comes first.
+func measure(write func(client int, command []byte) error) {
 	count := func(duration time.Duration) float64 {
 		var total atomic.Int64
 		var group sync.WaitGroup
 		start := time.Now()
-		for range *clients {
+		for client := range *clients {
 			group.Go(func() {
 				calls := int64(0)
 				for ; time.Since(start) < duration; calls++ {
-					check(write(make([]byte, *valueSize)))
+					check(write(client, make([]byte, *valueSize)))
 				}
 				total.Add(calls)
 			})

@@ -1,7 +1,7 @@
 internal import Glibc
 
 /// TCP on 127.0.0.1.
-enum Loopback {
+public enum Loopback {
     private static func address(_ port: UInt16, host: UInt32 = 0x7F00_0001) -> sockaddr_in {
         var address = sockaddr_in()
         address.sin_family = sa_family_t(AF_INET)
@@ -88,7 +88,7 @@ enum Loopback {
     }
 
     /// Returns `count` different free ports.
-    static func freePorts(_ count: Int) throws -> [UInt16] {
+    public static func freePorts(_ count: Int) throws -> [UInt16] {
         var sockets: [Int32] = []
         // All sockets stay open until the last port is chosen, so that no port is returned twice.
         defer { for socket in sockets { close(socket) } }

@@ -12,7 +12,8 @@ struct RaftBenchmark: AsyncParsableCommand {
         abstract: "Measure the performance of swift-raft, and compare it with the best that this machine can do.",
         subcommands: [
             ApplyCommand.self, ClusterCommand.self, CodecCommand.self, CountedCommand.self, CountsCommand.self,
-            DurableCommand.self, FailoverCommand.self, FloodCommand.self, LogCommand.self, MailboxCommand.self,
+            DurableCommand.self, FailoverCommand.self, FloodCommand.self, GroupHostCommand.self, GroupsCommand.self,
+            LogCommand.self, MailboxCommand.self,
             MembershipCommand.self, NeighboursCommand.self, ReportCommand.self, ScaleCommand.self, ServiceCommand.self,
             SnapshotCommand.self,
             SnapshotMoveCommand.self, StallsCommand.self, SteadyCommand.self, TLSCommand.self, WaitersCommand.self,

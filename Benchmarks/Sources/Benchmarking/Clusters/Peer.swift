@@ -17,6 +17,8 @@ public struct Peer: Sendable {
         public var valueSize: Int
         /// A new directory for the nodes' logs. With nil, they are in memory.
         public var directory: String?
+        /// Further arguments that only this program knows.
+        public var more: [String] = []
 
         public init(
             clients: Int, commands: Int = 0, batch: Int = 1, seconds: Double, valueSize: Int, directory: String? = nil
@@ -74,7 +76,7 @@ public struct Peer: Sendable {
     func arguments(_ load: Load) -> [String] {
         if isOpenraft { return ["-c", "\(load.clients)", "-n", "\(load.commands)", "-b", "\(load.batch)"] }
         return ["--clients", "\(load.clients)", "--seconds", "\(load.seconds)", "--value-size", "\(load.valueSize)"]
-            + (load.directory.map { ["--data", $0] } ?? [])
+            + (load.directory.map { ["--data", $0] } ?? []) + load.more
     }
 
     /// Parses a line such as `{"commandsPerSecond":1234.5}`.

@@ -1,0 +1,63 @@
+internal import ArgumentParser
+internal import Benchmarking
+
+struct GroupsCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "groups",
+        abstract: "Measure hosts of many groups: writes, idle groups, the loss of a host, and the size of the log.",
+        discussion: """
+            Three hosts have a replica of every group, on disk, with mutual TLS between them. Commands have 16 bytes.
+
+            busy: the hosts run in this process, and each caller writes to one group at its leader. One group is compared \
+            with withRaftNode. With --peer, dragonboat does the same in turns, with the better of its two logs. The results \
+            are medians of --rounds.
+
+            In the other parts each host is a process. idle: what a host uses while no group gets a call. loss: one host \
+            leads 1,000 idle groups, and is killed or hangs; the time until another host has written to all, in attempts of 0.5 s. log: one group \
+            is busy beside 999 idle ones.
+            """)
+
+    enum Part: String, ExpressibleByArgument, CaseIterable { case busy, idle, loss, log }
+
+    @Option(help: "The parts to run.") var part = Part.allCases
+    @Option(help: ArgumentHelp("The numbers of busy groups.", valueName: "list")) var groups = "1,48,1000"
+    @Option(help: ArgumentHelp("The numbers of idle groups.", valueName: "list")) var idleGroups = "10,10000"
+    @Option(help: ArgumentHelp("The number of concurrent callers.", valueName: "n")) var clients = 1024
+    @Option(help: ArgumentHelp("The duration of each series; the log is written ten times as long.", valueName: "s"))
+    var seconds = 5.0
+    @Option(help: ArgumentHelp("The number of times that each busy series is run.", valueName: "n")) var rounds = 3
+    @OptionGroup var others: PeerOptions
+    @OptionGroup var directory: DirectoryOptions
+    @Option(name: [.customShort("o"), .customLong("output")], help: "The output format: table or json.")
+    var output = OutputFormat.table
+
+    func validate() throws {
+        _ = (
+            try numbers(groups, of: "--groups", through: 100_000),
+            try numbers(idleGroups, of: "--idle-groups", through: 100_000)
+        )
+        guard (1...65_536).contains(clients) else { throw ValidationError("--clients \(clients): 1 to 65536") }
+        guard seconds >= 0.1, seconds <= 600 else { throw ValidationError("--seconds \(seconds): 0.1 to 600") }
+        guard (1...100).contains(rounds) else { throw ValidationError("--rounds \(rounds): 1 to 100") }
+    }
+
+    func run() async throws {
+        let report = try await directory.withDirectory { directory in
+            _ = try DurableCluster.certificates(in: directory)
+            var report = GroupsReport()
+            let busy = BusyGroups(directory: directory, clients: clients, seconds: seconds, peers: others.peers)
+            for count in try numbers(groups, of: "--groups", through: 100_000) where part.contains(.busy) {
+                report.busy.append(try await busy.series(groups: count, rounds: rounds))
+            }
+            for count in try numbers(idleGroups, of: "--idle-groups", through: 100_000) where part.contains(.idle) {
+                report.idle.append(try HostProcesses(in: directory).idle(groups: count, seconds: seconds * 2))
+            }
+            for hangs in [false, true] where part.contains(.loss) {
+                report.losses.append(try HostProcesses(in: directory, firstLeads: true).loss(hangs: hangs))
+            }
+            if part.contains(.log) { report.log = try HostProcesses(in: directory).log(seconds: seconds * 10) }
+            return report
+        }
+        try output.print(report, report.text)
+    }
+}
