@@ -123,7 +123,7 @@ struct  Raft__Host__V1__Question
   ProtobufCMessage base;
   char *group;
   /*
-   * 1 inquire, 2 confirm, 3 found, 4 campaign, 5 join, 6 move, 7 end, 8 bury.
+   * 1 inquire, 2 confirm, 3 found, 4 campaign, 5 join, 6 move, 7 end, 8 bury, 9 catch up.
    */
   uint32_t kind;
   /*

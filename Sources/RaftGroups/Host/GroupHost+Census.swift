@@ -131,11 +131,14 @@ extension GroupHost {
             replica.isChecking = false
             guard replicas[name] === replica, !isStopping else { return }
             if reports.contains(where: { $0.report.knowledge == .deleted }) { return serve(.bury, name) { _ in } }
-            if let founding = replica.founding, let current = report(name).configuration {
-                let isMissing = reports.contains { host, report in
-                    report.knowledge == .unknown && current.member(host)?.incarnation == report.incarnation
-                }
-                if isMissing { spread(founding, name, to: founding.voters[...]) { _, _ in } }
+            let current = report(name).configuration
+            let missing = reports.filter { host, report in
+                report.knowledge == .unknown && current?.member(host)?.incarnation == report.incarnation
+            }
+            if let founding = replica.founding {
+                if !missing.isEmpty { spread(founding, name, to: founding.voters[...]) { _, _ in } }
+            } else {
+                for (host, _) in missing { board.ask(host, .catchUp, name) { _ in } }
             }
             for (host, report) in reports where host == report.leader && host != id {
                 // A member's leader is not woken for nothing.

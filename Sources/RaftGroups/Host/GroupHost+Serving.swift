@@ -22,6 +22,10 @@ extension GroupHost {
                 break
             }
             return begin(Replica(name, incarnation, founding: founding, board), answer)
+        case .catchUp:
+            guard replica == nil, tombstones[name] == nil else { break }
+            let incarnation = FoundingRules.incarnation(founding: name, in: directory)
+            return begin(Replica(name, incarnation, founding: nil, board), answer)
         case .join(let replaced):
             guard tombstones[name] != .deleted else { break }
             guard let replica else {

@@ -66,6 +66,8 @@ package enum GroupRequest: Hashable, Sendable {
     case confirm
     /// Begins a replica with this first configuration.
     case found(ClusterConfiguration)
+    /// Begins an empty replica on a founder that has missed the first configuration, which no member knows any more.
+    case catchUp
     /// Begins the first election.
     case campaign
     /// Begins an empty replica, unless there is one with another incarnation than this.

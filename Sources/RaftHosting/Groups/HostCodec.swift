@@ -81,6 +81,7 @@ enum HostCodec {
             body.put(plain: 6, target.rawValue)
         case .end: body.put(plain: 2, 7)
         case .bury: body.put(plain: 2, 8)
+        case .catchUp: body.put(plain: 2, 9)
         }
         return body
     }
@@ -146,6 +147,7 @@ enum HostCodec {
         case 6: return .move(from: NodeID(question.source), to: NodeID(question.target))
         case 7: return .end
         case 8: return .bury
+        case 9: return .catchUp
         default: break
         }
         throw unknown("question")

@@ -20,7 +20,7 @@ struct HostCodecTests {
         let requests: [GroupRequest] = [
             .inquire, .confirm, .found(founding), .campaign, .join(replacing: nil),
             .join(replacing: report.incarnation),
-            .move(from: 1, to: 2), .end, .bury,
+            .move(from: 1, to: 2), .end, .bury, .catchUp,
         ]
         return requests.map { .ask(id: 1, group: "g", $0) } + [
             .beat(beat), .open(link: 2, hello), .opened(link: 3, hello), .request(link: 4, .heartbeat(heartbeat)),
