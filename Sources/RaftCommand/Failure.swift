@@ -66,3 +66,11 @@ struct Failure: Error, Hashable {
           7 success, but the result could not be written
         """
 }
+
+extension RaftClientError {
+    /// The error of a command that no node has answered.
+    init(ofAll errors: [RaftClientError]) {
+        let isRefused = errors.allSatisfy { $0.code == .notAuthorized }
+        self.init(isRefused ? .notAuthorized : .unavailable, errors.map(\.message).joined(separator: "; "))
+    }
+}

@@ -99,6 +99,13 @@ extension [UInt8] {
     package mutating func put<T: FixedWidthInteger>(_ value: T) {
         Swift.withUnsafeBytes(of: value.littleEndian) { append(contentsOf: $0) }
     }
+
+    /// Appends a length of 32 bits, and the bytes.
+    @inlinable
+    package mutating func put(counted bytes: [UInt8]) {
+        put(UInt32(bytes.count))
+        self += bytes
+    }
 }
 
 /// Reads numbers from the beginning of bytes that came from a disk or a peer.
@@ -132,6 +139,12 @@ package struct ByteReader {
         guard rest.count >= count else { throw tooShort(count) }
         defer { rest = rest.dropFirst(count) }
         return rest.prefix(count)
+    }
+
+    /// Reads a length of 32 bits, and so many bytes.
+    @inlinable
+    package mutating func takeCounted() throws(RaftError) -> [UInt8] {
+        Array(try take(count: Int(try take(UInt32.self))))
     }
 
     /// - Throws: If any bytes are left.

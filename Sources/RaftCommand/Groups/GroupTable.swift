@@ -108,8 +108,7 @@ struct GroupTable {
         if errors.allSatisfy({ $0.code == .refused }) {
             return RaftClientError(.refused, "these are single nodes, and have no groups; use `raft status`")
         }
-        let isRefused = errors.allSatisfy { $0.code == .notAuthorized }
-        return RaftClientError(isRefused ? .notAuthorized : .unavailable, errors.map(\.message).joined(separator: "; "))
+        return RaftClientError(ofAll: errors)
     }
 
     // MARK: Printing

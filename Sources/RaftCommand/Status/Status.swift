@@ -52,9 +52,7 @@ struct Status: AsyncParsableCommand {
                 throw Failure(.absent, "\(first.message), nor has any other; `raft group list` shows the groups")
             }
             if let first = errors.first, errors.allSatisfy({ $0.code == .refused }) { throw first }
-            let isRefused = errors.allSatisfy { $0.code == .notAuthorized }
-            throw RaftClientError(
-                isRefused ? .notAuthorized : .unavailable, errors.map(\.message).joined(separator: "; "))
+            throw RaftClientError(ofAll: errors)
         }
         // Certificates that rules accept name no cluster.
         for (endpoint, result) in answers {

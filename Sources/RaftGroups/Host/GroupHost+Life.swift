@@ -137,7 +137,7 @@ extension GroupHost {
         if let replica = replicas[name], replica.node != nil, !replica.port.isStopped {
             return report(name).leader == nil ? retry(call, because: "it has no leader", again) : call.end(.success(()))
         }
-        if let error = replicas[name].flatMap({ $0.failure ?? $0.node?.status.stopReason }) {
+        if let error = stopReason(of: name) {
             return call.end(.failure(error))
         }
         askAll(.inquire, name) { [self] reports, _ in

@@ -40,8 +40,6 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
         let founding: ClusterConfiguration?
         let port: Port
         var node: RaftNode<Machine>?
-        /// Why there is no node.
-        var failure: RaftError?
         /// When it was last in order, or last looked after; see `GroupHost+Census.swift`.
         var tendedAt: Instant
         var joinCount = 0
@@ -127,6 +125,9 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
     package var failures: [String: RaftError] { startFailures.withLock { $0 } }
     package var status: HostStatus { published.withLock { $0 } }
 
+    /// Why a replica could not start, or has stopped.
+    func stopReason(of name: String) -> RaftError? { failures[name] ?? replicas[name]?.node?.status.stopReason }
+
     // MARK: Start and stop
 
     /// Starts all replicas. One that cannot start stays stopped, and does not hold up the others.
@@ -182,8 +183,8 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
             }
             node.start { _ in done() }
         } catch {
-            replica.failure = RaftError(error, or: .stateMachine, "its state machine could not be made: ")
-            startFailures.withLock { $0[replica.name] = replica.failure }
+            let failure = RaftError(error, or: .stateMachine, "its state machine could not be made: ")
+            startFailures.withLock { $0[replica.name] = failure }
             replica.port.stop()
             logger.error("group \(replica.name) cannot start: \(error)")
             done()
@@ -246,7 +247,7 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
             return .failure(LinkEnd("host \(id) has no replica of group \(name.cut(toBytes: 200))"))
         }
         guard !replica.port.isStopped else {
-            let reason = (replica.failure ?? replica.node?.status.stopReason).map { ": \($0.message)" } ?? ""
+            let reason = stopReason(of: name).map { ": \($0.message)" } ?? ""
             return .failure(LinkEnd("the replica on host \(id) has stopped\(reason)"))
         }
         return .success(replica.port)

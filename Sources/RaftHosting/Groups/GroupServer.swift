@@ -50,8 +50,7 @@ package final class GroupServer<Machine: StateMachine>: Sendable {
         settings.hasGroups = true
         let template = settings.start.settings
         if let path = settings.audit { try LineFile.check(path, of: AuditLog.contents) }
-        let limits = ContainerMemory.fit(
-            NodeHost.fitToOpenFiles(settings.limits, logger), into: ContainerMemory.limit())
+        let limits = NodeHost.fitToMachine(settings.limits, logger)
         let resources = HostResources()
         let loop = NIOLoop(resources.loops.node)
         let threads = Threads(timers: loop)
@@ -60,10 +59,7 @@ package final class GroupServer<Machine: StateMachine>: Sendable {
         do throws(RaftError) {
             let listeners = try await Listeners(settings, limits, resources.loops)
             bound = listeners
-            let measured = TimedFileSystem(POSIXFileSystem()) { [activity, metrics = listeners.metrics?.metrics] in
-                activity.noteSync($0)
-                metrics?.noteSync($0)
-            }
+            let measured = activity.fileSystem(alsoTelling: listeners.metrics?.metrics)
             var generator = SystemRandomNumberGenerator()
             let directory = try DataDirectory.open(
                 settings.directory, cluster: SharedLog.identity(of: template.cluster), node: template.id,

@@ -27,6 +27,14 @@ final class NodeActivity: Sendable {
     /// Records the duration of a sync of the log. Can be called from any thread.
     func noteSync(_ time: Duration) { syncs.withLock { $0.record(time) } }
 
+    /// Returns the real file system, with the durations of its syncs recorded here and in `metrics`.
+    func fileSystem(alsoTelling metrics: ServerMetrics?) -> any FileSystem {
+        TimedFileSystem(POSIXFileSystem()) { [self] in
+            noteSync($0)
+            metrics?.noteSync($0)
+        }
+    }
+
     static func isWrite(_ method: Method) -> Bool {
         ClientMethods.canForward(method) || etcdWrites.contains(method.name)
     }

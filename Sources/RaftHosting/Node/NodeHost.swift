@@ -45,17 +45,14 @@ package final class NodeHost: Sendable {
         try settings.backup?.validate()
         if let path = settings.audit { try LineFile.check(path, of: AuditLog.contents) }
         if let warning = TLSTransport.warning(for: start.settings) { logger.warning("\(warning)") }
-        let limits = ContainerMemory.fit(Self.fitToOpenFiles(settings.limits, logger), into: ContainerMemory.limit())
+        let limits = Self.fitToMachine(settings.limits, logger)
         let resources = HostResources()
         let loop = NIOLoop(resources.loops.node)
         var bound: Listeners?
         do throws(RaftError) {
             let listeners = try await Listeners(settings, limits, resources.loops)
             bound = listeners
-            let measured = TimedFileSystem(POSIXFileSystem()) { [activity, metrics = listeners.metrics?.metrics] in
-                activity.noteSync($0)
-                metrics?.noteSync($0)
-            }
+            let measured = activity.fileSystem(alsoTelling: listeners.metrics?.metrics)
             var generator = SystemRandomNumberGenerator()
             let directory = try DataDirectory.open(
                 settings.directory, cluster: start.settings.cluster, node: start.settings.id, mode: mode,
@@ -93,7 +90,11 @@ package final class NodeHost: Sendable {
         )
     }
 
-    static func fitToOpenFiles(_ wanted: TransportLimits, _ logger: Logger) -> TransportLimits {
+    static func fitToMachine(_ wanted: TransportLimits, _ logger: Logger) -> TransportLimits {
+        ContainerMemory.fit(fitToOpenFiles(wanted, logger), into: ContainerMemory.limit())
+    }
+
+    private static func fitToOpenFiles(_ wanted: TransportLimits, _ logger: Logger) -> TransportLimits {
         guard let openFiles = POSIXFileSystem.raiseOpenFileLimit() else { return wanted }
         let limits = ConnectionBudget.fit(wanted, into: openFiles)
         if limits.maximumConnections < wanted.maximumConnections {

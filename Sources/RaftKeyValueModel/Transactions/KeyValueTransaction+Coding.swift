@@ -223,11 +223,6 @@ extension TransactionResult {
 }
 
 extension [UInt8] {
-    package mutating func put(counted bytes: [UInt8]) {
-        put(UInt32(bytes.count))
-        self += bytes
-    }
-
     mutating func put(entries: [KeyValue]) {
         put(UInt32(entries.count))
         for entry in entries {
@@ -242,10 +237,6 @@ extension [UInt8] {
 }
 
 extension ByteReader {
-    package mutating func takeCounted() throws(RaftError) -> [UInt8] {
-        Array(try take(count: Int(try take(UInt32.self))))
-    }
-
     package mutating func takeFlag() throws(RaftError) -> Bool {
         let byte = try take(UInt8.self)
         guard byte <= 1 else { throw RaftError(.corrupt, "a flag has the value \(byte) instead of 0 or 1") }

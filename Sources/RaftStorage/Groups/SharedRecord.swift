@@ -140,7 +140,7 @@ extension ReplicaHeader {
         last = try rest.takeID()
         for _ in 0..<(try rest.take(UInt32.self)) { termStarts.append(try rest.takeID()) }
         for _ in 0..<(try rest.take(UInt32.self)) {
-            configurations.append((try rest.takeID(), Array(try rest.takeCounted())))
+            configurations.append((try rest.takeID(), try rest.takeCounted()))
         }
         for _ in 0..<(try rest.take(UInt32.self)) {
             let node = NodeID(try rest.take(UInt64.self))
@@ -150,12 +150,6 @@ extension ReplicaHeader {
 }
 
 extension [UInt8] {
-    /// Appends a length of 32 bits, and the bytes.
-    package mutating func put(counted bytes: [UInt8]) {
-        put(UInt32(bytes.count))
-        append(contentsOf: bytes)
-    }
-
     fileprivate mutating func put(_ id: LogID) {
         put(id.index.rawValue)
         put(id.term.rawValue)
@@ -168,10 +162,6 @@ extension [UInt8] {
 }
 
 extension ByteReader {
-    package mutating func takeCounted() throws(RaftError) -> ArraySlice<UInt8> {
-        try take(count: Int(take(UInt32.self)))
-    }
-
     fileprivate mutating func takeID() throws(RaftError) -> LogID {
         let index = LogIndex(try take(UInt64.self))
         return LogID(term: Term(try take(UInt64.self)), index: index)
