@@ -35,6 +35,8 @@ final class ForwardLink: PeerLinkObserver, Sendable {
         /// The commands that arrived before the link was open, in order.
         var early: [UInt64] = []
         var load = Load()
+        /// The time of the last reply, or of the first command after the link was idle.
+        var silentSince = Instant.zero
 
         mutating func take(_ id: UInt64) -> Waiting? {
             guard let taken = waiting.removeValue(forKey: id) else { return nil }
@@ -57,6 +59,8 @@ final class ForwardLink: PeerLinkObserver, Sendable {
 
     var isClosed: Bool { state.withLock { $0.isClosed } }
     var load: Load { state.withLock { $0.load } }
+    /// Since when commands wait without any reply; nil if none does.
+    var silentSince: Instant? { state.withLock { $0.waiting.isEmpty ? nil : $0.silentSince } }
 
     func begin(_ transport: any Transport, at address: String) {
         let link = transport.connect(to: leader.id, at: address, observer: self)
@@ -74,6 +78,7 @@ final class ForwardLink: PeerLinkObserver, Sendable {
         }
         let next = state.withLock { state -> Next in
             guard !state.isClosed else { return .refuse }
+            if state.waiting.isEmpty { state.silentSince = loop.now }
             state.lastID += 1
             let id = state.lastID
             state.load.add(Load(count: 1, bytes: proposal.payload.count))
@@ -153,7 +158,8 @@ final class ForwardLink: PeerLinkObserver, Sendable {
     func linkReceived(_ reply: PeerReply) {
         guard case .forward(let reply) = reply else { return }
         let (answered, link) = state.withLock { state in
-            (state.take(reply.id), state.isDone ? state.link : nil)
+            state.silentSince = loop.now
+            return (state.take(reply.id), state.isDone ? state.link : nil)
         }
         if let answered { settle(answered, reply.result) }
         link?.close()

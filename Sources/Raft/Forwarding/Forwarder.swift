@@ -1,5 +1,5 @@
 // The forwarder: sends the writes of a node that does not lead to the leader.
-// Owns one link to the leader, and the link to the previous leader until all writes on it are answered.
+// Owns one link to the leader, and the link to the previous leader until all writes on it are answered or it is silent.
 // Receives commands and their leader from the node's steps. Results go from the link straight to the callers.
 // Never sends a command twice, and never forwards one that came from another member.
 // Started by the Supervisor; ends with the node.
@@ -11,6 +11,12 @@ actor Forwarder {
     private let settings: Configuration
     private var link: ForwardLink?
     private var earlier: ForwardLink?
+    // Unchecked: read in each step of the node, which never begins within another one.
+    @exclusivity(unchecked) private var leader: NodeID?
+
+    /// How long a former leader may be silent before the writes that it has get an unknown outcome. One that has handed over
+    /// answers as soon as it has applied them; one that hangs has been silent for an election timeout already.
+    static let patience = Duration.seconds(1)
 
     init(loop: any Loop, transport: any Transport, settings: Configuration) {
         self.loop = loop
@@ -54,13 +60,35 @@ actor Forwarder {
 
     private func link(to leader: LeaderHint, at address: String) -> ForwardLink {
         if let link, !link.isClosed, link.leader == leader { return link }
-        earlier?.close("another node leads")
-        earlier = link
-        earlier?.retire()
+        retireLink()
         let link = ForwardLink(settings, leader: leader, loop: loop)
         self.link = link
         link.begin(transport, at: address)
         return link
+    }
+
+    /// Notes who leads now.
+    func follow(_ leader: NodeID) {
+        guard leader != self.leader else { return }
+        self.leader = leader
+        if let link, link.leader.id != leader, link.load.count > 0 { retireLink() }
+    }
+
+    private func retireLink() {
+        guard let retired = link.take() else { return }
+        earlier?.close("another node leads")
+        earlier = retired
+        retired.retire()
+        closeOnceSilent(retired)
+    }
+
+    private func closeOnceSilent(_ link: ForwardLink) {
+        guard let since = link.silentSince else { return }
+        let silence = loop.now - since
+        guard silence < Self.patience else {
+            return link.close("it has been silent for \(silence), and another node leads")
+        }
+        loop.after(Self.patience - silence, Block { [self] in onLoop { $0.closeOnceSilent(link) } })
     }
 
     func closeAll() {

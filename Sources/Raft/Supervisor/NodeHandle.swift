@@ -147,10 +147,12 @@ final class NodeHandle: PeerReceiver, Sendable {
         if isWatched { notifyWatchers() }
     }
 
-    /// Updates the status with the report of the current role. Returns when the role wants to wake up, and the
-    /// configuration if it has changed.
-    func update(_ report: (inout NodeStatus) -> RoleReport) -> (deadline: Instant?, members: ClusterConfiguration?) {
-        let (deadline, members, isWatched) = published.withLock { published in
+    /// Updates the status with the report of the current role. Returns when the role wants to wake up, the
+    /// configuration if it has changed, and the leader.
+    func update(
+        _ report: (inout NodeStatus) -> RoleReport
+    ) -> (deadline: Instant?, members: ClusterConfiguration?, leader: NodeID?) {
+        let (deadline, members, leader, isWatched) = published.withLock { published in
             let roleReport = report(&published.status)
             let isNew = published.hello.configuration != roleReport.configurationID
             published.hello.configuration = roleReport.configurationID
@@ -158,10 +160,10 @@ final class NodeHandle: PeerReceiver, Sendable {
             published.hello.history = roleReport.history
             published.leader = roleReport.leader
             published.configuration = published.status.configuration
-            return (roleReport.deadline, isNew ? published.configuration : nil, published.isWatched)
+            return (roleReport.deadline, isNew ? published.configuration : nil, roleReport.leader, published.isWatched)
         }
         if isWatched { notifyWatchers() }
-        return (deadline, members)
+        return (deadline, members, leader)
     }
 
     func publishStop(_ reason: RaftError?) {

@@ -344,6 +344,7 @@ actor Supervisor: Activated {
         let published = handle.update { status in role.report(into: &status, withPeers: withPeers) }
         deadline = published.deadline
         if let members = published.members { transport.remember([members]) }
+        if let leader = published.leader { forwards.onLoop(leader) { $0.follow($1) } }
     }
 
     /// Publishes the status before a role begins, because its streams and vote requests look up addresses in the

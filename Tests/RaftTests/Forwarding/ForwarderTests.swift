@@ -92,6 +92,33 @@ struct ForwarderTests {
         #expect(stage.transport.links[1].isClosed)
     }
 
+    @Test("Writes at a leader that hangs end as soon as another one is known, also without a new write")
+    func hungLeader() {
+        let stage = ForwardStage()
+        let write = stage.forward()
+        stage.loop.advance(.seconds(3))
+        stage.forwarder.assumeIsolated { $0.follow(2) }
+        #expect(write.results.isEmpty, "the leader may take its time")
+        stage.forwarder.assumeIsolated { $0.follow(3) }
+        #expect(write.error?.code == .outcomeUnknown && stage.transport.links[0].isClosed)
+    }
+
+    @Test("A former leader is waited for as long as it answers")
+    func formerLeader() {
+        let stage = ForwardStage()
+        let writes = (0..<3).map { _ in stage.forward() }
+        let sent = stage.sent()
+        stage.forwarder.assumeIsolated { $0.follow(3) }
+        for place in 0..<2 {
+            stage.loop.advance(Forwarder.patience * 0.8)
+            stage.answer(sent[place].id, ForwardStage.output(1))
+            #expect(writes[place].results == [.success(1)])
+        }
+        #expect(writes[2].results.isEmpty)
+        stage.loop.advance(Forwarder.patience)
+        #expect(writes[2].error?.outcome == .unknown)
+    }
+
     @Test("A leader without a known address is not asked, and nothing happened")
     func noAddress() {
         let stage = ForwardStage()

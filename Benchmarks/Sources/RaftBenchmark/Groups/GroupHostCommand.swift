@@ -62,7 +62,7 @@ struct GroupHostCommand: AsyncParsableCommand {
                     while count == 0 || ContinuousClock.now < end {
                         do throws(RaftError) {
                             _ = try await node.propose(
-                                .init(size: 16), options: .init(timeout: .milliseconds(500), forwarding: .toLeader()))
+                                .init(size: 16), options: .init(timeout: .seconds(30), forwarding: .toLeader()))
                             count += 1
                         } catch {
                             try await Task.sleep(for: .milliseconds(50))

@@ -13,8 +13,8 @@ struct GroupsCommand: AsyncParsableCommand {
             are medians of --rounds.
 
             In the other parts each host is a process. idle: what a host uses while no group gets a call. loss: one host \
-            leads 1,000 idle groups, and is killed or hangs; the time until another host has written to all, in attempts of 0.5 s. log: one group \
-            is busy beside 999 idle ones.
+            leads 1,000 idle groups, and is killed or hangs; the time until another host has written to all. \
+            log: one group is busy beside 999 idle ones.
             """)
 
     enum Part: String, ExpressibleByArgument, CaseIterable { case busy, idle, loss, log }
