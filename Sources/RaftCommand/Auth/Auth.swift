@@ -68,13 +68,26 @@ struct AuthGrant: AsyncParsableCommand, TakesBytes {
 
 struct AuthRevoke: AsyncParsableCommand, TakesBytes {
     static let configuration = CommandConfiguration(
-        commandName: "revoke", abstract: "Remove a user's rule for a prefix.", discussion: Failure.exitCodeHelp)
+        commandName: "revoke", abstract: "Remove a user's rule for a prefix.",
+        discussion: """
+            What a user has through a role is no rule of its own. Override that with `raft auth grant USER PREFIX none`, or \
+            take the role away with `etcdctl user revoke-role`.
+
+            \(Failure.exitCodeHelp)
+            """)
 
     @Argument(help: "The name in the client's identity.") var user: String
     @Argument(help: "The prefix, exactly as it was granted.") var prefix: String
     @OptionGroup var options: ClientOptions
 
-    func run() async throws { try await options.make(.removePrefix(user: user, ByteText.bytes(ofArgument: prefix))) }
+    func run() async throws {
+        do {
+            try await options.make(.removePrefix(user: user, ByteText.bytes(ofArgument: prefix)))
+        } catch let failure as Failure where failure.message.hasSuffix(AccessChange.Refusal.noPermission.rawValue) {
+            let advice = "If \(user) has them through a role, grant it `none`, or use `etcdctl user revoke-role`"
+            throw Failure(failure.code, "\(failure.message). \(advice)")
+        }
+    }
 }
 
 struct AuthRemove: AsyncParsableCommand {

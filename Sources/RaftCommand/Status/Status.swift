@@ -54,16 +54,6 @@ struct Status: AsyncParsableCommand {
             if let first = errors.first, errors.allSatisfy({ $0.code == .refused }) { throw first }
             throw RaftClientError(ofAll: errors)
         }
-        // Certificates that rules accept name no cluster.
-        for (endpoint, result) in answers {
-            guard let name = try? result.get().cluster.prefix(while: { $0 != "/" }), name != context.cluster else {
-                continue
-            }
-            throw Failure(
-                .usage,
-                "\(endpoint) is of cluster \"\(name)\", but the context file names \"\(context.cluster)\"; correct the file"
-            )
-        }
         answers = withoutBystanders(answers)
         let status = ClusterStatus(cluster: context.cluster, answers: answers)
         guard status.leading == nil, answers.contains(where: { (try? $0.result.get())?.leader != nil }) else {

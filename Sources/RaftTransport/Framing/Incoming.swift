@@ -20,10 +20,12 @@ struct PeerSettings: Hashable {
     var maximumMessageBytes: UInt32
     var maximumCalls: UInt32
     var streamCredit: UInt32
+    /// The sender's cluster; empty between members, and from releases before 0.3.0.
+    var cluster: [UInt8] = []
 
-    /// 16 bytes: three limits and a zero, reserved for later use.
+    /// Three limits, the length of the cluster's name, and that name.
     var head: [UInt8] {
-        [maximumMessageBytes, maximumCalls, streamCredit, 0].flatMap { Wire.bytes($0) }
+        [maximumMessageBytes, maximumCalls, streamCredit, UInt32(cluster.count)].flatMap { Wire.bytes($0) } + cluster
     }
 }
 

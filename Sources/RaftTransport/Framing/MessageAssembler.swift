@@ -143,9 +143,12 @@ struct MessageAssembler {
         }
         switch type {
         case .settings:
-            let settings = PeerSettings(
+            var settings = PeerSettings(
                 maximumMessageBytes: try word(UInt32.self), maximumCalls: try word(UInt32.self),
                 streamCredit: try word(UInt32.self))
+            if let count: UInt32 = payload.readInteger(endianness: .little), count <= Principal.maximumNameBytes {
+                settings.cluster = payload.readBytes(length: Int(count)) ?? []
+            }
             return .settings(settings)  // later versions may append fields, which are ignored
         case .ping: return .ping(try word(UInt64.self))
         case .pong: return .pong(try word(UInt64.self))

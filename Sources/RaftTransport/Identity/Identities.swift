@@ -67,10 +67,19 @@ struct Identities: Sendable {
                 || authorities.contains { authority in chain.contains(where: authority.hasSameKey) }
         }.map(\.rule)
         guard let best = matching.max(by: { $0.precision < $1.precision }) else {
-            if let rule = named.first?.rule {
+            if let (rule, authorities) = named.first {
+                let isNamesake = authorities.contains { $0.subject == leaf.issuer }
                 throw RaftError(
                     .transport,
-                    "certificate \(leaf.subject) is of \(leaf.issuer), not of the authority in \(rule) of \(path)")
+                    "certificate \(leaf.subject) is of \(leaf.issuer), not of the authority in \(rule) of \(path)"
+                        + (isNamesake ? ", which has the same name and another key" : ""))
+            }
+            if let rule = rules.first(where: { $0.rule.kind == .spiffe && names.uris.contains(where: $0.rule.matches) })
+            {
+                throw RaftError(
+                    .transport,
+                    "certificate \(leaf.subject) has \(names.uris.count) URIs, so \(rule.rule) of \(path) does not apply; a SPIFFE id must be the only one"
+                )
             }
             let shown = names.uris.map { "URI \($0)" } + names.dns.prefix(8).map { "DNS name \($0)" }
             throw RaftError(

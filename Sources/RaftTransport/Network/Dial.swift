@@ -161,7 +161,8 @@ final class Dial: @unchecked Sendable {
             if let failure { fail(failure.code, failure.message) } else { ready() }
         }
         let connection = Connection(
-            outbox, on: eventLoop, principal: established.principal, isServer: false, greets: isEager, limits: limits,
+            outbox, on: eventLoop, principal: established.principal, isServer: false, greets: isEager,
+            isBetweenMembers: purpose == .peer || purpose == .snapshot, limits: limits,
             side: side)
         try? context.pipeline.syncOperations.addHandler(connection, position: .after(after))
         if isEager { ready() }

@@ -38,6 +38,9 @@ final class Connection: ChannelInboundHandler, @unchecked Sendable {
     let limits: TransportLimits
     let isServer: Bool
     private let greets: Bool
+    /// The name that both sides must give for their cluster: a certificate that a rule accepts has none. Empty between
+    /// members, which compare theirs in the hello.
+    private let cluster: [UInt8]
     /// Nil unless this side serves a client.
     private let memory: ConnectionMemory?
     /// The bytes that the memory account has for this connection's queue.
@@ -89,8 +92,9 @@ final class Connection: ChannelInboundHandler, @unchecked Sendable {
     ///   a server that is about to refuse the connection.
     init(
         _ outbox: Outbox, on eventLoop: any EventLoop, principal: Principal, isServer: Bool, greets: Bool,
-        limits: TransportLimits, side: any ConnectionSide
+        isBetweenMembers: Bool = false, limits: TransportLimits, side: any ConnectionSide
     ) {
+        cluster = isBetweenMembers ? [] : Array(principal.cluster.utf8)
         self.eventLoop = eventLoop
         self.greets = greets
         memory = outbox.memory
@@ -125,7 +129,7 @@ final class Connection: ChannelInboundHandler, @unchecked Sendable {
         let settings = PeerSettings(
             maximumMessageBytes: UInt32(clamping: limits.maximumMessageBytes),
             maximumCalls: UInt32(clamping: limits.maximumCallsInFlight),
-            streamCredit: UInt32(clamping: limits.streamCredit))
+            streamCredit: UInt32(clamping: limits.streamCredit), cluster: cluster)
         sendUrgent(.init(type: .settings, stream: 0, head: .bytes(settings.head)))
     }
 
@@ -362,6 +366,7 @@ final class Connection: ChannelInboundHandler, @unchecked Sendable {
     private func handle(_ incoming: Incoming) throws(MalformedFrame) {
         if case .settings(let settings) = incoming {
             guard self.settings == nil else { throw MalformedFrame("a second settings frame") }
+            guard settings.cluster.isEmpty || settings.cluster == cluster else { return refuse(settings) }
             self.settings = settings
             if !isServer {
                 if !greets { sendSettings() }
@@ -392,6 +397,15 @@ final class Connection: ChannelInboundHandler, @unchecked Sendable {
                 head: .bytes(Wire.bytes(UInt32.max) + Wire.statusHead(RPCStatus(code, reason)))))
         writeOut()
         fail(reason)
+    }
+
+    /// Ends the connection before any call, because the other side is of another cluster. That side does the same.
+    private func refuse(_ other: PeerSettings) {
+        let name = String(decoding: other.cluster.map { (0x20..<0x7F).contains($0) ? $0 : 0x3F }, as: UTF8.self)
+        (isRefused, isUnread) = (!isServer, true)
+        fail(
+            "the \(isServer ? "client" : "node") is of cluster \"\(name)\", not \"\(principal.cluster)\"; correct the endpoints or the cluster's name"
+        )
     }
 
     // MARK: Sending

@@ -200,7 +200,8 @@ struct ProtocolAttackTests {
                 client.says = bytes
                 let outcome = try await client.connect(to: lab.port)
                 // The server sends its settings and then the reason (type 12).
-                #expect(outcome.bytes.count > 48 && outcome.bytes[36] == 12)
+                let reason = outcome.bytes.dropFirst(FrameHeader.size + Int(outcome.bytes.first ?? 0))
+                #expect(reason.count > FrameHeader.size && reason.dropFirst(4).first == 12)
             }
             #expect(try await lab.serves(purpose))
         }

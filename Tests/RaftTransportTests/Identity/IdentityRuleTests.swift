@@ -71,7 +71,8 @@ struct IdentityRuleTests {
             (try files(hosts: ["a.b.web.example", "web.example"]), "no rule"), (try files("the app 2"), "no rule"),
             (try files(uris: ["spiffe://example.org/shopping"]), "no rule"),
             (try files(uris: ["spiffe://example.org/shop/../raft/1"]), "no rule"),
-            (try files(uris: ["spiffe://example.org/raft/1", "spiffe://example.org/x"]), "no rule"),
+            (try files(uris: ["spiffe://example.org/raft/1", "spiffe://example.org/x"]), "must be the only one"),
+            (try files("ops", by: try CertificateAuthority(name: "other ca")), "another key"),
             (try files("the app", uris: ["raft://c/root/x"]), "has a role that is none of"),
             (try files("the app", isCA: true), "is an authority's"),
         ]
@@ -144,6 +145,39 @@ struct IdentityRuleTests {
         await #expect(throws: RPCStatus.self) { try await connect() }
         await connection.close()
         await server.stop()
+    }
+
+    @Test("No call of a client reaches another cluster that has the same rules", arguments: [false, true])
+    func otherCluster(isEager: Bool) async throws {
+        let group = MultiThreadedEventLoopGroup.singleton
+        let server = try RPCServer(
+            listen: "127.0.0.1:0", tls: try TLSContext(try files(uris: ["spiffe://example.org/raft/1"])), group: group)
+        let (method, served) = (Method(id: 1, name: "Put", purpose: .client, roles: [.client]), Locked(0))
+        var table = ServiceTable()
+        table.register(method) { call in
+            served.withLock { $0 += 1 }
+            call.respond([])
+        }
+        server.serve(.client, table)
+        server.start()
+        var files = try files("the app")
+        files.identities = IdentityFile(directory.file("rules"), cluster: "staging")
+        let (tls, address) = (try TLSContext(files), "127.0.0.1:\(server.port)")
+        for _ in 1...20 {
+            let error = await #expect(throws: RPCStatus.self) {
+                let connection =
+                    isEager
+                    ? try await RPCConnection.connectEagerly(
+                        to: address, tls: tls, purpose: .client, on: group, timeout: .seconds(30))
+                    : try await RPCConnection.connect(
+                        to: address, tls: tls, purpose: .client, on: group, timeout: .seconds(30))
+                _ = try await connection.call(method, [], timeout: .seconds(30))
+            }
+            #expect(error?.code == .unauthenticated && error?.wasSent == false)
+            #expect(error?.message.contains("the node is of cluster \"c\", not \"staging\"") == true)
+        }
+        await server.stop()
+        #expect(served.withLock { $0 } == 0)
     }
 
     @Test("The certificates that we issue to clients have no common name, which etcd's proxy would refuse")
