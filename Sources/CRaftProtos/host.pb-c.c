@@ -610,7 +610,7 @@ const ProtobufCMessageDescriptor raft__host__v1__question__descriptor =
   (ProtobufCMessageInit) raft__host__v1__question__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__host__v1__answer__field_descriptors[8] =
+static const ProtobufCFieldDescriptor raft__host__v1__answer__field_descriptors[9] =
 {
   {
     "code",
@@ -708,11 +708,24 @@ static const ProtobufCFieldDescriptor raft__host__v1__answer__field_descriptors[
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "generation",
+    9,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__Answer, generation),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__host__v1__answer__field_indices_by_name[] = {
   0,   /* field[0] = code */
   5,   /* field[5] = configuration */
   4,   /* field[4] = founding */
+  8,   /* field[8] = generation */
   3,   /* field[3] = incarnation */
   7,   /* field[7] = is_done */
   2,   /* field[2] = knowledge */
@@ -722,7 +735,7 @@ static const unsigned raft__host__v1__answer__field_indices_by_name[] = {
 static const ProtobufCIntRange raft__host__v1__answer__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 8 }
+  { 0, 9 }
 };
 const ProtobufCMessageDescriptor raft__host__v1__answer__descriptor =
 {
@@ -732,7 +745,7 @@ const ProtobufCMessageDescriptor raft__host__v1__answer__descriptor =
   "Raft__Host__V1__Answer",
   "raft.host.v1",
   sizeof(Raft__Host__V1__Answer),
-  8,
+  9,
   raft__host__v1__answer__field_descriptors,
   raft__host__v1__answer__field_indices_by_name,
   1,  raft__host__v1__answer__number_ranges,

@@ -17,6 +17,8 @@ public struct HostConfiguration: Sendable {
     public var maximumMemoryBytes = 256 << 20
     /// The rate at which this host sends snapshots, two at a time; nil for no limit.
     public var maximumSnapshotBytesPerSecond: Int?
+    /// The ``Configuration/skippedEntries`` of each group, by its name. Give every host of the group the same.
+    public var skippedEntries: [String: Set<LogID>] = [:]
 
     public init() {}
 

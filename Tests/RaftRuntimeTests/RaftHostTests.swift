@@ -1,5 +1,6 @@
 import Foundation
 import RaftRuntime
+import RaftStorage
 import TestSupport
 import Testing
 
@@ -20,11 +21,12 @@ private struct Moody: StateMachine, Codable {
 extension RuntimeLab {
     fileprivate func host<Value: Sendable>(
         _ id: NodeID = 1, of hosts: [NodeID: String] = [1: "127.0.0.1:0"], gate: DispatchSemaphore = .init(value: 0),
+        options: HostOptions = HostOptions(), configure: (inout Configuration) -> Void = { $0.maximumKeptEntries = 0 },
         _ body: @escaping @Sendable (RaftHost<Moody>) async throws -> Value
     ) async throws -> Value {
         try await withRaftHost(
             id: id, directory: data(id), listen: hosts[id] ?? "127.0.0.1:0", tls: files(id), hosts: hosts,
-            configure: { $0.maximumKeptEntries = 0 }, logger: logger,
+            options: options, configure: configure, logger: logger,
             machine: { name in
                 guard name != "unmade" else { throw Unexpected("no such machine") }
                 return Moody(gate: gate)
@@ -76,6 +78,100 @@ struct RaftHostTests {
         #expect(await #expect(throws: RaftError.self) { try await second.host { _ in } }?.code == .wrongDirectory)
     }
 
+    @Test("An entry is skipped in the named group only")
+    func skipping() async throws {
+        let lab = try RuntimeLab()
+        let entry = try await lab.host { host in
+            for name in ["bad", "well"] { try await host.create(name, on: [1], timeout: Self.patience) }
+            _ = try await host.group("well").propose(.init(amount: 5))
+            await #expect(throws: RaftError.self) { try await host.group("bad").propose(.init(amount: -1)) }
+            let last = try host.group("well").status.last
+            #expect(try host.group("bad").status.last == last)
+            return last
+        }
+        let error = await #expect(throws: RaftError.self) {
+            try await lab.host(configure: { $0.skippedEntries = [entry] }, { _ in })
+        }
+        #expect(error?.message.contains("options.configuration.skippedEntries") == true)
+        var options = HostOptions()
+        options.configuration.skippedEntries = ["bad": [entry]]
+        let totals = try await lab.host(options: options) { host in
+            [
+                try await RuntimeLab.propose(.init(amount: 1), host.group("bad")),
+                try await RuntimeLab.propose(.init(amount: 1), host.group("well")),
+            ]
+        }
+        #expect(totals == [1, 6])
+    }
+
+    @Test("The tools for a stopped node check a host's directory, and refuse to change it")
+    func offline() async throws {
+        let lab = try RuntimeLab()
+        var options = HostOptions()
+        options.configuration.maximumLogBytes = 32 << 10
+        try await lab.host(options: options) { host in
+            try await host.create("a", on: [1], timeout: Self.patience)
+            let command = Counter.Add(amount: 1, padding: .init(repeating: 1, count: 4000))
+            for _ in 1...200 { _ = try await host.group("a").propose(command) }
+            try await host.group("a").triggerSnapshot()
+        }
+        let check = try DirectoryCheck(lab.data(1))
+        #expect(check.isWhole && check.findings.contains { $0.part == "snapshot" }, "\(check.findings)")
+        #expect(#expect(throws: RaftError.self) { try OfflineDirectory(lab.data(1)) }?.code == .wrongDirectory)
+        let log = try OfflineLog(lab.data(1))
+        defer { log.close() }
+        #expect(log.purged.index > 0)
+        #expect(#expect(throws: RaftError.self) { try log.skip(log.last) }?.code == .wrongDirectory)
+    }
+
+    private static func twoHosts() -> [NodeID: String] {
+        let port = 20_000 + 2 * Int.random(in: 0..<3000)
+        return [1: "127.0.0.1:\(port)", 2: "127.0.0.1:\(port + 1)"]
+    }
+
+    @Test("Creating a group again succeeds after one of its founders was retired")
+    func retiredFounder() async throws {
+        let (lab, hosts) = (try RuntimeLab(nodes: 1...2), Self.twoHosts())
+        try await lab.host(1, of: hosts) { first in
+            try await lab.host(2, of: hosts) { second in
+                try await first.create("a", on: [1, 2], timeout: Self.patience)
+                _ = try await RuntimeLab.propose(.init(amount: 1), first.group("a"))
+                try await eventually("the removal", limit: Self.patience) {
+                    for host in [first, second] { _ = try? await host.group("a").membership.remove(2) }
+                    return try first.group("a").withStatus {
+                        $0.role == .leader && $0.configuration?.contains(2) == false
+                            && $0.configurationID.index <= $0.commitIndex
+                    }
+                }
+            }
+        }
+        try await lab.host(1, of: hosts.filter { $0.key == 1 }) {
+            try await $0.create("a", on: [1, 2], timeout: Self.patience)
+        }
+    }
+
+    @Test("A replica is kept if another group was founded with its name")
+    func namesake() async throws {
+        let (lab, hosts) = (try RuntimeLab(nodes: 1...2), Self.twoHosts())
+        let quick = { @Sendable (settings: inout Configuration) in
+            (settings.heartbeatInterval, settings.electionTimeout) = (
+                .milliseconds(20), .milliseconds(200)...(.milliseconds(300))
+            )
+        }
+        try await lab.host(1, of: hosts) { first in
+            try await lab.host(2, of: hosts) { _ in try await first.create("a", on: [1, 2], timeout: Self.patience) }
+        }
+        try FileManager.default.removeItem(atPath: lab.data(2))
+        try await lab.host(2, of: hosts, configure: quick) { second in
+            try await second.create("a", on: [2], timeout: Self.patience)
+            try await lab.host(1, of: hosts, configure: quick) { first in
+                // A replica without a leader is looked after every five election timeouts.
+                try await Task.sleep(for: .seconds(4))
+                #expect(first.groupNames == ["a"])
+            }
+        }
+    }
+
     @Test("A group that blocks or fails holds up no other one")
     func neighbours() async throws {
         let gate = DispatchSemaphore(value: 0)
@@ -92,9 +188,7 @@ struct RaftHostTests {
 
     @Test("A replica moves by a snapshot, large commands follow, and the group rests and wakes")
     func moving() async throws {
-        let lab = try RuntimeLab(nodes: 1...2)
-        let port = 20_000 + 2 * Int.random(in: 0..<3000)
-        let hosts: [NodeID: String] = [1: "127.0.0.1:\(port)", 2: "127.0.0.1:\(port + 1)"]
+        let (lab, hosts) = (try RuntimeLab(nodes: 1...2), Self.twoHosts())
         try await lab.host(1, of: hosts) { first in
             try await lab.host(2, of: hosts) { second in
                 try await first.create("a", on: [1], timeout: Self.patience)

@@ -922,10 +922,14 @@ struct  Raft__Admin__V1__Replica
    * Empty if the replica knows of none.
    */
   char *problem;
+  /*
+   * Differs between two groups that were founded with the same name. 0 for an empty replica.
+   */
+  uint64_t generation;
 };
 #define RAFT__ADMIN__V1__REPLICA__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__replica__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0, 0,NULL, 0, (char *)protobuf_c_empty_string }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0, 0,NULL, 0, (char *)protobuf_c_empty_string, 0 }
 
 
 struct  Raft__Admin__V1__ListGroupsResponse

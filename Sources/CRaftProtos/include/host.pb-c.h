@@ -162,10 +162,14 @@ struct  Raft__Host__V1__Answer
   ProtobufCBinaryData configuration;
   uint64_t leader;
   protobuf_c_boolean is_done;
+  /*
+   * As in a hello: tells apart two groups that were founded with the same name. 0 for an empty replica.
+   */
+  uint64_t generation;
 };
 #define RAFT__HOST__V1__ANSWER__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__host__v1__answer__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, {0,NULL}, {0,NULL}, 0, 0 }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, {0,NULL}, {0,NULL}, 0, 0, 0 }
 
 
 /* Raft__Host__V1__Batch methods */

@@ -212,7 +212,10 @@ final class ForwardLink: PeerLinkObserver, Sendable {
     }
 
     private func unreachable(_ reason: String) -> RaftError {
-        RaftError(
+        guard !state.withLock({ $0.isRetired }) else {
+            return RaftError(.notLeader, "node \(settings.id) cannot reach node \(leader.id): \(reason); try again")
+        }
+        return RaftError(
             .notLeader,
             "node \(settings.id) cannot reach the leader, node \(leader.id): \(reason); send the command to it\(leader.address.map { " at \($0)" } ?? "")",
             leader: leader)

@@ -19,6 +19,9 @@ extension RaftNode {
         applier.serve([PendingIndexedRead(body, failure)], at: index.next)
     }
 
+    /// See ``Hello/bootstrap``.
+    package var clusterGenerationID: UInt64? { handle.hello.bootstrap }
+
     /// Begins an election at once, if the cluster has never had one.
     package func campaignFirst() { mailbox.post(.campaign) }
 

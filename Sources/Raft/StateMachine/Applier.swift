@@ -384,7 +384,8 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
 
     nonisolated var unknown: RaftError {
         RaftError(
-            .outcomeUnknown, "the node stopped before it applied the command; the other members will apply it",
+            .outcomeUnknown,
+            "the node stopped before it applied the command; it is committed, so other members may apply it",
             outcome: .unknown)
     }
 

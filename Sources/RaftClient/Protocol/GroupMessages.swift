@@ -62,6 +62,8 @@ package struct GroupList: Hashable, Sendable {
         package var voters: [NodeID] = []
         package var isResting = false
         package var problem: String?
+        /// See ``Hello/bootstrap``; 0 for an empty replica.
+        package var generation: UInt64 = 0
 
         package init(of group: String) { self.group = group }
     }
@@ -88,6 +90,7 @@ package struct GroupList: Hashable, Sendable {
             field.put(plain: 6, packed(replica.voters))
             field.put(plain: 7, replica.isResting ? 1 : 0)
             field.put(plain: 8, Array((replica.problem ?? "").utf8))
+            field.put(plain: 9, replica.generation)
             bytes.put(plain: 3, field)
         }
         bytes.put(plain: 4, hasMore ? 1 : 0)
@@ -114,6 +117,7 @@ package struct GroupList: Hashable, Sendable {
                 replica.leader = field.leader == 0 ? nil : NodeID(field.leader)
                 replica.voters = UnsafeBufferPointer(start: field.voters, count: field.n_voters).map { NodeID($0) }
                 (replica.isResting, replica.problem) = (field.is_resting != 0, problem.isEmpty ? nil : problem)
+                replica.generation = field.generation
                 list.replicas.append(replica)
             }
             return list

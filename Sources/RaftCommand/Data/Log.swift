@@ -46,6 +46,11 @@ struct LogDump: ParsableCommand {
         let log: OfflineLog
         do throws(RaftError) { log = try OfflineLog(data) } catch { throw Failure(error) }
         defer { log.close() }
+        do throws(RaftError) {
+            try log.identity.checkIsOfNode(log.path, advice: "`raft log verify` checks it.")
+        } catch {
+            throw Failure(error)
+        }
         let end = min(LogIndex(through ?? .max), log.last.index)
         var next = max(LogIndex(from ?? 0), log.purged.index.next)
         if let last { next = max(next, LogIndex(end.rawValue - min(end.rawValue, UInt64(last)) + 1)) }

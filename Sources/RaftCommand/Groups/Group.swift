@@ -110,7 +110,11 @@ struct GroupDelete: AsyncParsableCommand {
     @Flag(help: "Delete it without a leader, if it has lost its majority.") var force = false
     @OptionGroup var options: ClientOptions
 
-    func run() async throws { try await Group.make(.delete(name, force: force), options, "group \(name) is deleted") }
+    func run() async throws {
+        try await Group.make(.delete(name, force: force), options, "group \(name) is deleted")
+        guard force else { return }
+        Console.error("a host that is down keeps its replica until it reaches one that has deleted the group")
+    }
 }
 
 struct GroupDrain: AsyncParsableCommand {

@@ -45,7 +45,10 @@ struct GroupTable {
         let lacking = best.voters.first { voter in !all.contains { $0.host == voter } }.map {
             answering.contains($0) ? "host \($0) has no replica" : "host \($0) does not answer"
         }
-        let problem = stopped ?? lacking ?? best.problem ?? all.compactMap(\.replica.problem).first
+        let namesake = all.first { ![0, best.generation].contains($0.replica.generation) && best.generation != 0 }.map {
+            "host \($0.host) has another group of this name, with the voters \($0.replica.voters)"
+        }
+        let problem = namesake ?? stopped ?? lacking ?? best.problem ?? all.compactMap(\.replica.problem).first
         return Row(
             replica: best, leader: leader,
             problem: leader == nil ? "no leader" + (problem.map { "; \($0)" } ?? "") : problem)

@@ -142,9 +142,9 @@ extension GroupHost {
             }
             for (host, report) in reports where host == report.leader && host != id {
                 // A member's leader is not woken for nothing.
-                guard let shown = report.configuration, hasLeft(replica, shown, since: before) else { continue }
+                guard hasLeft(replica, report, since: before) else { continue }
                 board.ask(host, .confirm, name) { [self] result in
-                    guard let confirmed = try? result.get().configuration, replicas[name] === replica, !isStopping,
+                    guard let confirmed = try? result.get(), replicas[name] === replica, !isStopping,
                         changing[name] == nil, hasLeft(replica, confirmed, since: before)
                     else { return }
                     end(name, .left)
@@ -160,8 +160,11 @@ extension GroupHost {
         return (term, last, replica.joinCount)
     }
 
-    private func hasLeft(_ replica: Replica, _ configuration: ClusterConfiguration, since before: Progress) -> Bool {
-        MoveRules.hasLeft(
+    private func hasLeft(_ replica: Replica, _ leader: GroupReport, since before: Progress) -> Bool {
+        guard let configuration = leader.configuration else { return false }
+        // A group that was founded with the same name has no say: this may be the only copy of the other one.
+        if let own = replica.node?.clusterGenerationID, own != leader.generation { return false }
+        return MoveRules.hasLeft(
             id, replica.incarnation, confirmed: configuration, hasChanged: progress(of: replica) != before)
     }
 }

@@ -92,9 +92,6 @@ extension GroupHost {
     private func create(_ name: String, on hosts: [NodeID], _ call: HostCall) {
         askAll(.inquire, name) { [self] reports, failures in
             let again: @Sendable () -> Void = { [self] in create(name, on: hosts, call) }
-            if let stranger = hosts.first(where: { address(of: $0) == nil }) {
-                return call.end(.failure(unknown(stranger)))
-            }
             @Sendable func act(on decision: FoundingRules.Decision, _ failure: RaftError?) {
                 switch decision {
                 case .refuse(let error): call.end(.failure(error))
@@ -104,6 +101,14 @@ extension GroupHost {
                 }
             }
             let decision = FoundingRules.decide(name, on: hosts.map { ($0, address(of: $0) ?? "") }, reports: reports)
+            if let stranger = hosts.first(where: { address(of: $0) == nil }) {
+                switch decision {
+                case .wait: return call.end(.failure(unknown(stranger)))
+                // A founder was retired.
+                case .spread: return awaitLeader(name, call)
+                case .exists, .refuse: break
+                }
+            }
             // A group that has a leader needs no founder to answer.
             if case .spread = decision, reports.contains(where: { $0.host == $0.report.leader }), !failures.isEmpty {
                 return awaitLeader(name, call)

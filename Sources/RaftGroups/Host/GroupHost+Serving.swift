@@ -33,7 +33,11 @@ extension GroupHost {
             }
             replica.joinCount += 1
             replica.tendedAt = loop.now
-            guard replica.incarnation == replaced else { break }
+            guard replica.incarnation == replaced else {
+                guard let reason = stopReason(of: name) else { break }
+                let text = "the replica on host \(id) has stopped: \(reason.message); mend that, and restart the host"
+                return answer(.failure(RaftError(.invalidConfiguration, text)))
+            }
             end(name, .left)
             return serve(request, name, answer: answer)
         case .bury:
@@ -56,7 +60,7 @@ extension GroupHost {
             return GroupReport(knowledge, FoundingRules.incarnation(founding: name, in: directory))
         }
         var report = GroupReport(.replica, replica.incarnation)
-        report.founding = replica.founding
+        (report.founding, report.generation) = (replica.founding, replica.node?.clusterGenerationID)
         replica.node?.withStatus { status in
             report.configuration = status.configuration
             report.leader = status.role == .leader ? id : status.leader?.id

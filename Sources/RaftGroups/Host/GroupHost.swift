@@ -163,6 +163,10 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
     func start(_ replica: Replica, _ done: @escaping @Sendable () -> Void) {
         var configuration = template
         configuration.cluster = "\(template.cluster)/\(replica.name)"
+        configuration.skippedEntries = settings.skippedEntries[replica.name] ?? []
+        for id in configuration.skippedEntries.sorted() {
+            logger.warning("entry \(id) of group \(replica.name) is skipped; every member must skip it")
+        }
         let share = HostShare(budget, rests: settings.restsIdleGroups, noticeDelay: template.heartbeatInterval / 4)
         configuration.share = share
         let (snapshots, store) = (log.snapshots(of: replica.incarnation), ReplicaStore(log, replica.incarnation))

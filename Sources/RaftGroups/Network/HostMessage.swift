@@ -90,6 +90,8 @@ package struct GroupReport: Hashable, Sendable {
     package var founding: ClusterConfiguration?
     package var configuration: ClusterConfiguration?
     package var leader: NodeID?
+    /// See ``Hello/bootstrap``.
+    package var generation: UInt64?
     /// Whether the move that was asked for is complete.
     package var isDone = false
 

@@ -79,7 +79,9 @@ final class GroupService<Machine: StateMachine>: Sendable {
             guard case .failure(let error) = result else {
                 return table.serve(call, as: request.method, request.request)
             }
-            call.fail(RPCStatus(refusing: "\(error.message); start that host first"))
+            call.fail(
+                RPCStatus(
+                    refusing: error.message + (error.code == .invalidConfiguration ? "" : "; start that host first")))
         }
         host.prepare(name, on: id, at: address, prepared)
     }
@@ -123,6 +125,7 @@ final class GroupService<Machine: StateMachine>: Sendable {
         for name in names.prefix(Self.pageCount) {
             var replica = GroupList.Replica(of: name)
             replica.problem = failures[name]?.message
+            replica.generation = groups[name]?.node.clusterGenerationID ?? 0
             groups[name]?.node.withStatus { node in
                 (replica.role, replica.term, replica.applied) = (
                     node.role.rawValue, node.currentTerm.rawValue, node.lastApplied.rawValue

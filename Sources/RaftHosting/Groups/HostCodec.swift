@@ -58,6 +58,7 @@ enum HostCodec {
             body.put(plain: 6, report.configuration?.encoded ?? [])
             body.put(plain: 7, report.leader?.rawValue ?? 0)
             body.put(plain: 8, report.isDone ? 1 : 0)
+            body.put(plain: 9, report.generation ?? 0)
             return (RAFT__HOST__V1__KIND__ANSWER, id, body)
         }
     }
@@ -166,6 +167,7 @@ enum HostCodec {
         report.founding = try configuration(answer.founding)
         report.configuration = try configuration(answer.configuration)
         (report.leader, report.isDone) = (answer.leader == 0 ? nil : NodeID(answer.leader), answer.is_done != 0)
+        report.generation = answer.generation == 0 ? nil : answer.generation
         return .success(report)
     }
 

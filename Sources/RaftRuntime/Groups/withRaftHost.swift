@@ -66,6 +66,12 @@ public func withRaftHost<Machine: StateMachine, Value: Sendable>(
     let context = try TLSContext(tls, ofNode: id)
     var template = Configuration(onHost: id, cluster: context.principal.cluster)
     try template.change(by: configure, for: context.principal)
+    guard template.skippedEntries.isEmpty else {
+        throw RaftError(
+            .invalidConfiguration,
+            "configure has set skippedEntries \(template.skippedEntries.sorted()), and every group has entries with such ids; name the group in options.configuration.skippedEntries"
+        )
+    }
     var settings = HostSettings(
         NodeStart(template, in: directory, .join, members: nil, by: .program), directory: directory, listen: listen,
         tls: context)
@@ -93,6 +99,9 @@ private func check(_ hosts: [NodeID: String], of id: NodeID) throws(RaftError) {
     }
     for (host, address) in hosts.sorted(by: { $0.key < $1.key }) {
         var fault = MemberText.fault(ofAddress: address, anyPort: hosts.count == 1)
+        if let other = hosts.first(where: { $0.key < host && $0.value == address })?.key {
+            fault = "\(address) is the address of host \(other), too"
+        }
         if host.rawValue == 0 || host == ClusterConfiguration.endMark { fault = "this id is reserved" }
         if let fault { throw RaftError(.invalidConfiguration, "host \(host): \(fault)") }
     }

@@ -170,6 +170,11 @@ public final class DataDirectory: Sendable {
                     "Bootstrap a new cluster or join one with it, or give the node the directory it used.")
             }
         case .ours(let identity):
+            guard identity.isOfHost == cluster.hasSuffix(Identity.hostMark) else {
+                throw refuse(
+                    "the directory belongs to \(identity.isOfHost ? "a host of many groups, not to a single node" : "a single node, not to a host of many groups")",
+                    "Correct the directory.")
+            }
             guard identity.cluster == cluster else {
                 throw refuse(
                     "the directory belongs to cluster \"\(identity.cluster)\", not to \"\(cluster)\"",

@@ -12,6 +12,20 @@ public struct Identity: Hashable, Sendable {
         self.incarnation = incarnation
     }
 
+    /// Ends the ``cluster`` of a host's directory, so that single nodes of every release refuse it.
+    static let hostMark = " (host of many groups)"
+
+    /// Whether the directory is that of a host of many groups.
+    package var isOfHost: Bool { cluster.hasSuffix(Self.hostMark) }
+
+    /// Refuses work that needs the entries of one group.
+    package func checkIsOfNode(_ path: String, advice: String) throws(RaftError) {
+        guard isOfHost else { return }
+        throw RaftError(
+            .wrongDirectory,
+            "\(path) belongs to a host of many groups, whose log mixes their entries. Nothing was changed. \(advice)")
+    }
+
     private static let title = "swift-raft data directory"
     private static let formatName = "format "
     private static let checksumName = "checksum "

@@ -65,6 +65,7 @@ extension OfflineLog {
     /// - Throws: ``RaftError/Code/invalidConfiguration`` for an entry that this log does not hold, or that this member
     ///   has already applied: the members' states would differ if others skipped it. `.corrupt`, `.storage`.
     public func skip(_ id: LogID, applied: LogIndex? = nil) throws(RaftError) -> Entry {
+        try identity.checkIsOfNode(path, advice: "Name the group and its entry in HostConfiguration.skippedEntries.")
         if let damage { throw damage }
         var seen = applied ?? 0
         for found in try SnapshotDirectory.inspect(path, verifies: false, fileSystem: fileSystem) {

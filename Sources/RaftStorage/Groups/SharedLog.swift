@@ -79,7 +79,7 @@ package final class SharedLog: Activated, @unchecked Sendable {
     }
 
     /// The name of the cluster in a host's directory. Nodes of one group, of every release, refuse it.
-    package static func identity(of cluster: String) -> String { "\(cluster) (host of many groups)" }
+    package static func identity(of cluster: String) -> String { cluster + Identity.hostMark }
 
     /// Replays the records. Call it before anything is written.
     ///

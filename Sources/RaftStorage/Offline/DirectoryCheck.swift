@@ -70,7 +70,8 @@ public struct DirectoryCheck: Sendable {
         look("log", DataDirectory.logPath(log.path)) { () throws(RaftError) in
             if let damage = log.damage { throw damage }
             try Self.readAll(log, progress)
-            guard end >= log.purged.index else {
+            // A host's log is purged by copying what is still needed.
+            guard end >= log.purged.index || log.identity.isOfHost else {
                 throw RaftError(
                     .corrupt,
                     "the log begins after entry \(log.purged), and no intact snapshot reaches that entry. Nothing was changed. \(Format.cure)"

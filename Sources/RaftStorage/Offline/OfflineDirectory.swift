@@ -26,6 +26,9 @@ public final class OfflineDirectory: Sendable {
         let log = try OfflineLog(path, fileSystem: fileSystem)
         let (path, identity) = (log.path, log.identity)
         do throws(RaftError) {
+            try identity.checkIsOfNode(
+                path,
+                advice: "Start the host, and save the group with `raft snapshot save --group NAME --endpoint ADDRESS`.")
             let recovered = try log.open()
             var found: [(file: String, manifest: SnapshotManifest)] = []
             for (file, manifest) in try SnapshotDirectory.inspect(path, verifies: false, fileSystem: fileSystem) {

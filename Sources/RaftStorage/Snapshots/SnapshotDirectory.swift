@@ -143,8 +143,20 @@ extension SnapshotDirectory {
                     "\(directory) is not a data directory: it has no identity file; name the --data directory of a node"
                 )
             }
-            return []
+            let groups = withoutTrailingSlashes(directory) + "/groups"
+            guard try fileSystem.kind(of: groups) == .directory else { return [] }
+            var found: [(path: String, manifest: Result<SnapshotManifest, RaftError>)] = []
+            for name in try fileSystem.list(groups) where try fileSystem.kind(of: "\(groups)/\(name)") == .directory {
+                found += try inspect(folder: "\(groups)/\(name)", verifies: verifies, fileSystem)
+            }
+            return found
         }
+        return try inspect(folder: path, verifies: verifies, fileSystem)
+    }
+
+    private static func inspect(
+        folder path: String, verifies: Bool, _ fileSystem: any FileSystem
+    ) throws(RaftError) -> [(path: String, manifest: Result<SnapshotManifest, RaftError>)] {
         var found: [(path: String, manifest: Result<SnapshotManifest, RaftError>)] = []
         for name in try fileSystem.list(path).reversed() where name.hasSuffix(SnapshotFile.suffix) {
             let file = path + "/" + name

@@ -200,8 +200,8 @@ struct ProtocolAttackTests {
                 client.says = bytes
                 let outcome = try await client.connect(to: lab.port)
                 // The server sends its settings and then the reason (type 12).
-                let reason = outcome.bytes.dropFirst(FrameHeader.size + Int(outcome.bytes.first ?? 0))
-                #expect(reason.count > FrameHeader.size && reason.dropFirst(4).first == 12)
+                let reason = outcome.bytes.dropFirst(16 + Int(outcome.bytes.first ?? 0))
+                #expect(reason.count > 16 && reason.dropFirst(4).first == 12)
             }
             #expect(try await lab.serves(purpose))
         }

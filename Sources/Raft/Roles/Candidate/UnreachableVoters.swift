@@ -66,6 +66,6 @@ struct UnreachableVoters: Sendable {
         // The others may have a leader.
         guard isCutOff(configuration) else { return "this node cannot be elected: \(text)" }
         return
-            "no leader can be elected: \(text). Start them or repair the network; if their addresses have changed, start this node with the new ones (`raft serve --members`, Configuration.addresses)"
+            "no leader can be elected: \(text). Start them or repair the network; if their addresses have changed, start this node with the new ones (`raft serve --members`, Configuration.addresses, the `hosts` of withRaftHost)"
     }
 }
