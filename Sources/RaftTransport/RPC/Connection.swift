@@ -69,6 +69,8 @@ final class Connection: ChannelInboundHandler, @unchecked Sendable {
     @exclusivity(unchecked) private(set) var isEnded = false
     /// Whether the other side refused this side's certificate, with an alert before its first frame.
     private(set) var isRefused = false
+    /// Whether the other side has named another cluster.
+    private(set) var isStranger = false
     /// Whether the other side ended the connection on purpose before its first frame. It sends that frame before it
     /// reads anything, so no call has reached it.
     private(set) var isUnread = false
@@ -402,7 +404,7 @@ final class Connection: ChannelInboundHandler, @unchecked Sendable {
     /// Ends the connection before any call, because the other side is of another cluster. That side does the same.
     private func refuse(_ other: PeerSettings) {
         let name = String(decoding: other.cluster.map { (0x20..<0x7F).contains($0) ? $0 : 0x3F }, as: UTF8.self)
-        (isRefused, isUnread) = (!isServer, true)
+        (isStranger, isUnread) = (true, true)
         fail(
             "the \(isServer ? "client" : "node") is of cluster \"\(name)\", not \"\(principal.cluster)\"; correct the endpoints or the cluster's name"
         )

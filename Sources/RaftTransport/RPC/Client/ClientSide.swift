@@ -314,7 +314,8 @@ final class ClientSide: ConnectionSide {
         timer?.cancel()
         // The server's own reason, if it sent one, is more useful than the fact that it closed the connection.
         let reason = (goaway ?? reason) + (connection.isRefused ? refusalHint : "")
-        let unsent = RPCStatus(connection.isRefused ? .unauthenticated : .unavailable, reason, wasSent: false)
+        let unsent = RPCStatus(
+            connection.isRefused || connection.isStranger ? .unauthenticated : .unavailable, reason, wasSent: false)
         connection.outbox.end(with: unsent)
         onReady?(unsent)
         onReady = nil

@@ -284,7 +284,9 @@ public final class RPCServer: Sendable {
                 .cluster, "certificate \(principal) is of another cluster than \(tls.principal.cluster)")
         }
         guard let roles = roles(chosen), roles.contains(principal.role) else {
-            return TLSRefusal(.role, "the role of certificate \(principal) may not use \(chosen.name)")
+            return TLSRefusal(
+                .role,
+                "the role of certificate \(principal) may not use \(chosen.name); use a certificate of another role")
         }
         return nil
     }
