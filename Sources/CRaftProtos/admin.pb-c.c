@@ -4761,7 +4761,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__list_groups_request__descripto
   (ProtobufCMessageInit) raft__admin__v1__list_groups_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__replica__field_descriptors[9] =
+static const ProtobufCFieldDescriptor raft__admin__v1__replica__field_descriptors[10] =
 {
   {
     "group",
@@ -4871,6 +4871,18 @@ static const ProtobufCFieldDescriptor raft__admin__v1__replica__field_descriptor
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "learners",
+    10,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_UINT64,
+    offsetof(Raft__Admin__V1__Replica, n_learners),
+    offsetof(Raft__Admin__V1__Replica, learners),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_PACKED,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__admin__v1__replica__field_indices_by_name[] = {
   4,   /* field[4] = applied */
@@ -4878,6 +4890,7 @@ static const unsigned raft__admin__v1__replica__field_indices_by_name[] = {
   0,   /* field[0] = group */
   6,   /* field[6] = is_resting */
   3,   /* field[3] = leader */
+  9,   /* field[9] = learners */
   7,   /* field[7] = problem */
   1,   /* field[1] = role */
   2,   /* field[2] = term */
@@ -4886,7 +4899,7 @@ static const unsigned raft__admin__v1__replica__field_indices_by_name[] = {
 static const ProtobufCIntRange raft__admin__v1__replica__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 9 }
+  { 0, 10 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__replica__descriptor =
 {
@@ -4896,7 +4909,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__replica__descriptor =
   "Raft__Admin__V1__Replica",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__Replica),
-  9,
+  10,
   raft__admin__v1__replica__field_descriptors,
   raft__admin__v1__replica__field_indices_by_name,
   1,  raft__admin__v1__replica__number_ranges,

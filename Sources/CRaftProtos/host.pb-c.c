@@ -610,7 +610,7 @@ const ProtobufCMessageDescriptor raft__host__v1__question__descriptor =
   (ProtobufCMessageInit) raft__host__v1__question__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__host__v1__answer__field_descriptors[9] =
+static const ProtobufCFieldDescriptor raft__host__v1__answer__field_descriptors[12] =
 {
   {
     "code",
@@ -720,6 +720,42 @@ static const ProtobufCFieldDescriptor raft__host__v1__answer__field_descriptors[
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "last_term",
+    10,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__Answer, last_term),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "last_index",
+    11,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__Answer, last_index),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "stop_reason",
+    12,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__Answer, stop_reason),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__host__v1__answer__field_indices_by_name[] = {
   0,   /* field[0] = code */
@@ -729,13 +765,16 @@ static const unsigned raft__host__v1__answer__field_indices_by_name[] = {
   3,   /* field[3] = incarnation */
   7,   /* field[7] = is_done */
   2,   /* field[2] = knowledge */
+  10,   /* field[10] = last_index */
+  9,   /* field[9] = last_term */
   6,   /* field[6] = leader */
   1,   /* field[1] = message */
+  11,   /* field[11] = stop_reason */
 };
 static const ProtobufCIntRange raft__host__v1__answer__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 9 }
+  { 0, 12 }
 };
 const ProtobufCMessageDescriptor raft__host__v1__answer__descriptor =
 {
@@ -745,7 +784,7 @@ const ProtobufCMessageDescriptor raft__host__v1__answer__descriptor =
   "Raft__Host__V1__Answer",
   "raft.host.v1",
   sizeof(Raft__Host__V1__Answer),
-  9,
+  12,
   raft__host__v1__answer__field_descriptors,
   raft__host__v1__answer__field_indices_by_name,
   1,  raft__host__v1__answer__number_ranges,

@@ -123,6 +123,33 @@ struct BankTests {
         bank.expectNoLoss()
     }
 
+    @Test("A group continues from its last host with all that this one had, and the lost hosts join it again")
+    func recovering() async throws {
+        let bank = try await Bank()
+        for id in 1...3 { try bank.start(id) }
+        for id in 1...3 { try await bank.untilServing(id) }
+        #expect(try await bank.run("group recover accounts-0 --on 1").errors.contains("recovery refused"))
+        try await bank.raft("snapshot trigger --group accounts-0")
+        // Host 1 is then in every majority.
+        try await bank.kill([3])
+        try await bank.kill([2])
+        try bank.start(2)
+        try await bank.untilServing(2)
+        try await bank.kill([1, 2])
+        try FileManager.default.removeItem(atPath: bank.directory.file("bank-2"))
+        for id in 1...2 { try bank.start(id) }
+        for group in 0..<64 { try await bank.raft("group recover accounts-\(group) --on 1") }
+        try await bank.raft("group recover accounts-0 --on 1")
+        try await bank.untilServing(1)
+        try await bank.kill([1])
+        for id in [1, 3] { try bank.start(id) }
+        for id in 2...3 { try await bank.raft("group move accounts-0 --from \(id) --to \(id)") }
+        try await bank.until("group list -o json", prints: /"accounts-0","leader":\d,"voters":\[1,2,3\]/)
+        try await bank.untilServing(1)
+        try await bank.kill([1, 2, 3])
+        bank.expectNoLoss()
+    }
+
     @Test("With raft alone an operator lists, moves, drains, saves and deletes, and repairs a lost disk")
     func operating() async throws {
         let bank = try await Bank()

@@ -172,6 +172,74 @@ struct RaftHostTests {
         }
     }
 
+    @Test("A recovery holds after a crash before the old replica has ended")
+    func interruptedRecovery() async throws {
+        let (lab, hosts) = (try RuntimeLab(nodes: 1...2), Self.twoHosts())
+        let cluster = try await lab.host(1, of: hosts) { first in
+            try await lab.host(2, of: hosts) { _ in
+                try await first.create("a", on: [1, 2], timeout: Self.patience)
+                _ = try await RuntimeLab.propose(.init(amount: 3), first.group("a"))
+                return try first.group("a").status.cluster
+            }
+        }
+        var generator = SystemRandomNumberGenerator()
+        let directory = try DataDirectory.open(
+            lab.data(1), cluster: SharedLog.identity(of: String(cluster.dropLast(2))), node: 1, mode: .existing,
+            using: &generator)
+        let loop = ThreadLoop(name: "test")
+        let log = try SharedLog(directory: directory, maximumBytes: 1 << 20, loop: loop, disk: loop, preparation: nil)
+        try log.open(.init(failed: { _ in }, crowded: { _ in }))
+        let plan = try log.prepareRecovery(
+            of: log.contents.replicas[0].0, settings: Configuration(id: 1, cluster: cluster), machine: { Moody() },
+            makePlan: { try RecoveryPlan(of: $0, incarnation: Incarnation(rawValue: 7), mark: 7) })
+        await withCheckedContinuation { done in log.begin(plan, of: "a") { _ in done.resume() } }
+        #expect(log.contents.replicas.count == 2)
+        loop.stop()
+        log.close()
+        directory.close()
+        for total in 4...5 {
+            let found = try await lab.host(1, of: hosts) {
+                try await RuntimeLab.propose(.init(amount: 1), $0.group("a"))
+            }
+            #expect(found == total)
+        }
+        #expect(try FileManager.default.contentsOfDirectory(atPath: lab.data(1) + "/groups").count == 1)
+    }
+
+    @Test("A host is reached at a new address that only it was given")
+    func newAddress() async throws {
+        let (lab, hosts) = (try RuntimeLab(nodes: 1...2), Self.twoHosts())
+        try await lab.host(1, of: [1: hosts[1] ?? "", 2: "127.0.0.1:1"]) { first in
+            try await lab.host(2, of: hosts) { _ in try await first.create("a", on: [1, 2], timeout: Self.patience) }
+        }
+    }
+
+    @Test("A replica that has lost its snapshot is built again by a move to its own host")
+    func rebuilding() async throws {
+        let lab = try RuntimeLab(nodes: 1...3)
+        let port = 26_000 + 3 * Int.random(in: 0..<300)
+        let hosts: [NodeID: String] = [1: "127.0.0.1:\(port)", 2: "127.0.0.1:\(port + 1)", 3: "127.0.0.1:\(port + 2)"]
+        try await lab.host(1, of: hosts) { first in
+            try await lab.host(2, of: hosts) { _ in
+                try await lab.host(3, of: hosts) { third in
+                    try await first.create("a", on: [1, 2, 3], timeout: Self.patience)
+                    _ = try await RuntimeLab.propose(.init(amount: 3), third.group("a"))
+                    try await eventually("a purge", limit: Self.patience) {
+                        _ = try await RuntimeLab.propose(.init(amount: 1), third.group("a"))
+                        try await third.group("a").triggerSnapshot()
+                        return try third.group("a").status.purged > 0
+                    }
+                }
+                try FileManager.default.removeItem(atPath: lab.data(3) + "/groups")
+                try await lab.host(3, of: hosts) { third in
+                    #expect(try third.group("a").status.stopReason?.code == .corrupt)
+                    try await first.move("a", from: 3, to: 3, timeout: Self.patience)
+                    #expect(try await RuntimeLab.propose(.init(amount: 1), third.group("a")) > 4)
+                }
+            }
+        }
+    }
+
     @Test("A group that blocks or fails holds up no other one")
     func neighbours() async throws {
         let gate = DispatchSemaphore(value: 0)

@@ -926,10 +926,12 @@ struct  Raft__Admin__V1__Replica
    * Differs between two groups that were founded with the same name. 0 for an empty replica.
    */
   uint64_t generation;
+  size_t n_learners;
+  uint64_t *learners;
 };
 #define RAFT__ADMIN__V1__REPLICA__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__replica__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0, 0,NULL, 0, (char *)protobuf_c_empty_string, 0 }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0, 0,NULL, 0, (char *)protobuf_c_empty_string, 0, 0,NULL }
 
 
 struct  Raft__Admin__V1__ListGroupsResponse
@@ -958,7 +960,7 @@ struct  Raft__Admin__V1__ChangeGroupsRequest
 {
   ProtobufCMessage base;
   /*
-   * 1 create, 2 move, 3 delete, 4 delete by force, 5 drain this host, 6 end its drain.
+   * 1 create, 2 move, 3 delete, 4 delete by force, 5 drain this host, 6 end its drain, 7 recover on this host.
    */
   uint32_t kind;
   char *group;

@@ -166,10 +166,19 @@ struct  Raft__Host__V1__Answer
    * As in a hello: tells apart two groups that were founded with the same name. 0 for an empty replica.
    */
   uint64_t generation;
+  /*
+   * The replica's last entry.
+   */
+  uint64_t last_term;
+  uint64_t last_index;
+  /*
+   * Empty unless the replica has stopped.
+   */
+  char *stop_reason;
 };
 #define RAFT__HOST__V1__ANSWER__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__host__v1__answer__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, {0,NULL}, {0,NULL}, 0, 0, 0 }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, {0,NULL}, {0,NULL}, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string }
 
 
 /* Raft__Host__V1__Batch methods */

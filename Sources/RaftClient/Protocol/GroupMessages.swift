@@ -60,6 +60,7 @@ package struct GroupList: Hashable, Sendable {
         package var leader: NodeID?
         package var applied: UInt64 = 0
         package var voters: [NodeID] = []
+        package var learners: [NodeID] = []
         package var isResting = false
         package var problem: String?
         /// See ``Hello/bootstrap``; 0 for an empty replica.
@@ -91,6 +92,7 @@ package struct GroupList: Hashable, Sendable {
             field.put(plain: 7, replica.isResting ? 1 : 0)
             field.put(plain: 8, Array((replica.problem ?? "").utf8))
             field.put(plain: 9, replica.generation)
+            field.put(plain: 10, packed(replica.learners))
             bytes.put(plain: 3, field)
         }
         bytes.put(plain: 4, hasMore ? 1 : 0)
@@ -118,6 +120,9 @@ package struct GroupList: Hashable, Sendable {
                 replica.voters = UnsafeBufferPointer(start: field.voters, count: field.n_voters).map { NodeID($0) }
                 (replica.isResting, replica.problem) = (field.is_resting != 0, problem.isEmpty ? nil : problem)
                 replica.generation = field.generation
+                replica.learners = UnsafeBufferPointer(start: field.learners, count: field.n_learners).map {
+                    NodeID($0)
+                }
                 list.replicas.append(replica)
             }
             return list
@@ -131,6 +136,7 @@ package enum GroupChange: Hashable, Sendable {
     case move(String, from: NodeID, to: NodeID)
     case delete(String, force: Bool)
     case drain(Bool)
+    case recover(String)
 
     package func encoded() -> [UInt8] {
         let (kind, group, hosts): (UInt64, String, [NodeID]) =
@@ -139,6 +145,7 @@ package enum GroupChange: Hashable, Sendable {
             case .move(let group, let source, let target): (2, group, [source, target])
             case .delete(let group, let force): (force ? 4 : 3, group, [])
             case .drain(let isWanted): (isWanted ? 5 : 6, "", [])
+            case .recover(let group): (7, group, [])
             }
         var bytes: [UInt8] = []
         bytes.put(plain: 1, kind)
@@ -159,6 +166,7 @@ package enum GroupChange: Hashable, Sendable {
             case 2 where hosts.count == 2: return .move(group, from: hosts[0], to: hosts[1])
             case 3, 4: return .delete(group, force: kind == 4)
             case 5, 6: return .drain(kind == 5)
+            case 7: return .recover(group)
             default: throw RPCStatus(refusing: "an unknown change of groups; the client may be of a newer release")
             }
         }

@@ -53,6 +53,13 @@ struct SnapshotSave: AsyncParsableCommand {
             }
             defer { writer.abandon() }
             let built = try await client.triggerSnapshot(of: node, timeout: options.timeout.duration)
+            if endpoint != nil, let status = try? await client.status(of: node), status.leader == nil,
+                status.last.index > built.last.index
+            {
+                Console.error(
+                    "the node has no leader, and its log ends at \(status.last): the backup lacks the entries after \(built.last), which may be acknowledged writes. `raft recover` and `raft group recover` keep them"
+                )
+            }
             return try await Self.copy(
                 SnapshotDownload(client, of: node, built.id, timeout: options.timeout.duration), to: writer)
         }

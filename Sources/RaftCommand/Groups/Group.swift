@@ -10,7 +10,10 @@ struct Group: ParsableCommand {
             For programs that use withRaftHost. If a change ends with exit code 5, the same command completes it. For one \
             group, `raft status`, `top`, `member`, `leader` and `snapshot` take --group.
             """,
-        subcommands: [GroupListCommand.self, GroupCreate.self, GroupMove.self, GroupDelete.self, GroupDrain.self])
+        subcommands: [
+            GroupListCommand.self, GroupCreate.self, GroupMove.self, GroupDelete.self, GroupDrain.self,
+            GroupRecover.self,
+        ])
 
     /// Makes a change, and says so.
     ///
@@ -81,7 +84,8 @@ struct GroupMove: AsyncParsableCommand {
         commandName: "move", abstract: "Move a replica to another host.",
         discussion: """
             The old host need not run. With the same host twice, that host gets a replica if it has none, such as after the \
-            loss of its disk.
+            loss of its disk, or a new one if its replica has stopped. To give up an unfinished move, remove its learner with \
+            `raft member remove ID --group NAME`.
 
             \(Failure.exitCodeHelp)
             """)
@@ -130,5 +134,32 @@ struct GroupDrain: AsyncParsableCommand {
         try await Group.make(
             .drain(!end), at: host.id, options,
             "host \(host.id) \(end ? "may lead again" : "is drained, and keeps only groups without another voter")")
+    }
+}
+
+struct GroupRecover: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "recover",
+        abstract: "Continue a group that has lost its majority for good, from one host's replica.",
+        discussion: """
+            That host becomes the only voter. Acknowledged writes that only the lost hosts had are gone, and every entry of this \
+            replica counts as committed. Never use it for hosts that are merely cut off. It is refused if the group has a leader, a \
+            majority answers, or another host that answers holds more.
+
+            \(Failure.exitCodeHelp)
+            """)
+
+    @Argument(help: "The group's name.") var name: String
+    @Option(
+        help: ArgumentHelp("The host that has survived.", valueName: "id"), transform: { try NodeArgument(parsing: $0) }
+    )
+    var on: NodeArgument
+    @OptionGroup var options: ClientOptions
+
+    func run() async throws {
+        try await Group.make(
+            .recover(name), at: on.id, options,
+            "host \(on.id) is the only voter of group \(name); add each other one with `raft group move \(name) --from ID --to ID`"
+        )
     }
 }

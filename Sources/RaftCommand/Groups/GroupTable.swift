@@ -41,7 +41,10 @@ struct GroupTable {
         guard let best = all.max(by: { rank($0.replica) < rank($1.replica) })?.replica else { return nil }
         // A leader that has answered speaks for itself.
         let leader = best.leader.flatMap { best.role == "leader" || !answering.contains($0) ? $0 : nil }
-        let stopped = all.first { $0.replica.role == "stopped" }?.replica.problem
+        let stopped = all.first { $0.replica.role == "stopped" }.map { host, replica in
+            let cure = "; `raft group move \(best.group) --from \(host) --to \(host)` builds it again"
+            return (replica.problem ?? "the replica on host \(host) has stopped") + (leader == nil ? "" : cure)
+        }
         let lacking = best.voters.first { voter in !all.contains { $0.host == voter } }.map {
             answering.contains($0) ? "host \($0) has no replica" : "host \($0) does not answer"
         }
@@ -134,7 +137,8 @@ struct GroupTable {
         for row in rows.prefix(limit) {
             let replica = row.replica
             let cells = [
-                replica.group, row.leader.map { "\($0)" } ?? "-", replica.voters.map { "\($0)" }.joined(separator: ","),
+                replica.group, row.leader.map { "\($0)" } ?? "-",
+                replica.voters.map { "\($0)" }.joined(separator: ",") + replica.learners.map { " +\($0)" }.joined(),
                 "\(replica.term)", "\(replica.applied)",
             ]
             table.add(
@@ -162,6 +166,7 @@ struct GroupTable {
             JSON.object([
                 .init("name", .string(row.replica.group)), .init("leader", .number(row.leader?.rawValue)),
                 .init("voters", .array(row.replica.voters.map { .number($0.rawValue) })),
+                .init("learners", .array(row.replica.learners.map { .number($0.rawValue) })),
                 .init("term", .number(row.replica.term)), .init("applied", .number(row.replica.applied)),
                 .init("resting", .bool(row.replica.isResting)), .init("problem", .string(row.problem)),
             ])

@@ -30,7 +30,7 @@ extension GroupHost {
     typealias Reports = [(host: NodeID, report: GroupReport)]
 
     /// Begins the attempts of a call. Can be called on any thread.
-    private func run(_ call: HostCall, _ what: String, _ timeout: Duration, _ attempt: @escaping @Sendable () -> Void) {
+    func run(_ call: HostCall, _ what: String, _ timeout: Duration, _ attempt: @escaping @Sendable () -> Void) {
         loop.post(
             Block { [self] in
                 loop.after(
@@ -44,7 +44,7 @@ extension GroupHost {
             })
     }
 
-    private func retry(_ call: HostCall, because obstacle: String, _ attempt: @escaping @Sendable () -> Void) {
+    func retry(_ call: HostCall, because obstacle: String, _ attempt: @escaping @Sendable () -> Void) {
         guard !isStopping else {
             return call.end(.failure(RaftError(.stopped, "host \(id) has stopped", outcome: .unknown)))
         }
@@ -137,7 +137,7 @@ extension GroupHost {
         }
     }
 
-    private func awaitLeader(_ name: String, _ call: HostCall) {
+    func awaitLeader(_ name: String, _ call: HostCall) {
         let again: @Sendable () -> Void = { [self] in awaitLeader(name, call) }
         if let replica = replicas[name], replica.node != nil, !replica.port.isStopped {
             return report(name).leader == nil ? retry(call, because: "it has no leader", again) : call.end(.success(()))
@@ -183,7 +183,9 @@ extension GroupHost {
             if knowledge.contains(.deleted) || failures.isEmpty && !knowledge.contains(.replica) {
                 return call.end(.failure(absent(name)))
             }
-            guard let leader = Self.leader(in: reports) else { return retry(call, because: "it has no leader", again) }
+            guard let leader = Self.leader(in: reports) else {
+                return retry(call, because: "it has no leader; if its majority is lost for good, recover it", again)
+            }
             board.ask(leader, .move(from: source, to: target), name) { [self] result in
                 switch result {
                 case .success(let report) where report.isDone: call.end(.success(()))
@@ -229,7 +231,8 @@ extension GroupHost {
                 }
             }
             guard let leader = Self.leader(in: reports) else {
-                return retry(call, because: "it has no leader; if it never will, force the deletion", again)
+                return retry(
+                    call, because: "it has no leader; if it never will, recover it or force the deletion", again)
             }
             board.ask(leader, .end, name) { [self] result in
                 if case .failure(let error) = result { return retry(call, because: error.message, again) }

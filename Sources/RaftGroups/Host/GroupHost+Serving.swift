@@ -33,11 +33,7 @@ extension GroupHost {
             }
             replica.joinCount += 1
             replica.tendedAt = loop.now
-            guard replica.incarnation == replaced else {
-                guard let reason = stopReason(of: name) else { break }
-                let text = "the replica on host \(id) has stopped: \(reason.message); mend that, and restart the host"
-                return answer(.failure(RaftError(.invalidConfiguration, text)))
-            }
+            guard replica.incarnation == replaced else { break }
             end(name, .left)
             return serve(request, name, answer: answer)
         case .bury:
@@ -61,8 +57,9 @@ extension GroupHost {
         }
         var report = GroupReport(.replica, replica.incarnation)
         (report.founding, report.generation) = (replica.founding, replica.node?.clusterGenerationID)
+        report.stopReason = stopReason(of: name)?.message
         replica.node?.withStatus { status in
-            report.configuration = status.configuration
+            (report.configuration, report.last) = (status.configuration, status.last)
             report.leader = status.role == .leader ? id : status.leader?.id
         }
         return report
@@ -105,7 +102,7 @@ extension GroupHost {
         stopped.begin()
     }
 
-    private func forget(_ name: String, _ kind: Tombstone) {
+    func forget(_ name: String, _ kind: Tombstone) {
         tombstones[name] = kind
         startFailures.withLock { $0[name] = nil }
         guard let replica = replicas.removeValue(forKey: name) else { return }
@@ -117,7 +114,7 @@ extension GroupHost {
             })
     }
 
-    private func finishChange(_ name: String, _ first: () -> Void) {
+    func finishChange(_ name: String, _ first: () -> Void) {
         let waiting = changing.removeValue(forKey: name) ?? []
         first()
         // In later passes, because after a failure of the disk each would begin the same change again.
@@ -166,8 +163,11 @@ extension GroupHost {
             guard case .success(let confirmed) = result, let configuration = confirmed.configuration,
                 let entry = replicas[name]?.node?.withStatus(\.configurationID)
             else { return answer(result) }
-            @Sendable func step(_ replica: Incarnation?) {
-                switch MoveRules.next(configuration, from: source, to: target, at: address, replica: replica) {
+            @Sendable func step(_ replica: GroupReport?) {
+                switch MoveRules.next(
+                    configuration, from: source, to: target, at: address, replica: replica?.incarnation,
+                    stopReason: replica?.stopReason)
+                {
                 case .done:
                     var done = confirmed
                     done.isDone = true
@@ -179,7 +179,7 @@ extension GroupHost {
                         guard case .success(let report) = joined, report.knowledge == .replica,
                             report.incarnation != replaced
                         else { return answer(joined) }
-                        step(report.incarnation)
+                        step(report)
                     }
                 }
             }

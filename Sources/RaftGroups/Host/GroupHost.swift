@@ -81,8 +81,8 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
     var sessionsSweptAt = Instant.zero
     private(set) var isStopping = false
     private let grid: GridLoop
-    private let loops: Loops
-    private let makeMachine: @Sendable (String) throws -> sending Machine
+    let loops: Loops
+    let makeMachine: @Sendable (String) throws -> sending Machine
     private let logBudget: GroupLog.Budget
 
     /// Replays the log, and starts nothing.
@@ -136,8 +136,19 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
             Block { [self] in
                 let contents = log.contents
                 tombstones = contents.tombstones
-                let found = contents.replicas.map { Replica($1.name, $0, founding: $1.founding, board) }
-                for replica in found { replicas[replica.name] = replica }
+                var found: [Replica] = []
+                for (incarnation, header) in contents.replicas {
+                    guard replicas[header.name] == nil else {
+                        // A crash has interrupted the end of a recovery.
+                        log.end(incarnation, of: header.name, .left) { _ in }
+                        continue
+                    }
+                    found.append(Replica(header.name, incarnation, founding: header.founding, board))
+                    replicas[header.name] = found.last
+                }
+                for name in settings.skippedEntries.keys.sorted() where replicas[name] == nil {
+                    logger.warning("skippedEntries names group \(name), of which this host has no replica")
+                }
                 sessionsSweptAt = loop.now
                 board.beat.isDraining = true
                 board.start(self)
@@ -159,11 +170,16 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
         batch.begin()
     }
 
+    func configuration(of name: String) -> Configuration {
+        var configuration = template
+        configuration.cluster = "\(template.cluster)/\(name)"
+        configuration.skippedEntries = settings.skippedEntries[name] ?? []
+        return configuration
+    }
+
     /// - Parameter done: called on any thread.
     func start(_ replica: Replica, _ done: @escaping @Sendable () -> Void) {
-        var configuration = template
-        configuration.cluster = "\(template.cluster)/\(replica.name)"
-        configuration.skippedEntries = settings.skippedEntries[replica.name] ?? []
+        var configuration = configuration(of: replica.name)
         for id in configuration.skippedEntries.sorted() {
             logger.warning("entry \(id) of group \(replica.name) is skipped; every member must skip it")
         }

@@ -92,6 +92,9 @@ package struct GroupReport: Hashable, Sendable {
     package var leader: NodeID?
     /// See ``Hello/bootstrap``.
     package var generation: UInt64?
+    package var last = LogID.zero
+    /// Why the replica has stopped; nil if it runs.
+    package var stopReason: String?
     /// Whether the move that was asked for is complete.
     package var isDone = false
 

@@ -62,8 +62,8 @@ final class Switchboard: @unchecked Sendable {
     var questions: [UInt64: Question] = [:]
     private let network: any HostNetwork
     private let timing: ClusterTiming
-    /// The hosts whose address the operator has given. Others are learned from the hosts and from configurations.
-    private let listed: Set<NodeID>
+    /// The addresses that the operator has given. Others are learned from the hosts and from configurations.
+    private let listed: [NodeID: String]
     private var lastID: UInt64 = 0
     private var transferCount = 0
     private var waitingTransfers: Deque<Link> = []
@@ -77,7 +77,7 @@ final class Switchboard: @unchecked Sendable {
         self.network = network
         self.loop = loop
         self.logger = logger
-        listed = Set(hosts.keys)
+        listed = hosts
         beat = HostBeat(address: hosts[me] ?? "", zone: zone)
         for (id, address) in hosts where id != me { peers[id] = Peer(id, at: address) }
     }
@@ -126,7 +126,7 @@ final class Switchboard: @unchecked Sendable {
         let peer = peers[host] ?? Peer(host, at: address)
         peers[host] = peer
         // What the host itself has said is newer than a configuration.
-        if !listed.contains(host) { peer.address = peer.beat?.address ?? address }
+        if listed[host] == nil { peer.address = peer.beat?.address ?? address }
         return peer
     }
 
@@ -150,7 +150,13 @@ final class Switchboard: @unchecked Sendable {
     func ended(_ line: Line, _ reason: String, isBroken: Bool) {
         accepted.removeAll { $0 === line }
         if let peer = peers[line.host], peer.line === line {
-            if peer.failure != reason, owner != nil { logger.warning("host \(peer.id) cannot be reached: \(reason)") }
+            // The host may have moved, or may not know its address behind a gateway. So both are tried in turns.
+            let addresses = [listed[peer.id], peer.beat?.address].compactMap { $0 }
+            let other = peer.failure == nil ? nil : addresses.first { $0 != peer.address }
+            if let other { peer.address = other }
+            if peer.failure != reason, other == nil, owner != nil {
+                logger.warning("host \(peer.id) cannot be reached: \(reason)")
+            }
             // Soon after a connection that has worked; otherwise the other host's own call ends the pause.
             peer.dialsAt = loop.now + (peer.failure == nil ? .zero : timing.heartbeatInterval * 5)
             (peer.line, peer.failure) = (nil, reason)

@@ -10,10 +10,12 @@ enum MoveRules {
         case refuse(RaftError)
     }
 
-    /// - Parameter replica: the incarnation on the target, once it was asked.
+    /// - Parameters:
+    ///   - replica: the incarnation on the target, once it was asked.
+    ///   - stopReason: why that replica has stopped, if it has.
     static func next(
         _ configuration: ClusterConfiguration, from source: NodeID, to target: NodeID, at address: String,
-        replica: Incarnation?
+        replica: Incarnation?, stopReason: String?
     ) -> Step {
         func refuse(_ code: RaftError.Code, _ reason: String) -> Step {
             .refuse(RaftError(code, "\(reason); the group has the voters \(configuration.voters)"))
@@ -29,6 +31,11 @@ enum MoveRules {
             }
         }
         guard let replica else { return .join(replacing: nil) }
+        if let stopReason, !configuration.removed.contains(.init(id: target, incarnation: replica)) {
+            // Only a voter is built again, so this ends if its successor stops, too.
+            guard !configuration.isVoter(target) else { return .change(.remove(target)) }
+            return refuse(.invalidConfiguration, "the new replica on host \(target) has stopped: \(stopReason)")
+        }
         guard let member = configuration.member(target) else {
             // The replica has left earlier, and its host has not noticed yet.
             if configuration.removed.contains(.init(id: target, incarnation: replica)) {

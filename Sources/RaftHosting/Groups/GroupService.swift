@@ -81,7 +81,7 @@ final class GroupService<Machine: StateMachine>: Sendable {
             }
             call.fail(
                 RPCStatus(
-                    refusing: error.message + (error.code == .invalidConfiguration ? "" : "; start that host first")))
+                    refusing: "\(error.message); start that host first"))
         }
         host.prepare(name, on: id, at: address, prepared)
     }
@@ -106,6 +106,7 @@ final class GroupService<Machine: StateMachine>: Sendable {
             case .move(let name, let source, let target): "move group \(name) from host \(source) to \(target)"
             case .delete(let name, let force): "delete group \(name)\(force ? ", by force" : "")"
             case .drain(let isWanted): isWanted ? "drain this host" : "end the drain of this host"
+            case .recover(let name): "recover group \(name) from this host's replica"
             }
         let made = HostCall { [audit] result in
             audit.record(.members, by: call.principal, action, failure: result.failure)
@@ -132,6 +133,7 @@ final class GroupService<Machine: StateMachine>: Sendable {
                 )
                 replica.leader = node.role == .leader ? node.id : node.leader?.id
                 (replica.voters, replica.isResting) = (node.configuration?.voters ?? [], node.isResting)
+                replica.learners = node.configuration?.learners.filter { $0 != ClusterConfiguration.endMark } ?? []
                 replica.problem = Self.problem(of: node)
             }
             replica.problem = replica.problem?.cut(toBytes: 300)

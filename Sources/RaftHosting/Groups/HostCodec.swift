@@ -59,6 +59,9 @@ enum HostCodec {
             body.put(plain: 7, report.leader?.rawValue ?? 0)
             body.put(plain: 8, report.isDone ? 1 : 0)
             body.put(plain: 9, report.generation ?? 0)
+            body.put(plain: 10, report.last.term.rawValue)
+            body.put(plain: 11, report.last.index.rawValue)
+            body.put(plain: 12, Array((report.stopReason ?? "").cut(toBytes: maximumTextBytes).utf8))
             return (RAFT__HOST__V1__KIND__ANSWER, id, body)
         }
     }
@@ -168,6 +171,9 @@ enum HostCodec {
         report.configuration = try configuration(answer.configuration)
         (report.leader, report.isDone) = (answer.leader == 0 ? nil : NodeID(answer.leader), answer.is_done != 0)
         report.generation = answer.generation == 0 ? nil : answer.generation
+        report.last = LogID(term: Term(answer.last_term), index: LogIndex(answer.last_index))
+        let reason = ProtobufCodec.string(answer.stop_reason)
+        report.stopReason = reason.isEmpty ? nil : reason
         return .success(report)
     }
 

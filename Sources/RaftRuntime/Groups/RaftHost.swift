@@ -40,7 +40,8 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
     }
 
     /// Moves a replica: `target` catches up as a learner, and then replaces `source` as a voter. `source` need not run.
-    /// With the same host twice, it gives a replica to a host that has none, such as after the loss of its disk.
+    /// With the same host twice, it gives a replica to a host that has none, such as after the loss of its disk, or replaces a
+    /// voter's replica that has stopped.
     public func move(
         _ name: String, from source: NodeID, to target: NodeID, timeout: Duration = .seconds(300)
     ) async throws(RaftError) {
@@ -52,6 +53,17 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
     /// - Parameter force: whether to delete it without a leader, for a group that has lost its majority.
     public func delete(_ name: String, force: Bool = false, timeout: Duration = .seconds(30)) async throws(RaftError) {
         try await make(.delete(name, force: force), timeout)
+    }
+
+    /// Continues a group that has lost its majority for good, with this host as its only voter. Add the others again with
+    /// ``move(_:from:to:timeout:)``.
+    ///
+    /// Acknowledged writes that only the lost hosts had are gone, and every entry of this replica counts as committed.
+    ///
+    /// - Throws: ``RaftError/Code/invalidConfiguration`` if the group has a leader, a majority answers, or another host that
+    ///   answers holds more.
+    public func recover(_ name: String, timeout: Duration = .seconds(300)) async throws(RaftError) {
+        try await make(.recover(name), timeout)
     }
 
     /// Hands all leaderships to other hosts, and keeps doing so until ``endDrain()`` or the next start.

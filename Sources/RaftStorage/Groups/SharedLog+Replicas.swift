@@ -3,11 +3,13 @@ package import Raft
 // Begins and ends the replicas of a shared log. Their snapshots are in `groups/INCARNATION`.
 
 extension SharedLog {
-    /// The replicas and tombstones, in the order of their names.
+    /// The replicas and tombstones, in the order of their names. A replica comes before one that it supersedes.
     package var contents: (replicas: [(Incarnation, ReplicaHeader)], tombstones: [String: Tombstone]) {
         index.withLock { index in
             let replicas = index.replicas.compactMap { key, replica in replica.header.map { (key, $0) } }
-            return (replicas.sorted { $0.1.name < $1.1.name }, index.tombstones.mapValues(\.kind))
+            return (
+                replicas.sorted { $0.1.name < $1.1.name || $0.1.supersedes($1.1) }, index.tombstones.mapValues(\.kind)
+            )
         }
     }
 

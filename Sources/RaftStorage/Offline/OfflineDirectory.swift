@@ -28,7 +28,7 @@ public final class OfflineDirectory: Sendable {
         do throws(RaftError) {
             try identity.checkIsOfNode(
                 path,
-                advice: "Start the host, and save the group with `raft snapshot save --group NAME --endpoint ADDRESS`.")
+                advice: "Start the host, and use `raft group recover`.")
             let recovered = try log.open()
             var found: [(file: String, manifest: SnapshotManifest)] = []
             for (file, manifest) in try SnapshotDirectory.inspect(path, verifies: false, fileSystem: fileSystem) {

@@ -89,7 +89,7 @@ public final class OfflineRecovery: Sendable {
                 of: made, log: WatchedLog(source.log) { progress(.applying($0, of: source.survivor.last.index)) },
                 recovered: source.recovered, manifests: source.manifests,
                 to: RecoveryStore(
-                    source, snapshots,
+                    source.manifests, read: source.reader, into: snapshots,
                     rewrite: { state throws(RaftError) in try plan.manifest(of: state) },
                     progress: { progress(.writing($0)) }),
                 as: SnapshotID(builder: plan.incarnation, number: 1), settings: settings)
@@ -135,37 +135,6 @@ public final class OfflineRecovery: Sendable {
         source.close()
         for directory in compared { directory.close() }
     }
-}
-
-/// Reads the survivor's snapshots, and writes one to the new directory with the new cluster's manifest.
-private final class RecoveryStore: SnapshotStore {
-    private let source: OfflineDirectory
-    private let target: SnapshotDirectory
-    private let rewrite: @Sendable (SnapshotManifest) throws(RaftError) -> SnapshotManifest
-    private let progress: @Sendable (UInt64) -> Void
-
-    init(
-        _ source: OfflineDirectory, _ target: SnapshotDirectory,
-        rewrite: @escaping @Sendable (SnapshotManifest) throws(RaftError) -> SnapshotManifest,
-        progress: @escaping @Sendable (UInt64) -> Void
-    ) {
-        self.source = source
-        self.target = target
-        self.rewrite = rewrite
-        self.progress = progress
-    }
-
-    func open() -> RecoveredSnapshots { RecoveredSnapshots(manifests: source.manifests, damaged: []) }
-    func begin(_ origin: SnapshotOrigin) throws -> any SnapshotWriter {
-        RewritingWriter(try target.begin(origin), rewrite: rewrite, progress: progress)
-    }
-    func reader(of id: SnapshotID) throws -> any SnapshotReader {
-        try source.reader(of: id)
-    }
-    // The survivor's directory is never changed.
-    func setAside(_ id: SnapshotID) {}
-    func prune(endingBefore index: LogIndex) {}
-    func close() {}
 }
 
 /// Writes a snapshot, and commits it with a rewritten manifest.

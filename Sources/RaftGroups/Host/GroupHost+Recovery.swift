@@ -1,0 +1,101 @@
+internal import Logging
+internal import Raft
+internal import RaftStorage
+
+// Continues a group that has lost its majority from this host's replica, by the rules of `RecoveryPlan`.
+
+extension GroupHost {
+    /// Ends once this host leads the group as its only voter.
+    package func recover(_ name: String, within timeout: Duration, _ call: HostCall) {
+        if let fault = FoundingRules.fault(ofName: name) { return call.end(.failure(fault)) }
+        run(call, "recovering group \(name)", timeout) { [self] in recover(name, call) }
+    }
+
+    private func recover(_ name: String, _ call: HostCall) {
+        askAll(.inquire, name) { [self] reports, _ in
+            guard changing[name] == nil, isStarted, !isStopping else {
+                return retry(call, because: "its replica is starting or ending") { [self] in recover(name, call) }
+            }
+            guard let replica = replicas[name] else {
+                return call.end(
+                    .failure(RaftError(.unknownNode, "host \(id) has no replica of group \(name) to recover from")))
+            }
+            let own = report(name)
+            if own.configuration?.isSoleVoter(id) == true { return awaitLeader(name, call) }
+            if reports.contains(where: { $0.report.knowledge == .deleted }) || own.configuration?.hasEnded == true {
+                return call.end(.failure(FoundingRules.deleted(name)))
+            }
+            let running = reports.filter { $0.host != id && $0.report.stopReason == nil }
+            if let leader = reports.first(where: { $0.host == $0.report.leader })?.host {
+                let text = "recovery refused: host \(leader) leads group \(name)"
+                return call.end(.failure(RaftError(.invalidConfiguration, text)))
+            }
+            let cluster = configuration(of: name).cluster
+            let others = running.filter { $0.report.generation == own.generation || own.generation == nil }.compactMap {
+                host, report in
+                report.configuration.map {
+                    Survivor(
+                        cluster: cluster, node: host, incarnation: report.incarnation, hardState: HardState(),
+                        last: report.last, snapshot: nil, configuration: $0, configurationID: .zero)
+                }
+            }
+            replace(replica, comparing: others, call)
+        }
+    }
+
+    /// Stops the replica, and starts its successor, or the replica itself if the recovery is refused or fails.
+    private func replace(_ old: Replica, comparing others: [Survivor], _ call: HostCall) {
+        let (name, address) = (old.name, board.beat.address)
+        let (incarnation, mark) = (Incarnation(rawValue: max(random.next(), 1)), max(random.next(), 1))
+        changing[name] = []
+        let work = Block { [self] in
+            do {
+                let plan = try log.prepareRecovery(
+                    of: old.incarnation, settings: configuration(of: name), machine: { try makeMachine(name) },
+                    makePlan: {
+                        try RecoveryPlan(
+                            of: $0, comparing: others, address: address, incarnation: incarnation, mark: mark)
+                    })
+                begin(plan, replacing: old, call)
+            } catch {
+                let (same, failure) = (old.incarnation, RaftError(error, or: .stateMachine))
+                loop.post(
+                    Block { [self] in
+                        restart(Replica(name, same, founding: old.founding, board)) { call.end(.failure(failure)) }
+                    })
+            }
+        }
+        let stopped = Countdown(on: loop) { [loops] in loops.builds().post(work) }
+        old.port.close(LinkEnd("host \(id) recovers group \(name)"))
+        if let node = old.node {
+            let done = stopped.add()
+            node.stop { _ in done() }
+        }
+        stopped.begin()
+    }
+
+    /// Can be called on any thread.
+    private func begin(_ plan: RecoveryPlan, replacing old: Replica, _ call: HostCall) {
+        let name = old.name
+        log.begin(plan, of: name) { [self] outcome in
+            // The host stops after either failure.
+            if case .failure(let error) = outcome { return finishChange(name) { call.end(.failure(error)) } }
+            log.end(old.incarnation, of: name, .left) { [self] outcome in
+                if case .failure(let error) = outcome { return finishChange(name) { call.end(.failure(error)) } }
+                forget(name, .left)
+                logger.warning(
+                    "group \(name) is recovered through entry \(plan.survivor.last), without the hosts \(plan.lost.map(\.id))"
+                )
+                restart(Replica(name, plan.incarnation, founding: nil, board)) { [self] in awaitLeader(name, call) }
+            }
+        }
+    }
+
+    private func restart(_ replica: Replica, then done: @escaping @Sendable () -> Void) {
+        let name = replica.name
+        (replicas[name], tombstones[name]) = (replica, nil)
+        startFailures.withLock { $0[name] = nil }
+        guard !isStopping else { return finishChange(name, done) }
+        start(replica) { [self] in loop.post(Block { [self] in finishChange(name, done) }) }
+    }
+}
