@@ -150,6 +150,32 @@ struct BankTests {
         bank.expectNoLoss()
     }
 
+    @Test("Old hosts that return give way to a recovered group, and of two recovered groups one can be kept")
+    func returning() async throws {
+        let bank = try await Bank()
+        for id in 1...3 { try bank.start(id) }
+        for id in 1...3 { try await bank.untilServing(id) }
+        try await bank.kill([1, 2, 3])
+        try bank.start(3)
+        try await bank.raft("group recover accounts-1 --on 3")
+        try await bank.kill([3])
+        try bank.start(1)
+        for group in 0...1 { try await bank.raft("group recover accounts-\(group) --on 1") }
+        for id in 2...3 { try bank.start(id) }
+        try await bank.until("group list", prints: /\n1 .* ok\n2 .* ok\n3 .* ok\n/)
+        for id in 2...3 { try await bank.raft("group move accounts-0 --from \(id) --to \(id)") }
+        // A recovered group's indexes have 13 digits or more.
+        try await bank.until(
+            "group list -o json", prints: /"accounts-0","leader":\d,"voters":\[1,2,3\],[^}]*"applied":\d{13}/)
+
+        try await bank.until("group list", prints: /accounts-1 .*another group of this name/)
+        #expect(try await bank.run("group move accounts-1 --from 2 --to 2").code != 0)
+        #expect(try await bank.run("group delete accounts-0 --on 3").errors.contains("is needed"))
+        try await bank.raft("group delete accounts-1 --on 3")
+        try await bank.raft("group move accounts-1 --from 3 --to 3")
+        try await bank.until("group list -o json", prints: /"accounts-1","leader":\d,"voters":\[1,3\]/)
+    }
+
     @Test("With raft alone an operator lists, moves, drains, saves and deletes, and repairs a lost disk")
     func operating() async throws {
         let bank = try await Bank()

@@ -960,7 +960,8 @@ struct  Raft__Admin__V1__ChangeGroupsRequest
 {
   ProtobufCMessage base;
   /*
-   * 1 create, 2 move, 3 delete, 4 delete by force, 5 drain this host, 6 end its drain, 7 recover on this host.
+   * 1 create, 2 move, 3 delete, 4 delete by force, 5 drain this host, 6 end its drain, 7 recover on this host,
+   * 8 discard its replica.
    */
   uint32_t kind;
   char *group;

@@ -108,7 +108,7 @@ struct  Raft__Host__V1__Close
 {
   ProtobufCMessage base;
   /*
-   * 0 ordinary, 1 the caller was removed from the group, 2 the group was deleted.
+   * 0 ordinary, 1 the caller was removed from the group, 2 the group was deleted, 3 it was recovered without the caller.
    */
   uint32_t kind;
   char *reason;

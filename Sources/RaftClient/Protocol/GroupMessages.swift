@@ -137,6 +137,7 @@ package enum GroupChange: Hashable, Sendable {
     case delete(String, force: Bool)
     case drain(Bool)
     case recover(String)
+    case discard(String)
 
     package func encoded() -> [UInt8] {
         let (kind, group, hosts): (UInt64, String, [NodeID]) =
@@ -146,6 +147,7 @@ package enum GroupChange: Hashable, Sendable {
             case .delete(let group, let force): (force ? 4 : 3, group, [])
             case .drain(let isWanted): (isWanted ? 5 : 6, "", [])
             case .recover(let group): (7, group, [])
+            case .discard(let group): (8, group, [])
             }
         var bytes: [UInt8] = []
         bytes.put(plain: 1, kind)
@@ -167,6 +169,7 @@ package enum GroupChange: Hashable, Sendable {
             case 3, 4: return .delete(group, force: kind == 4)
             case 5, 6: return .drain(kind == 5)
             case 7: return .recover(group)
+            case 8: return .discard(group)
             default: throw RPCStatus(refusing: "an unknown change of groups; the client may be of a newer release")
             }
         }

@@ -112,9 +112,17 @@ struct GroupDelete: AsyncParsableCommand {
 
     @Argument(help: "The group's name.") var name: String
     @Flag(help: "Delete it without a leader, if it has lost its majority.") var force = false
+    @Option(
+        help: ArgumentHelp("Of two groups with one name, discard only the replica on this host.", valueName: "id"),
+        transform: { try NodeArgument(parsing: $0) })
+    var on: NodeArgument?
     @OptionGroup var options: ClientOptions
 
     func run() async throws {
+        if let on {
+            return try await Group.make(
+                .discard(name), at: on.id, options, "host \(on.id) has no replica of group \(name)")
+        }
         try await Group.make(.delete(name, force: force), options, "group \(name) is deleted")
         guard force else { return }
         Console.error("a host that is down keeps its replica until it reaches one that has deleted the group")
@@ -144,7 +152,7 @@ struct GroupRecover: AsyncParsableCommand {
         discussion: """
             That host becomes the only voter. Acknowledged writes that only the lost hosts had are gone, and every entry of this \
             replica counts as committed. Never use it for hosts that are merely cut off. It is refused if the group has a leader, a \
-            majority answers, or another host that answers holds more.
+            majority answers, or another host that answers holds more, or as much with a lower id.
 
             \(Failure.exitCodeHelp)
             """)

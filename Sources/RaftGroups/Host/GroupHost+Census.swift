@@ -162,12 +162,9 @@ extension GroupHost {
 
     private func hasLeft(_ replica: Replica, _ leader: GroupReport, since before: Progress) -> Bool {
         guard let configuration = leader.configuration else { return false }
-        // A group that was founded with the same name has no say: this may be the only copy of the other one. A group that
-        // was recovered without this replica names it.
-        if let own = replica.node?.clusterGenerationID, own != leader.generation,
-            !configuration.removed.contains(.init(id: id, incarnation: replica.incarnation))
-        {
-            return false
+        // Another group of the same name has no say: this may be the only copy of its data.
+        if let own = replica.node?.clusterGenerationID, own != leader.generation {
+            return leader.supersedes(id, replica.incarnation, of: own)
         }
         return MoveRules.hasLeft(
             id, replica.incarnation, confirmed: configuration, hasChanged: progress(of: replica) != before)

@@ -156,8 +156,14 @@ extension GroupHost {
 
     /// A host that leads by its own word, and preferably also by the word of others.
     private static func leader(in reports: Reports) -> NodeID? {
-        let leaders = reports.filter { $0.host == $0.report.leader }.map(\.host)
+        let leaders = reports.filter { $0.host == $0.report.leader && successor(of: $0, in: reports) == nil }.map(
+            \.host)
         return leaders.max { a, b in reports.count { $0.report.leader == a } < reports.count { $0.report.leader == b } }
+    }
+
+    /// A host at which the group was recovered without this replica.
+    static func successor(of one: Reports.Element, in reports: Reports) -> NodeID? {
+        reports.first { $0.report.supersedes(one.host, one.report.incarnation, of: one.report.generation) }?.host
     }
 
     private func absent(_ name: String) -> RaftError {
@@ -185,6 +191,13 @@ extension GroupHost {
             }
             guard let leader = Self.leader(in: reports) else {
                 return retry(call, because: "it has no leader; if its majority is lost for good, recover it", again)
+            }
+            let generations = Set(
+                reports.filter { Self.successor(of: $0, in: reports) == nil }.compactMap(\.report.generation))
+            guard generations.count <= 1 else {
+                let text =
+                    "there are two groups \(name); discard the replicas of one with `raft group delete \(name) --on HOST`"
+                return call.end(.failure(RaftError(.invalidConfiguration, text)))
             }
             board.ask(leader, .move(from: source, to: target), name) { [self] result in
                 switch result {

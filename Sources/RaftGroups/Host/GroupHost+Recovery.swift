@@ -12,7 +12,14 @@ extension GroupHost {
     }
 
     private func recover(_ name: String, _ call: HostCall) {
-        askAll(.inquire, name) { [self] reports, _ in
+        askAll(.inquire, name) { [self] reports, failures in
+            func refuse(_ reason: String) {
+                call.end(.failure(RaftError(.invalidConfiguration, "recovery refused: \(reason)")))
+            }
+            // It may be busy with its own recovery.
+            if let busy = failures.keys.sorted().first(where: { board.peers[$0]?.isReachable == true }) {
+                return retry(call, because: "host \(busy) has not answered") { [self] in recover(name, call) }
+            }
             guard changing[name] == nil, isStarted, !isStopping else {
                 return retry(call, because: "its replica is starting or ending") { [self] in recover(name, call) }
             }
@@ -27,8 +34,10 @@ extension GroupHost {
             }
             let running = reports.filter { $0.host != id && $0.report.stopReason == nil }
             if let leader = reports.first(where: { $0.host == $0.report.leader })?.host {
-                let text = "recovery refused: host \(leader) leads group \(name)"
-                return call.end(.failure(RaftError(.invalidConfiguration, text)))
+                return refuse("host \(leader) leads group \(name)")
+            }
+            if let other = Self.successor(of: (id, own), in: reports) {
+                return refuse("group \(name) was recovered on host \(other)")
             }
             let cluster = configuration(of: name).cluster
             let others = running.filter { $0.report.generation == own.generation || own.generation == nil }.compactMap {
@@ -38,6 +47,14 @@ extension GroupHost {
                         cluster: cluster, node: host, incarnation: report.incarnation, hardState: HardState(),
                         last: report.last, snapshot: nil, configuration: $0, configurationID: .zero)
                 }
+            }
+            // So two hosts that reach each other never both recover a group.
+            if let equal = others.first(where: { $0.last == own.last && $0.node < id }),
+                !others.contains(where: { $0.last > own.last })
+            {
+                return refuse(
+                    "host \(equal.node) holds as much of group \(name), and has a lower id; if a majority is lost, recover there"
+                )
             }
             replace(replica, comparing: others, call)
         }
@@ -97,5 +114,43 @@ extension GroupHost {
         startFailures.withLock { $0[name] = nil }
         guard !isStopping else { return finishChange(name, done) }
         start(replica) { [self] in loop.post(Block { [self] in finishChange(name, done) }) }
+    }
+
+    // MARK: Replicas that are left behind
+
+    func isSuperseded(_ hello: Hello) -> Bool {
+        report(name(in: hello.cluster)).supersedes(hello.node, hello.incarnation, of: hello.bootstrap)
+    }
+
+    func heardSuperseded(_ port: Port) {
+        guard let name = (port.receiver?.hello.cluster).map(name(in:)), replicas[name]?.port === port,
+            changing[name] == nil,
+            !isStopping
+        else { return }
+        logger.warning("group \(name) was recovered without this host; removing its old replica")
+        end(name, .left)
+    }
+
+    /// Removes this host's replica, if another group of the same name has a leader.
+    package func discard(_ name: String, within timeout: Duration, _ call: HostCall) {
+        if let fault = FoundingRules.fault(ofName: name) { return call.end(.failure(fault)) }
+        run(call, "discarding the replica of group \(name)", timeout) { [self] in discard(name, call) }
+    }
+
+    private func discard(_ name: String, _ call: HostCall) {
+        askAll(.inquire, name) { [self] reports, _ in
+            guard replicas[name] != nil else { return call.end(.success(())) }
+            if changing[name] == nil, !isStopping {
+                guard let own = report(name).generation,
+                    reports.contains(where: { $0.host == $0.report.leader && $0.report.generation != own })
+                else {
+                    let text =
+                        "no other group \(name) has a leader, so the replica on host \(id) is needed; move it, or delete the whole group"
+                    return call.end(.failure(RaftError(.invalidConfiguration, text)))
+                }
+                end(name, .left)
+            }
+            retry(call, because: "it is ending") { [self] in discard(name, call) }
+        }
     }
 }

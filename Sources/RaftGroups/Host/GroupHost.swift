@@ -260,8 +260,12 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
 
     // MARK: For the switchboard
 
+    func name(in cluster: String) -> String {
+        String(decoding: cluster.utf8.dropFirst(template.cluster.utf8.count + 1), as: UTF8.self)
+    }
+
     func port(for cluster: String) -> Result<Port, LinkEnd> {
-        let name = String(decoding: cluster.utf8.dropFirst(template.cluster.utf8.count + 1), as: UTF8.self)
+        let name = name(in: cluster)
         if tombstones[name] == .deleted { return .failure(LinkEnd("group \(name) was deleted", .groupDeleted)) }
         guard let replica = replicas[name] else {
             return .failure(LinkEnd("host \(id) has no replica of group \(name.cut(toBytes: 200))"))
@@ -275,7 +279,7 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
 
     func heardDeleted(_ port: Port) {
         guard let cluster = port.receiver?.hello.cluster else { return }
-        serve(.bury, String(cluster.dropFirst(template.cluster.count + 1))) { _ in }
+        serve(.bury, name(in: cluster)) { _ in }
     }
 }
 

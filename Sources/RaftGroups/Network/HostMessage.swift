@@ -49,6 +49,8 @@ package struct LinkEnd: Hashable, Sendable {
         /// The caller was removed from the group.
         case removed
         case groupDeleted
+        /// The group was recovered without the caller's replica.
+        case superseded
     }
     package var kind: Kind
     package var reason: String
@@ -101,5 +103,11 @@ package struct GroupReport: Hashable, Sendable {
     package init(_ knowledge: Knowledge, _ incarnation: Incarnation) {
         self.knowledge = knowledge
         self.incarnation = incarnation
+    }
+
+    /// Whether this replica's group was recovered without the other replica. Founding a group with the same name is not that.
+    func supersedes(_ host: NodeID, _ replica: Incarnation, of generation: UInt64?) -> Bool {
+        guard let own = self.generation, let generation, own != generation else { return false }
+        return configuration?.removed.contains(.init(id: host, incarnation: replica)) == true
     }
 }

@@ -31,6 +31,7 @@ extension Switchboard {
             guard let link = line.links[id] else { return }
             link.end(end, tellsOtherEnd: false)
             if end.kind == .groupDeleted { owner?.heardDeleted(link.port) }
+            if end.kind == .superseded, line.isDialled { owner?.heardSuperseded(link.port) }
         case (.beat(let theirs), _):
             let peer = learn(line.host, at: theirs.address)
             peer.beat = theirs
@@ -74,6 +75,8 @@ extension Switchboard {
         case .accepted:
             link.isOpen = true
             link.emit(.opened(link: link.id, receiver.hello))
+        case .refused where owner?.isSuperseded(hello) == true:
+            link.end(LinkEnd("the group was recovered without host \(hello.node)", .superseded), tellsOtherEnd: true)
         case .refused(let reason): link.end(LinkEnd("host \(me) refused this node: \(reason)"), tellsOtherEnd: true)
         case .removed(let reason): link.end(LinkEnd(reason, .removed), tellsOtherEnd: true)
         }

@@ -8,6 +8,10 @@ protocol SwitchboardOwner: AnyObject {
     func port(for cluster: String) -> Result<Port, LinkEnd>
     /// Another host says that the group of this port is deleted.
     func heardDeleted(_ port: Port)
+    /// Whether the group was recovered without the replica that calls.
+    func isSuperseded(_ hello: Hello) -> Bool
+    /// Another host says that of the replica of this port.
+    func heardSuperseded(_ port: Port)
     func serve(_ request: GroupRequest, _ group: String, answer: @escaping Switchboard.Answer)
 }
 

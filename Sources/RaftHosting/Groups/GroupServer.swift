@@ -138,6 +138,7 @@ extension GroupHost {
         case .create(let name, let hosts): create(name, on: hosts, within: timeout, call)
         case .move(let name, let source, let target): move(name, from: source, to: target, within: timeout, call)
         case .delete(let name, let force): delete(name, force: force, within: timeout, call)
+        case .discard(let name): discard(name, within: timeout, call)
         case .recover(let name): recover(name, within: timeout, call)
         case .drain(let isWanted): drain(isWanted, within: timeout, call)
         }

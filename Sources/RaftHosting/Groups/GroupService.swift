@@ -106,6 +106,7 @@ final class GroupService<Machine: StateMachine>: Sendable {
             case .move(let name, let source, let target): "move group \(name) from host \(source) to \(target)"
             case .delete(let name, let force): "delete group \(name)\(force ? ", by force" : "")"
             case .drain(let isWanted): isWanted ? "drain this host" : "end the drain of this host"
+            case .discard(let name): "discard this host's replica of group \(name)"
             case .recover(let name): "recover group \(name) from this host's replica"
             }
         let made = HostCall { [audit] result in

@@ -61,7 +61,7 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
     /// Acknowledged writes that only the lost hosts had are gone, and every entry of this replica counts as committed.
     ///
     /// - Throws: ``RaftError/Code/invalidConfiguration`` if the group has a leader, a majority answers, or another host that
-    ///   answers holds more.
+    ///   answers holds more, or as much with a lower id.
     public func recover(_ name: String, timeout: Duration = .seconds(300)) async throws(RaftError) {
         try await make(.recover(name), timeout)
     }
