@@ -34,7 +34,8 @@ enum MoveRules {
         if let stopReason, !configuration.removed.contains(.init(id: target, incarnation: replica)) {
             // Only a voter is built again, so this ends if its successor stops, too.
             guard !configuration.isVoter(target) else { return .change(.remove(target)) }
-            return refuse(.invalidConfiguration, "the new replica on host \(target) has stopped: \(stopReason)")
+            // The move waits, because a restart of that host may help.
+            return refuse(.stopped, "the new replica on host \(target) has stopped: \(stopReason)")
         }
         guard let member = configuration.member(target) else {
             // The replica has left earlier, and its host has not noticed yet.
