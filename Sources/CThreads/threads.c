@@ -1,5 +1,6 @@
 #include "CThreads.h"
 
+#include <malloc.h>
 #include <stdint.h>
 
 // libdispatch, whose headers are not on the search path of C targets. Swift's module Dispatch is not imported instead:
@@ -17,3 +18,5 @@ void raft_run_on_pool(raft_pool_priority priority, long nanoseconds, void *conte
         dispatch_after_f(dispatch_time(0, nanoseconds), queue, context, work);
     }
 }
+
+long raft_allocated_size(void *block) { return (long)malloc_usable_size(block); }

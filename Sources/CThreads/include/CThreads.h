@@ -21,4 +21,7 @@ static inline void raft_prefetch(const void *address, long size) {
     for (long offset = 0; offset < size; offset += 64) __builtin_prefetch((const char *)address + offset, 1);
 }
 
+/// The size of a block from `malloc`. Swift's Glibc module lacks this function.
+long raft_allocated_size(void *block);
+
 #endif

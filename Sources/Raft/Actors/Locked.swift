@@ -7,26 +7,28 @@ internal import Glibc
 @_documentation(visibility: internal)
 public final class Locked<Value>: @unchecked Sendable {
     // @unchecked: `value` is used only while `mutex` is locked.
-    private let mutex: UnsafeMutablePointer<pthread_mutex_t>
+    /// In the object itself, which saves a cache miss. It must be the first property: Swift promises a stable address only
+    /// for the object.
+    private var storage = pthread_mutex_t()
+    private var mutex: UnsafeMutablePointer<pthread_mutex_t> {
+        _getUnsafePointerToStoredProperties(self).assumingMemoryBound(to: pthread_mutex_t.self)
+    }
     // Unchecked: the mutex excludes overlapping access, and a thread that locks it twice deadlocks.
     @usableFromInline @exclusivity(unchecked) var value: Value
 
     /// - Parameter value: The initial value.
     public init(_ value: sending Value) {
         self.value = value
-        mutex = makeMutex()
+        initializeMutex(at: mutex)
     }
 
-    deinit {
-        pthread_mutex_destroy(mutex)
-        mutex.deallocate()
-    }
+    deinit { pthread_mutex_destroy(mutex) }
 
     @usableFromInline
     func lock() { pthread_mutex_lock(mutex) }
 
     @usableFromInline
-    func unlock() { pthread_mutex_unlock(mutex) }
+    func unlock() { _ = withExtendedLifetime(self) { pthread_mutex_unlock(mutex) } }
 
     /// Runs `body` with exclusive access to the value. Do not nest calls: the lock is not recursive.
     ///
@@ -41,15 +43,12 @@ public final class Locked<Value>: @unchecked Sendable {
     }
 }
 
-/// Allocates a mutex that is tried for a moment before a thread sleeps on it. Our locks are held for much less time than
+/// Makes a mutex that is tried for a moment before a thread sleeps on it. Our locks are held for much less time than
 /// sleeping and waking take.
-func makeMutex() -> UnsafeMutablePointer<pthread_mutex_t> {
-    let mutex = UnsafeMutablePointer<pthread_mutex_t>.allocate(capacity: 1)
-    mutex.initialize(to: pthread_mutex_t())
+func initializeMutex(at mutex: UnsafeMutablePointer<pthread_mutex_t>) {
     var attributes = pthread_mutexattr_t()
     pthread_mutexattr_init(&attributes)
     pthread_mutexattr_settype(&attributes, Int32(PTHREAD_MUTEX_ADAPTIVE_NP))
     pthread_mutex_init(mutex, &attributes)
     pthread_mutexattr_destroy(&attributes)
-    return mutex
 }

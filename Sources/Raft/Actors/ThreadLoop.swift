@@ -51,7 +51,8 @@ public final class ThreadLoop: Loop, @unchecked Sendable {
     public init(name: String, isBackground: Bool = false) {
         self.name = name
         self.isBackground = isBackground
-        mutex = makeMutex()
+        mutex = .allocate(capacity: 1)
+        initializeMutex(at: mutex)
         condition = .allocate(capacity: 1)
         condition.initialize(to: pthread_cond_t())
         var attributes = pthread_condattr_t()

@@ -15,8 +15,8 @@ package final class MemoryBudget: @unchecked Sendable {
         }
     }
 
-    fileprivate var tails: Account
-    fileprivate var uncommitted: Account
+    @exclusivity(unchecked) fileprivate var tails: Account
+    @exclusivity(unchecked) fileprivate var uncommitted: Account
 
     package init(byteCount: Int) {
         tails = Account(limit: byteCount / 4)
@@ -36,8 +36,10 @@ package final class HostShare: @unchecked Sendable {
     /// Replaces ``LeaderRules/noticeDelay``. Each of many groups is written to rarely, and would send a heartbeat per write.
     let noticeDelay: Duration
     private let budget: MemoryBudget
-    private var tailBytes = 0
-    private var uncommittedBytes = 0
+    @exclusivity(unchecked) private var tailBytes = 0
+    @exclusivity(unchecked) private var uncommittedBytes = 0
+    /// Empty until the node has been busy.
+    @exclusivity(unchecked) var workingSet = WorkingSet()
 
     package init(_ budget: MemoryBudget, rests: Bool, noticeDelay: Duration) {
         self.budget = budget
@@ -52,6 +54,9 @@ package final class HostShare: @unchecked Sendable {
         state.shrinkTail(to: state.isResting ? 0 : allowed)
         _ = budget.tails.change(&tailBytes, to: state.log.footprint)
     }
+
+    /// Begins to load the node into the processor's cache.
+    package func prefetch() { workingSet.prefetch() }
 
     /// Gives everything back, once the node has ended.
     package func release() {

@@ -80,6 +80,13 @@ actor ReplicationManager {
         stream(peer, id)?.onLoop(request) { $0.send($1) }
     }
 
+    func add(to set: inout WorkingSet) {
+        guard !slots.isEmpty else { return }
+        set.add(self)
+        set.add(storageOf: slots)
+        for stream in slots.compactMap(\.slot.stream) { set.add(stream) }
+    }
+
     private func stream(_ peer: NodeID, _ id: StreamID) -> ReplicationStream? {
         slots.first { $0.peer == peer && $0.slot.stream?.id == id }?.slot.stream
     }

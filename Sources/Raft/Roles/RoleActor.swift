@@ -17,6 +17,7 @@ protocol RoleActor: Actor {
     nonisolated func releaseState() -> NodeState?
     /// Updates `status` from this role.
     nonisolated func report(into status: inout NodeStatus, withPeers: Bool) -> RoleReport
+    nonisolated func add(to set: inout WorkingSet)
 }
 
 /// What a role reports after a step, in addition to the status.
@@ -50,6 +51,12 @@ extension RoleActor {
 
     private nonisolated func announce(_ executor: EffectExecutor) {
         runner.withState { state, _ in executor.announce(state.membership.current, state.membership.currentID) }
+    }
+
+    nonisolated func add(to set: inout WorkingSet) {
+        checkOnLoop()
+        set.add(self)
+        runner.add(to: &set)
     }
 
     nonisolated func releaseState() -> NodeState? {

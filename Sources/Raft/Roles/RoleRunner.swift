@@ -109,6 +109,17 @@ final class RoleRunner<Rules: RoleRules> {
         return next
     }
 
+    func add(to set: inout WorkingSet) {
+        set.add(self)
+        set.add(storageOf: effects.list)
+        set.add(storageOf: emptied)
+        rules.add(to: &set)
+        withState { state, _ in
+            set.add(storageOf: state.log.terms.starts)
+            state.membership.add(to: &set)
+        }
+    }
+
     /// Gives up the node's state. Nil if this runner does not hold it.
     func releaseState() -> NodeState? { state.take() }
 

@@ -58,11 +58,13 @@ protocol RoleRules: Sendable {
     func deadline(_ state: borrowing NodeState) -> Instant?
     /// Adds to the status what only this role knows. With `withPeers`, also the parts that must visit every peer.
     func report(into status: inout NodeStatus, withPeers: Bool, _ state: borrowing NodeState)
+    func add(to set: inout WorkingSet)
 }
 
 extension RoleRules {
     var heldIndex: LogIndex? { nil }
     var uncommittedBytes: Int { 0 }
+    func add(to set: inout WorkingSet) {}
     func laggingIndex(_ state: borrowing NodeState) -> LogIndex? { nil }
     mutating func endStep(_ state: inout NodeState, _ effects: inout Effects) {}
     mutating func end(_ state: inout NodeState, _ effects: inout Effects) {}

@@ -102,6 +102,11 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
     }
     nonisolated func abandon() { _ = mailbox.close() }
 
+    nonisolated func add(to set: inout WorkingSet) {
+        set.add(self)
+        mailbox.add(to: &set)
+    }
+
     nonisolated func activate() { onLoop(()) { me, _ in me.run() } }
 
     /// The loop has ended before the node. Nothing is applied or served any more, and every waiting caller gets an

@@ -106,6 +106,11 @@ final class NodeHandle: PeerReceiver, Sendable {
         }
     }
 
+    func add(to set: inout WorkingSet) {
+        set.add(self, published)
+        mailbox.add(to: &set)
+    }
+
     // MARK: Watching
 
     /// Reports the current status to `watcher`, and then each change, until the watcher or the node ends.

@@ -27,23 +27,6 @@ actor Supervisor: Activated {
     let logger: Logger
     private var random: RandomSource
 
-    private enum CurrentRole {
-        case vacant
-        case follower(Follower)
-        case candidate(Candidate)
-        case leader(Leader)
-        case learner(Learner)
-
-        var role: (any RoleActor)? {
-            switch self {
-            case .vacant: nil
-            case .follower(let role): role
-            case .candidate(let role): role
-            case .leader(let role): role
-            case .learner(let role): role
-            }
-        }
-    }
     // Unchecked: a step never begins within another one.
     @exclusivity(unchecked) private var currentRole = CurrentRole.vacant
     @exclusivity(unchecked) private var messages: [Message] = []
@@ -54,6 +37,7 @@ actor Supervisor: Activated {
     /// The earliest timer that is set.
     @exclusivity(unchecked) private var armed: Instant?
     @exclusivity(unchecked) private var peersReportedAt: Instant = .zero
+    @exclusivity(unchecked) private var stepCount: UInt8 = 0
     private var hasBegun = false
     /// Whether a caller is waiting for a node that has not been started.
     private var isStartAwaited = false
@@ -286,6 +270,20 @@ actor Supervisor: Activated {
         guard let role = currentRole.role else { return }
         publish(role, now)
         arm()
+        stepCount &+= 1
+        // Not in the few steps of a group that stays idle, and then rarely, because objects seldom move.
+        if stepCount == 64, let share = settings.share { share.workingSet = workingSet(role) }
+    }
+
+    private func workingSet(_ role: any RoleActor) -> WorkingSet {
+        var set = WorkingSet()
+        set.add(self, executor, writer, forwards)
+        set.add(storageOf: messages)
+        handle.add(to: &set)
+        role.add(to: &set)
+        if loops.apply === loops.loop { applier.add(to: &set) }
+        streams.onLoop { $0.add(to: &set) }
+        return set
     }
 
     /// Replaces a role that has ended by the next one.
@@ -334,7 +332,9 @@ actor Supervisor: Activated {
 
     private func timerFired(_ due: Instant) {
         if armed == due { armed = nil }
-        run()
+        guard settings.share != nil else { return run() }
+        // Under load most deadlines move before they are reached. A step costs much more among many groups than alone.
+        if let deadline, loops.loop.now < deadline { arm() } else { loops.loop.post(self) }
     }
 
     private func publish(_ role: any RoleActor, _ now: Instant) {

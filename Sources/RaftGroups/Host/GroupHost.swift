@@ -40,6 +40,7 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
         let founding: ClusterConfiguration?
         let port: Port
         var node: RaftNode<Machine>?
+        var loop: ReplicaLoop?
         /// When it was last in order, or last looked after; see `GroupHost+Census.swift`.
         var tendedAt: Instant
         var joinCount = 0
@@ -186,6 +187,8 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
         let share = HostShare(budget, rests: settings.restsIdleGroups, noticeDelay: template.heartbeatInterval / 4)
         configuration.share = share
         let (snapshots, store) = (log.snapshots(of: replica.incarnation), ReplicaStore(log, replica.incarnation))
+        let loop = ReplicaLoop(grid, share)
+        replica.loop = loop
         let own = NodeLoops(
             loop: loop, disk: loops.disk, apply: Machine.execution == .inline ? loop : loops.apply(),
             reads: loops.reads(), builds: loops.builds(), release: { share.release() })
@@ -251,6 +254,7 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
         for replica in replicas.values {
             replica.node?.abandon()
             replica.port.stop()
+            replica.loop?.abandon()
         }
         board.stop()
         (replicas, changing) = ([:], [:])

@@ -203,6 +203,11 @@ struct LeaderRules: RoleRules {
 
     var uncommittedBytes: Int { proposals.byteCount }
 
+    func add(to set: inout WorkingSet) {
+        set.add(storageOf: progress)
+        set.add(storageOf: gathered)
+    }
+
     func deadline(_ state: borrowing NodeState) -> Instant? {
         if state.isResting { return nil }
         let next = earliest(

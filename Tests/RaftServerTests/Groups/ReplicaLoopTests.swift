@@ -1,0 +1,48 @@
+import Raft
+import Testing
+
+@testable import RaftGroups
+
+@Suite("A replica's part of the host's loop")
+struct ReplicaLoopTests {
+    /// Returns the names that `work` notes on two replicas' loops, up to "end".
+    private func order(
+        _ work: @escaping @Sendable (ReplicaLoop, ReplicaLoop, _ note: @escaping @Sendable (String) -> Void) -> Void
+    ) async -> [String] {
+        let thread = ThreadLoop(name: "test")
+        defer { thread.stop() }
+        let (grid, share) = (GridLoop(thread), HostShare(MemoryBudget(byteCount: 0), rests: false, noticeDelay: .zero))
+        let (names, noted) = AsyncStream.makeStream(of: String.self)
+        thread.post(Block { work(ReplicaLoop(grid, share), ReplicaLoop(grid, share)) { noted.yield($0) } })
+        return await names.prefix { $0 != "end" }.reduce(into: []) { $0.append($1) }
+    }
+
+    @Test("A replica's work keeps its order, and runs before that of the next replica")
+    func together() async {
+        let names = await order { first, second, note in
+            first.post(
+                Block {
+                    note("a")
+                    first.post(Block { note("c") })
+                })
+            second.post(Block { note("other") })
+            first.post(Block { note("b") })
+            second.post(Block { note("end") })
+        }
+        #expect(names == ["a", "b", "c", "other"])
+    }
+
+    @Test("A replica that always has more work lets the others run")
+    func turns() async throws {
+        let names = await order { first, second, note in
+            @Sendable func repeatWork(_ left: Int) {
+                note(left == 0 ? "end" : "busy")
+                if left > 0 { first.post(Block { repeatWork(left - 1) }) }
+            }
+            repeatWork(100)
+            second.post(Block { note("other") })
+        }
+        #expect(names.count == 101)
+        #expect(try #require(names.firstIndex(of: "other")) < 10)
+    }
+}
