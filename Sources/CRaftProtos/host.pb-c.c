@@ -610,7 +610,7 @@ const ProtobufCMessageDescriptor raft__host__v1__question__descriptor =
   (ProtobufCMessageInit) raft__host__v1__question__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__host__v1__answer__field_descriptors[12] =
+static const ProtobufCFieldDescriptor raft__host__v1__answer__field_descriptors[13] =
 {
   {
     "code",
@@ -756,6 +756,18 @@ static const ProtobufCFieldDescriptor raft__host__v1__answer__field_descriptors[
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "is_starting",
+    13,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__Answer, is_starting),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__host__v1__answer__field_indices_by_name[] = {
   0,   /* field[0] = code */
@@ -764,6 +776,7 @@ static const unsigned raft__host__v1__answer__field_indices_by_name[] = {
   8,   /* field[8] = generation */
   3,   /* field[3] = incarnation */
   7,   /* field[7] = is_done */
+  12,   /* field[12] = is_starting */
   2,   /* field[2] = knowledge */
   10,   /* field[10] = last_index */
   9,   /* field[9] = last_term */
@@ -774,7 +787,7 @@ static const unsigned raft__host__v1__answer__field_indices_by_name[] = {
 static const ProtobufCIntRange raft__host__v1__answer__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 12 }
+  { 0, 13 }
 };
 const ProtobufCMessageDescriptor raft__host__v1__answer__descriptor =
 {
@@ -784,7 +797,7 @@ const ProtobufCMessageDescriptor raft__host__v1__answer__descriptor =
   "Raft__Host__V1__Answer",
   "raft.host.v1",
   sizeof(Raft__Host__V1__Answer),
-  12,
+  13,
   raft__host__v1__answer__field_descriptors,
   raft__host__v1__answer__field_indices_by_name,
   1,  raft__host__v1__answer__number_ranges,

@@ -9,6 +9,9 @@ private struct Moody: StateMachine, Codable {
     private enum CodingKeys: CodingKey { case total }
     private(set) var total = 0
     var gate = DispatchSemaphore(value: 0)
+    var onOpen: @Sendable () -> Void = {}
+
+    func open(logEnd: LogID) { onOpen() }
 
     mutating func apply(_ command: Counter.Add, at id: LogID) throws -> Int {
         guard command.amount >= 0 else { throw Unexpected("a negative amount") }
@@ -238,6 +241,26 @@ struct RaftHostTests {
                 }
             }
         }
+    }
+
+    @Test("A replica that is slow to start holds up the start of no other one")
+    func slowStart() async throws {
+        let (lab, names) = (try RuntimeLab(), (100..<300).map { "g\($0)" })
+        try await lab.host { host in
+            try await withThrowingDiscardingTaskGroup { group in
+                for name in names { group.addTask { try await host.create(name, on: [1], timeout: Self.patience) } }
+            }
+        }
+        let (lastHasOpened, wasOvertaken) = (DispatchSemaphore(value: 0), Locked(false))
+        @Sendable func open(_ name: String) {
+            if name == names.last { lastHasOpened.signal() }
+            guard name == names.first, lastHasOpened.wait(timeout: .now() + 100) == .success else { return }
+            wasOvertaken.withLock { $0 = true }
+        }
+        try await withRaftHost(
+            id: 1, directory: lab.data(1), listen: "127.0.0.1:0", tls: lab.files(1), hosts: [1: "127.0.0.1:0"],
+            logger: lab.logger, machine: { name in Moody(onOpen: { open(name) }) }, { _ in })
+        #expect(wasOvertaken.withLock { $0 })
     }
 
     @Test("A group that blocks or fails holds up no other one")

@@ -175,10 +175,14 @@ struct  Raft__Host__V1__Answer
    * Empty unless the replica has stopped.
    */
   char *stop_reason;
+  /*
+   * The replica has not started yet, so the answer does not say what it holds.
+   */
+  protobuf_c_boolean is_starting;
 };
 #define RAFT__HOST__V1__ANSWER__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__host__v1__answer__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, {0,NULL}, {0,NULL}, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, {0,NULL}, {0,NULL}, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0 }
 
 
 /* Raft__Host__V1__Batch methods */

@@ -20,6 +20,10 @@ extension GroupHost {
             if let busy = failures.keys.sorted().first(where: { board.peers[$0]?.isReachable == true }) {
                 return retry(call, because: "host \(busy) has not answered") { [self] in recover(name, call) }
             }
+            // It may hold more, complete the majority, or be the recovered group.
+            if let late = reports.first(where: \.report.isStarting)?.host {
+                return retry(call, because: "the replica on host \(late) is starting") { [self] in recover(name, call) }
+            }
             guard changing[name] == nil, isStarted, !isStopping else {
                 return retry(call, because: "its replica is starting or ending") { [self] in recover(name, call) }
             }

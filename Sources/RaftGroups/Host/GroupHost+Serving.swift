@@ -58,6 +58,7 @@ extension GroupHost {
         var report = GroupReport(.replica, replica.incarnation)
         (report.founding, report.generation) = (replica.founding, replica.node?.clusterGenerationID)
         report.stopReason = stopReason(of: name)?.message
+        report.isStarting = report.stopReason == nil && replica.node?.withStatus { $0.role == .stopped } != false
         replica.node?.withStatus { status in
             (report.configuration, report.last) = (status.configuration, status.last)
             report.leader = status.role == .leader ? id : status.leader?.id

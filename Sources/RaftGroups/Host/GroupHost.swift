@@ -56,7 +56,7 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
     }
 
     /// So that heartbeats and calls get their turns while thousands of replicas start.
-    private static var startBatchCount: Int { 128 }
+    private static var maximumStartingCount: Int { 128 }
 
     package let id: NodeID
     package let loop: any Loop
@@ -154,21 +154,28 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
                 board.beat.isDraining = true
                 board.start(self)
                 tick()
-                start(found[...], done)
+                start(found, done)
             })
     }
 
-    private func start(_ waiting: ArraySlice<Replica>, _ done: @escaping @Sendable () -> Void) {
-        guard !waiting.isEmpty, !isStopping else {
+    private func start(_ replicas: [Replica], _ done: @escaping @Sendable () -> Void) {
+        let all = Countdown(on: loop) { [self] in
             isStarted = true
             if !isStopping { takeCensus() }
-            return done()
+            done()
         }
-        let batch = Countdown(on: loop) { [self] in start(waiting.dropFirst(Self.startBatchCount), done) }
-        for replica in waiting.prefix(Self.startBatchCount) where !replica.port.isStopped {
-            start(replica, batch.add())
+        let waiting = Locked(replicas[...])
+        for _ in replicas.prefix(Self.maximumStartingCount) { startNext(of: waiting, all.add()) }
+        all.begin()
+    }
+
+    /// Each start that ends begins the next one, so none waits for a replica with a large snapshot.
+    private func startNext(of waiting: Locked<ArraySlice<Replica>>, _ done: @escaping @Sendable () -> Void) {
+        while !isStopping, let replica = waiting.withLock({ $0.popFirst() }) {
+            guard !replica.port.isStopped else { continue }
+            return start(replica) { [self] in loop.post(Block { [self] in startNext(of: waiting, done) }) }
         }
-        batch.begin()
+        done()
     }
 
     func configuration(of name: String) -> Configuration {

@@ -97,6 +97,8 @@ package struct GroupReport: Hashable, Sendable {
     package var last = LogID.zero
     /// Why the replica has stopped; nil if it runs.
     package var stopReason: String?
+    /// Whether the replica has yet to start, and so cannot say what it holds.
+    package var isStarting = false
     /// Whether the move that was asked for is complete.
     package var isDone = false
 

@@ -62,6 +62,7 @@ enum HostCodec {
             body.put(plain: 10, report.last.term.rawValue)
             body.put(plain: 11, report.last.index.rawValue)
             body.put(plain: 12, Array((report.stopReason ?? "").cut(toBytes: maximumTextBytes).utf8))
+            body.put(plain: 13, report.isStarting ? 1 : 0)
             return (RAFT__HOST__V1__KIND__ANSWER, id, body)
         }
     }
@@ -170,6 +171,7 @@ enum HostCodec {
         report.founding = try configuration(answer.founding)
         report.configuration = try configuration(answer.configuration)
         (report.leader, report.isDone) = (answer.leader == 0 ? nil : NodeID(answer.leader), answer.is_done != 0)
+        report.isStarting = answer.is_starting != 0
         report.generation = answer.generation == 0 ? nil : answer.generation
         report.last = LogID(term: Term(answer.last_term), index: LogIndex(answer.last_index))
         let reason = ProtobufCodec.string(answer.stop_reason)

@@ -10,6 +10,7 @@ final class GroupPlan: @unchecked Sendable {
         case createAgain
         case move(from: NodeID, to: NodeID)
         case delete
+        case recover(on: NodeID)
     }
 
     let name: String
@@ -48,7 +49,11 @@ final class GroupPlan: @unchecked Sendable {
     func createAgain() { begin(.createAgain) }
 
     /// Gives a host that has lost its disk its replica again.
-    func repair(_ host: NodeID) { if voters.contains(host), !isDeleted { begin(.move(from: host, to: host)) } }
+    func repair(_ host: NodeID) { if voters.contains(host), !isDeleted { add(host) } }
+
+    func add(_ host: NodeID) { begin(.move(from: host, to: host)) }
+
+    func recover(on host: NodeID) { begin(.recover(on: host)) }
 
     private func begin(_ change: Change) {
         self.change = change
@@ -63,7 +68,7 @@ final class GroupPlan: @unchecked Sendable {
         let timeout = Duration.seconds(world.pick([1, 4]))
         // The host may crash, and never answer.
         let again = { [self] in if attemptCount == number { attempt() } }
-        let asked = world.pick(world.hosts)
+        let asked = if case .recover(let host) = change { world.host(host) } else { world.pick(world.hosts) }
         guard asked.isAwake, let host = asked.host else { return world.scheduler.schedule(after: 100_000_000, again) }
         // A paused host would continue its attempt during a later change, which no operator can prevent.
         let call = HostCall { [unowned self] in if attemptCount == number { ended(change, $0.failure) } }
@@ -75,6 +80,7 @@ final class GroupPlan: @unchecked Sendable {
         case .create, .createAgain: host.create(name, on: founders, within: timeout, call)
         case .move(let source, let target): host.move(name, from: source, to: target, within: timeout, call)
         case .delete: host.delete(name, force: false, within: timeout, call)
+        case .recover: host.recover(name, within: timeout, call)
         }
     }
 
@@ -92,6 +98,7 @@ final class GroupPlan: @unchecked Sendable {
         case (.create, nil): voters = Set(founders)
         case (.move(let source, let target), nil): voters = voters.subtracting([source]).union([target])
         case (.delete, nil): isDeleted = true
+        case (.recover(let host), nil): voters = [host]
         }
         world.say("group \(name): \(change) is complete")
         self.change = nil

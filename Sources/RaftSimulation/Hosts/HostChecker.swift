@@ -7,7 +7,8 @@ final class HostChecker {
         /// The command and the state's hash at each count.
         var applied: [(command: UInt64, hash: UInt64)] = []
         var acknowledgedCount = 0
-        var leaders: [Term: NodeID] = [:]
+        /// By whether the group was recovered, because its old replicas may go on counting terms.
+        var leaders: [Bool: [Term: NodeID]] = [:]
     }
     private struct Place: Hashable {
         let group: String
@@ -67,8 +68,11 @@ final class HostChecker {
                 if let reason, !host.isExcused, !host.failingGroups.contains(name) {
                     fail("H4", "group \(name) has stopped on host \(host.id): \(reason)")
                 }
+                // Only the gap of a recovery leads to such an index.
+                let isRecovered = group.node.withStatus { $0.last.index.rawValue > 1 << 40 }
                 if role == .leader,
-                    let other = groups[name, default: Truth()].leaders.updateValue(host.id, forKey: term),
+                    let other = groups[name, default: Truth()].leaders[isRecovered, default: [:]].updateValue(
+                        host.id, forKey: term),
                     other != host.id
                 {
                     fail("H2", "group \(name) has the leaders \(other) and \(host.id) in term \(term)")

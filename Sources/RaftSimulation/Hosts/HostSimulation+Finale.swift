@@ -7,42 +7,48 @@ extension HostSimulation {
     func finish() throws {
         isStormy = false
         say("no more faults")
-        for host in hosts {
-            host.fileSystem.clearFaults()
-            host.fileSystem.limitCapacity(nil)
-            guard host.isExcused || !host.failingGroups.isEmpty || host.isStopping else { continue }
-            host.crash(losingPower: false)
-            host.fileSystem.killProcess()
-            host.isExcused = false
-        }
+        for host in hosts { repair(host) }
         wires.cuts = []
         for host in hosts {
             host.start()
             host.host?.drain(false, within: .seconds(1), HostCall { _ in })
         }
-        let changes = { [self] in plans.compactMap(\.pending).first }
-        try wait("H6", changes)
+        try wait("H6", pendingChange)
         if let bereft { for plan in plans { plan.repair(bereft) } }
-        try wait("H6", changes)
+        try wait("H6", pendingChange)
         try wait("H6", misplaced)
-        try audit()
+        try audit(living)
         try wait("H7", unsettled)
         let drained = pick(hosts)
         drained.host?.drain(true, within: .seconds(1), HostCall { _ in })
         try wait("H7") {
             drained.groups.first { $0.group.node.status.role == .leader }.map { "a drained host leads \($0.name)" }
         }
-        // What the hosts remember must be on their disks.
+        try auditAfterPowerCut()
+    }
+
+    /// Ends the faults of a host's disk, and the host itself if one of them may have stopped it.
+    func repair(_ host: SimulatedHost) {
+        host.fileSystem.clearFaults()
+        host.fileSystem.limitCapacity(nil)
+        guard host.isExcused || !host.failingGroups.isEmpty || host.isStopping else { return }
+        host.crash(losingPower: false)
+        host.fileSystem.killProcess()
+        host.isExcused = false
+    }
+
+    /// What the hosts remember must be on their disks.
+    func auditAfterPowerCut() throws {
         for host in hosts { host.crash(losingPower: true) }
         for host in hosts { host.start() }
         for plan in plans where !plan.voters.isEmpty { plan.createAgain() }
-        try wait("H6", changes)
+        try wait("H6", pendingChange)
         try wait("H6", misplaced)
-        try audit()
+        try audit(living)
     }
 
     /// Runs until `problem` returns nil.
-    private func wait(_ invariant: String, _ problem: () -> String?) throws {
+    func wait(_ invariant: String, _ problem: () -> String?) throws {
         let end = scheduler.now + .seconds(90)
         while let text = problem() {
             guard scheduler.now < end else {
@@ -52,9 +58,11 @@ extension HostSimulation {
         }
     }
 
-    private var living: [GroupPlan] { plans.filter { !$0.isDeleted && !$0.voters.isEmpty } }
+    var living: [GroupPlan] { plans.filter { !$0.isDeleted && !$0.voters.isEmpty } }
 
-    private func misplaced() -> String? {
+    func pendingChange() -> String? { plans.compactMap(\.pending).first }
+
+    func misplaced() -> String? {
         for plan in plans {
             let (wanted, found) = (
                 plan.isDeleted ? [] : plan.voters.sorted(), hosts.filter { $0.host?.group(plan.name) != nil }
@@ -66,9 +74,9 @@ extension HostSimulation {
         return nil
     }
 
-    /// Writes to every group, and reads on every replica.
-    private func audit() throws {
-        let open = Locked(Set(living.flatMap { plan in plan.voters.map { "\(plan.name) on host \($0)" } }))
+    /// Writes to each group, and reads on every replica.
+    func audit(_ plans: [GroupPlan]) throws {
+        let open = Locked(Set(plans.flatMap { plan in plan.voters.map { "\(plan.name) on host \($0)" } }))
         try wait("H6") {
             for host in hosts {
                 for (name, group) in host.groups where open.withLock({ $0.contains("\(name) on host \(host.id)") }) {

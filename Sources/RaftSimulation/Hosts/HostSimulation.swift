@@ -67,6 +67,7 @@ package final class HostSimulation: @unchecked Sendable {
         call()
         try run(for: .seconds(40))
         try finish()
+        try loseMajorities()
         return SimulationReport(
             events: scheduler.eventCount, virtualTime: scheduler.now, acknowledged: counts.acknowledged,
             reads: counts.reads,
@@ -143,7 +144,7 @@ package final class HostSimulation: @unchecked Sendable {
 
     // MARK: Faults
 
-    private func interrupt(_ host: SimulatedHost, losingPower: Bool) {
+    func interrupt(_ host: SimulatedHost, losingPower: Bool) {
         say("host \(host.id) \(losingPower ? "loses its power" : "is killed")")
         host.crash(losingPower: losingPower)
         scheduler.schedule(after: time(upTo: pick([100, 3000, 12_000]))) { host.start() }

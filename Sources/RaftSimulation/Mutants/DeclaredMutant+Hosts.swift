@@ -33,5 +33,17 @@ extension DeclaredMutant {
         .init(
             "64.1", "drained-host-leads", "A drained host keeps its leaderships", from: "the rule for leaders",
             in: "RaftGroups/Rules/BalanceRules", profile: .hosts),
+        .init(
+            "65.1", "recovery-ends-old-replica-first", "A recovery ends the old replica before the new one begins",
+            from: "the recovery of a group", in: "RaftGroups/Host/GroupHost+Recovery", profile: .hosts),
+        .init(
+            "65.2", "recovery-asks-nobody", "A group is recovered although its majority answers",
+            from: "the recovery of a group", in: "RaftGroups/Host/GroupHost+Recovery", profile: .hosts),
+        .init(
+            "65.3", "superseded-replica-stays", "An old replica outlives the recovery of its group",
+            from: "the recovery of a group", in: "RaftGroups/Network/HostMessage", profile: .hosts),
+        .init(
+            "65.4", "recovery-overlooks-starting-host", "A replica that is starting counts as lost",
+            from: "the recovery of a group", in: "RaftGroups/Host/GroupHost+Recovery", profile: .hosts),
     ]
 }
