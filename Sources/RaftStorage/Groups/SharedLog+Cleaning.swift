@@ -9,6 +9,10 @@ struct Cleaning {
     let maximumBytes: Int
     /// The log's newest segment when its size was last found to be in order.
     var checkedSegment: UInt64 = 0
+    /// Whether the log was above its limit then, because so much of it was needed.
+    var isAboveLimit = false
+    /// Whether a replica has given up entries since.
+    var hasFreed = false
     /// The last record of the segment that is being freed.
     var end: LogIndex?
     /// The replicas that may still have records in it.
@@ -43,8 +47,10 @@ extension SharedLog {
         for (name, kind) in tombstones.sorted(by: { $0.key < $1.key }) {
             records.append(SharedRecord(replica: Incarnation(rawValue: 0), content: .tombstone(name, kind)))
         }
+        // Not in one write with the purge: on a full disk that would come first, and readers must know of the copies.
+        guard isWritten(write(records)) else { return false }
         cleaning.end = nil
-        return isWritten(write(records, purgingThrough: end))
+        return isWritten(write([], purgingThrough: end))
     }
 
     private func isWritten(_ outcome: QueueingLogStore.Outcome) -> Bool {
@@ -53,12 +59,14 @@ extension SharedLog {
 
     /// Decides whether to free a segment, and returns its last record.
     private func begin() -> LogIndex? {
-        guard cleaning.checkedSegment != log.newestSegment else { return nil }
+        let hasGrown = cleaning.checkedSegment != log.newestSegment
+        guard hasGrown || cleaning.isAboveLimit && cleaning.hasFreed else { return nil }
         let (live, filled) = (index.withLock { $0.liveBytes }, log.filledBytes)
         // With less than twice the live bytes, cleaning would copy more than it frees.
         guard filled > 2 * live, filled > cleaning.maximumBytes || log.shortage != nil else {
             cleaning.checkedSegment = log.newestSegment
-            if live > cleaning.maximumBytes / 4 { askForSnapshots(freeing: live / 2) }
+            (cleaning.isAboveLimit, cleaning.hasFreed) = (filled > cleaning.maximumBytes, false)
+            if hasGrown, live > cleaning.maximumBytes / 4 { askForSnapshots(freeing: live / 2) }
             return nil
         }
         cleaning.end = log.endOfOldestSegment

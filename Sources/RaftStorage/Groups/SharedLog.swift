@@ -197,6 +197,7 @@ package final class SharedLog: Activated, @unchecked Sendable {
             for record in unsynced {
                 lastDurable = lastDurable.next
                 index.apply(record, at: lastDurable)
+                if record.freesEntries { cleaning.hasFreed = true }
             }
         }
         unsynced.removeAll(keepingCapacity: true)

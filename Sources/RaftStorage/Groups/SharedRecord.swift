@@ -47,6 +47,13 @@ struct SharedRecord: Sendable {
         }
     }
 
+    var freesEntries: Bool {
+        switch content {
+        case .operation(.purge), .operation(.reset), .operation(.truncate), .tombstone: true
+        default: false
+        }
+    }
+
     func encode(into bytes: inout [UInt8]) {
         func begin(_ kind: Kind) {
             bytes.append(kind.rawValue)

@@ -33,7 +33,12 @@ struct ExtentIndex: Sendable {
     var first: LogIndex? { extents.first?.first }
     var last: LogIndex? { extents.last?.last }
     /// The size of all extents in bytes, including frame headers and padding.
-    var byteCount: Int { extents.reduce(0) { $0 + $1.bytes.count } }
+    var byteCount: Int { byteCount(before: .max) }
+
+    /// The same for the segments before `number`.
+    func byteCount(before number: UInt64) -> Int {
+        extents.prefix { $0.segment.number < number }.reduce(0) { $0 + $1.bytes.count }
+    }
 
     mutating func truncate(through index: LogIndex) {
         while let extent = extents.last, extent.first > index { extents.removeLast() }

@@ -175,7 +175,10 @@ public final class SegmentedLog: LogStore, @unchecked Sendable {
 
     /// The size of the segments before that one, all of which a purge could remove.
     var filledBytes: Int {
-        (lowest..<max(newestSegment, lowest)).reduce(0) { $0 + Format.segmentBytes(of: $1, atMost: segmentBytes) }
+        let end = max(newestSegment, lowest)
+        let usual = (lowest..<end).reduce(0) { $0 + Format.segmentBytes(of: $1, atMost: segmentBytes) }
+        // A segment grows for an entry that does not fit.
+        return max(usual, extents.withLock { $0.byteCount(before: end) })
     }
 
     /// The entry through which a purge removes the oldest segment.

@@ -12,7 +12,6 @@ struct HostCodecTests {
             cluster: "test/g", node: 1, incarnation: Incarnation(rawValue: 7), bootstrap: 3, configuration: .zero)
         var beat = HostBeat(address: "a:1", zone: "east")
         (beat.leaderCount, beat.isDraining) = (12, true)
-        report.isStarting = true
         var report = GroupReport(.replica, Incarnation(rawValue: 9))
         (report.founding, report.configuration, report.leader, report.isDone) = (founding, founding, 2, true)
         report.isStarting = true

@@ -23,7 +23,7 @@ private final class OpenLog {
     let scheduler = Scheduler(seed: 1)
     let log: SharedLog
 
-    init(_ disk: SimulatedFileSystem) throws {
+    init(_ disk: any FileSystem) throws {
         var random = RandomSource(seed: 1)
         let loop = SimulatedLoop(scheduler: scheduler, lifetime: ProcessLifetime(node: 1), latency: 1...1, seed: 1)
         let directory = try DataDirectory.open(
@@ -34,7 +34,26 @@ private final class OpenLog {
 
     deinit { log.close() }
 
-    func settle() { while scheduler.step() {} }
+    /// On a full disk the log tries again for ever.
+    func settle() {
+        let end = scheduler.now + .seconds(3)
+        while scheduler.now < end, scheduler.step() {}
+    }
+
+    /// Begins a replica, and appends entries to it one by one.
+    func fill(_ replica: UInt64, count: UInt64, size: Int, purges: Bool = false) {
+        let incarnation = Incarnation(rawValue: replica)
+        log.begin(incarnation, of: "g\(replica)", founding: nil) { _ in }
+        for index in 1...count {
+            var builder = EntryBatch.Builder(first: LogIndex(index), term: 1)
+            builder.append(.command, [UInt8](repeating: 7, count: size))
+            let batch = builder.finish()!
+            ReplicaStore(log, incarnation).write([.append(batch)] + (purges ? [.purge(through: batch.last)] : [])) {
+                _ in
+            }
+            settle()
+        }
+    }
 
     func read() throws -> Contents {
         var contents = Contents(tombstones: log.contents.tombstones)
@@ -136,6 +155,26 @@ private final class Script {
     var hasCleaned: Bool { disk.contents(of: "/data/log/" + Segment.name(of: 3)) == nil }
 }
 
+/// Runs a check in the middle of the disk loop's work, where another thread could read.
+private final class WatchedRemovals: FileSystem, @unchecked Sendable {
+    // @unchecked: a test uses it on one thread only.
+    private let disk = SimulatedFileSystem()
+    var onRemoval = {}
+
+    func remove(_ path: String) throws(RaftError) {
+        try disk.remove(path)
+        onRemoval()
+    }
+
+    var processID: Int { disk.processID }
+    func kind(of path: String) throws(RaftError) -> FileKind? { try disk.kind(of: path) }
+    func open(_ path: String, _ mode: OpenMode) throws(RaftError) -> any FileHandle { try disk.open(path, mode) }
+    func rename(_ path: String, to newPath: String) throws(RaftError) { try disk.rename(path, to: newPath) }
+    func list(_ directory: String) throws(RaftError) -> [String] { try disk.list(directory) }
+    func makeDirectory(_ path: String) throws(RaftError) { try disk.makeDirectory(path) }
+    func syncDirectory(_ path: String) throws(RaftError) { try disk.syncDirectory(path) }
+}
+
 @Suite("The log that the groups of a host share", .heavy)
 struct SharedLogTests {
     @Test(
@@ -169,6 +208,43 @@ struct SharedLogTests {
             }
         }
         #expect(seen.count > 500)
+    }
+
+    @Test("A segment stays if the disk has no room for the copies of its entries")
+    func fullDisk() throws {
+        for room in stride(from: 16 << 10, through: 64 << 10, by: 2048) {
+            let disk = SimulatedFileSystem()
+            let open = try OpenLog(disk)
+            open.fill(1, count: 1, size: 2500)
+            disk.limitCapacity(disk.byteCount + room)
+            open.fill(2, count: 30, size: 2500, purges: true)
+            disk.killProcess()
+            disk.limitCapacity(nil)
+            #expect(try OpenLog(disk).read().replicas["g1"]?.ids.count == 1, "with room for \(room) bytes")
+        }
+    }
+
+    @Test("Entries can be read while their segment is removed")
+    func readDuringCleaning() throws {
+        let disk = WatchedRemovals()
+        let open = try OpenLog(disk)
+        open.fill(1, count: 3, size: 100)
+        var counts: Set<Int?> = []
+        disk.onRemoval = { [weak open] in
+            if let open { counts.insert(try? open.read().replicas["g1"]?.ids.count) }
+        }
+        open.fill(2, count: 30, size: 2500, purges: true)
+        #expect(counts == [3])
+    }
+
+    @Test("The room of a deleted group is freed without further writes", arguments: [1000, 40_000])
+    func shrinking(size: Int) throws {
+        let disk = SimulatedFileSystem()
+        let open = try OpenLog(disk)
+        open.fill(1, count: UInt64(400_000 / size), size: size)
+        open.log.end(Incarnation(rawValue: 1), of: "g1", .deleted) { _ in }
+        open.settle()
+        #expect(disk.byteCount < 100_000)
     }
 
     @Test("A flipped bit is refused, or changes nothing")
