@@ -135,10 +135,12 @@ extension GroupHost {
             let missing = reports.filter { host, report in
                 report.knowledge == .unknown && current?.member(host)?.incarnation == report.incarnation
             }
-            if let founding = replica.founding {
+            // Only until there was a leader does the order of the founders matter. An earlier one may have left since.
+            if let founding = replica.founding, before.last.index <= 1 {
                 if !missing.isEmpty { spread(founding, name, to: founding.voters[...]) { _, _ in } }
             } else {
-                for (host, _) in missing { board.ask(host, .catchUp, name) { _ in } }
+                let request = replica.founding.map(GroupRequest.found) ?? .catchUp
+                for (host, _) in missing { board.ask(host, request, name) { _ in } }
             }
             for (host, report) in reports where host == report.leader && host != id {
                 // A member's leader is not woken for nothing.

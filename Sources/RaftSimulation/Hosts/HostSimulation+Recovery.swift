@@ -8,8 +8,9 @@ extension HostSimulation {
         guard !living.isEmpty else { return }
         let survivor = host(pick(pick(living).voters.sorted()))
         let orphans = living.filter { $0.voters.contains(survivor.id) }.prefix(3).map { (plan: $0, voters: $0.voters) }
-        // A recovery may lose what the survivor lacks. Here it lacks nothing, so H1 holds throughout.
-        try run(for: .seconds(5))
+        // A recovery may lose what the survivor lacks. Here it lacks nothing, so H1 holds throughout. The time also
+        // lets the last restarts of the faults pass.
+        try run(for: .seconds(12))
         for (plan, _) in orphans { try expectRefusal(plan.name, at: survivor) }
 
         let lost = hosts.filter { other in other !== survivor && orphans.contains { $0.voters.contains(other.id) } }
