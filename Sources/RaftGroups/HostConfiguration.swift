@@ -31,7 +31,7 @@ public struct HostConfiguration: Sendable {
         }
         for name in [zone] + leaderZones.sorted() {
             if let reason = ClusterConfiguration.fault(ofZone: name) {
-                throw RaftError(.invalidConfiguration, "zone: \(reason)")
+                throw RaftError(.invalidConfiguration, "\(name == zone ? "zone" : "leaderZones"): \(reason)")
             }
         }
     }

@@ -47,7 +47,9 @@ struct SnapshotTrigger: AsyncParsableCommand {
                     answers.append((node, .failure(error)))
                 }
             }
-            return answers
+            // Not every host has a replica of a group.
+            let replicas = answers.filter { $0.result.failure.map(Status.isWithoutReplica) != true }
+            return endpoint.isEmpty && !replicas.isEmpty ? replicas : answers
         }
         let text = options.output == .table ? Self.table(answers) : Self.json(answers).text + "\n"
         try Console.out(text, orExitWith: .unwritten)

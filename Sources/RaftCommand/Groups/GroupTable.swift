@@ -45,9 +45,10 @@ struct GroupTable {
             let cure = "; `raft group move \(best.group) --from \(host) --to \(host)` builds it again"
             return (replica.problem ?? "the replica on host \(host) has stopped") + (leader == nil ? "" : cure)
         }
-        let lacking = best.voters.first { voter in !all.contains { $0.host == voter } }.map {
+        let missing = best.voters.filter { voter in !all.contains { $0.host == voter } }.map {
             answering.contains($0) ? "host \($0) has no replica" : "host \($0) does not answer"
         }
+        let lacking = missing.isEmpty ? nil : missing.joined(separator: "; ")
         let namesake = all.first { ![0, best.generation].contains($0.replica.generation) && best.generation != 0 }.map {
             "host \($0.host) has another group of this name, with the voters \($0.replica.voters)"
         }

@@ -75,7 +75,7 @@ struct Status: AsyncParsableCommand {
         }
     }
 
-    private static func isWithoutReplica(_ error: RaftClientError) -> Bool {
+    static func isWithoutReplica(_ error: RaftClientError) -> Bool {
         error.message.contains(InGroupRequest.absence)
     }
 

@@ -207,7 +207,11 @@ extension GroupHost {
                     retry(call, because: "host \(target) is being added", again)
                 case .failure(let error) where [.invalidConfiguration, .unknownNode].contains(error.code):
                     call.end(.failure(error))
-                case .failure(let error): retry(call, because: error.message, again)
+                case .failure(let error):
+                    let zones = reports.first { $0.host == leader }?.report.configuration?.policy.durableZones ?? 1
+                    let hint =
+                        "; a change needs copies in \(zones) zones: if one is lost, lower that with `raft member copies --group \(name)`"
+                    retry(call, because: error.message + (zones > 1 ? hint : ""), again)
                 }
             }
         }

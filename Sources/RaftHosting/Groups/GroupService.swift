@@ -71,9 +71,14 @@ final class GroupService<Machine: StateMachine>: Sendable {
             holdsVersion: !host.template.raisesClusterVersion, now: { [host] in host.loop.now })
         service.scope = "group \(name): "
         let table = service.table()
-        guard request.method == ClientMethods.changeMembership.id, group.node.withStatus({ $0.role == .leader }),
-            case .add(let id, let address, _)? = try ChangeMembershipRequest(decoding: request.request).request
-                .membership
+        guard request.method == ClientMethods.changeMembership.id else {
+            return table.serve(call, as: request.method, request.request)
+        }
+        let change = try ChangeMembershipRequest(decoding: request.request).request
+        if case .add(let id, _, _, _, isWitness: true) = change {
+            throw RPCStatus(refusing: "a host runs no witnesses; add host \(id) without --witness")
+        }
+        guard group.node.withStatus({ $0.role == .leader }), case .add(let id, let address, _)? = change.membership
         else { return table.serve(call, as: request.method, request.request) }
         let prepared = HostCall { result in
             guard case .failure(let error) = result else {
