@@ -229,7 +229,7 @@ actor Supervisor: Activated {
             return !atEnd.isClosed
         }
         if !isWaiting { done(.failure(error)) }
-        finish(error)
+        finish(isEnding && error.code == .stopped ? nil : error)
     }
 
     // MARK: Steps
