@@ -50,6 +50,8 @@ extension NodeState {
         guard mayCampaign else { return }
         let (beat, range) = (timing.heartbeatInterval, timing.electionTimeout)
         resetElectionTimer(within: beat...(beat + range.upperBound - range.lowerBound))
+        // Of the many groups that wake together, some split their vote.
+        shortRounds = 2
     }
 
     /// Sets the timeout of an election round. Candidates that know the leader to be gone start within one heartbeat

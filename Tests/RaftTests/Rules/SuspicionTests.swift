@@ -70,6 +70,16 @@ struct SuspicionTests {
         }
     }
 
+    @Test("A split vote after the loss of a resting leader costs at most two heartbeat intervals")
+    func roundAfterRest() throws {
+        let desk = Desk(CandidateRules(), term: 5, log: [1, 5], leader: 2)
+        desk.state.restTerm = 5
+        desk.state.endRest()
+        desk.begin()
+        let deadline = desk.rules.deadline(desk.state)!
+        #expect((desk.now + .ms(100)...desk.now + .ms(200)).contains(deadline))
+    }
+
     @Test("A member that should never lead waits one heartbeat interval longer than others")
     func neverLeads() throws {
         let desk = try follower(preference: .never)
