@@ -158,7 +158,7 @@ private final class Script {
 /// Runs a check in the middle of the disk loop's work, where another thread could read.
 private final class WatchedRemovals: FileSystem, @unchecked Sendable {
     // @unchecked: a test uses it on one thread only.
-    private let disk = SimulatedFileSystem()
+    let disk = SimulatedFileSystem()
     var onRemoval = {}
 
     func remove(_ path: String) throws(RaftError) {
@@ -212,16 +212,19 @@ struct SharedLogTests {
 
     @Test("A segment stays if the disk has no room for the copies of its entries")
     func fullDisk() throws {
-        for room in stride(from: 16 << 10, through: 64 << 10, by: 2048) {
-            let disk = SimulatedFileSystem()
-            let open = try OpenLog(disk)
-            open.fill(1, count: 1, size: 2500)
-            disk.limitCapacity(disk.byteCount + room)
-            open.fill(2, count: 30, size: 2500, purges: true)
-            disk.killProcess()
-            disk.limitCapacity(nil)
-            #expect(try OpenLog(disk).read().replicas["g1"]?.ids.count == 1, "with room for \(room) bytes")
-        }
+        let watched = WatchedRemovals()
+        let (disk, open) = (watched.disk, try OpenLog(watched))
+        open.fill(1, count: 6, size: 2500)
+        open.fill(2, count: 40, size: 2500)
+        // Another program takes whatever becomes free.
+        watched.onRemoval = { disk.limitCapacity(disk.byteCount) }
+        open.log.end(Incarnation(rawValue: 2), of: "g2", .deleted) { _ in }
+        open.settle()
+        disk.killProcess()
+        disk.limitCapacity(nil)
+        let found = try OpenLog(disk).read()
+        #expect(found.tombstones["g2"] == .deleted)
+        #expect(found.replicas["g1"]?.ids.count == 6)
     }
 
     @Test("Entries can be read while their segment is removed")
