@@ -1,0 +1,10 @@
+// with: Examples/Durable/Votes.swift
+import RaftRuntime
+
+func serve(id: NodeID, directory: String, listen: String, tls: TLSFiles, members: InitialMembers) async throws {
+    // block: struct Count
+
+    func call() async throws {
+        // block: let tls
+    }
+}

@@ -1,0 +1,6 @@
+// with: Examples/Durable/Votes.swift
+import RaftRuntime
+
+func configure() {
+    // block: var options
+}

@@ -1,0 +1,6 @@
+// with: README.md
+import RaftRuntime
+
+func read(node: RaftNode<Counter>) async throws {
+    // block: let total
+}

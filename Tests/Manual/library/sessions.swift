@@ -1,0 +1,6 @@
+// with: README.md
+import RaftRuntime
+
+func propose(command: Counter.Add, leader: RaftNode<Counter>) async throws {
+    // block: let session
+}

@@ -1,0 +1,1 @@
+// with: docs/library/applications.md

@@ -1,0 +1,6 @@
+// with: Examples/Durable/Votes.swift
+import RaftRuntime
+
+func wait(node: RaftNode<Votes>) async throws {
+    // block: let index
+}

@@ -1,0 +1,3 @@
+func trace<Machine>(node: RaftNode<Machine>, command: Machine.Command) async throws {
+    // block: let tracer
+}
