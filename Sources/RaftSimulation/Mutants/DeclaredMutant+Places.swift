@@ -37,6 +37,10 @@ extension DeclaredMutant {
             "52.11", "witness-refuses-snapshot", "The server's witness takes its empty snapshot for damaged",
             from: "an earlier release", in: "RaftKeyValue/KeyValueMachine", profile: .keyvalue, with: [.witness]),
         .init(
+            "52.12", "witness-told-without-quorum", "A witness learns of entries that it cannot help to commit",
+            from: "an earlier release", in: "Raft/Roles/Leader/Zones/Witness",
+            scenario: "75-witness-and-a-leader-without-a-quorum"),
+        .init(
             "53.1", "no-zone-is-a-zone", "Members without a recorded zone count as one more zone",
             from: "an earlier release", in: "Raft/Roles/Leader/Zones/DataCopies", profile: .churn, with: [.copies]),
         .init(

@@ -17,8 +17,7 @@ struct DataCopies {
         (me, durableIndex, now, timeout) = (state.me, state.durableIndex, state.now, state.timing.electionTimeout)
     }
 
-    /// The last entry that has the copies that a commit needs. A witness is told of no later one: it would refuse its vote
-    /// to a member that has every acknowledged write, or even to this leader after a restart.
+    /// The last entry that is on this leader's disk and has the copies of its data that a commit needs.
     var limit: LogIndex { min(durableIndex, onVoters, inZones(configuration.policy.durableZones)) }
 
     /// The last entry that is on disk in so many zones. One zone needs no name.

@@ -22,13 +22,33 @@ extension Progress {
 }
 
 extension LeaderRules {
-    /// The last entry that a witness may get; see ``DataCopies/limit``.
+    /// The last entry that a witness may get: one that is committed, or lacks only the answers of witnesses for that.
+    ///
+    /// With a later one it would refuse its vote to a member that has every acknowledged write, or even to this leader after
+    /// a restart.
     func lastForWitness(_ state: borrowing NodeState) -> LogIndex {
-        state.membership.current.map { DataCopies($0, progress, state).limit } ?? 0
+        guard let configuration = state.membership.current else { return 0 }
+        let copies = DataCopies(configuration, progress, state)
+        let last = min(copies.limit, copies.onQuorumWithWitnesses)
+        // No number of copies commits an entry of an earlier term (Raft §5.4.2).
+        return last >= openingIndex ? last : min(last, state.commitIndex)
     }
 }
 
 extension DataCopies {
+    /// The last entry that a quorum would hold if the witnesses that answer were told of it.
+    ///
+    /// A witness stops counting after half the time that makes a voter absent. When a leader stops hearing everybody, their
+    /// last answers are up to a heartbeat apart, and the witness must not seem to outlast the others.
+    var onQuorumWithWitnesses: LogIndex {
+        VoterQuorum(configuration).agreed { id in
+            guard let at = position(of: id), progress[at].isWitness, progress[at].stream != nil,
+                progress[at].contact.hasAnswered(within: timeout.lowerBound / 2, now: now)
+            else { return held(by: id) }
+            return durableIndex
+        }
+    }
+
     /// The last entry that enough voters with data hold, in each set of voters: as many as make a majority of the set, or
     /// all that are not absent if those are fewer.
     ///

@@ -42,6 +42,40 @@ struct WitnessTests {
         #expect(desk.commitIndex == desk.state.log.last.index)
     }
 
+    @Test(
+        "Among five voters, a witness learns of an entry only if the members that answer can commit it",
+        arguments: [([5], [5], false), ([5], [2, 5], true), ([4, 5], [5], false), ([4, 5], [4, 5], true)]
+            as [([NodeID], [NodeID], Bool)])
+    func quorum(witnesses: [NodeID], answering: [NodeID], isTold: Bool) throws {
+        let desk = try Places.leader([2: "a", 3: "b", 4: "b", 5: "c"], voters: [1, 2, 3, 4, 5], witnesses: witnesses) {
+            $0.timingBounds = nil
+        }
+        Places.stall(.ms(1100), desk, beating: answering)
+        desk.step([.command("a")])
+        var acts = desk.step([.durable(desk.lastWrite!)]).acts
+        if answering.contains(2) { acts += desk.step([Places.acknowledges(2, desk)]).acts }
+        #expect(appends(5, acts).contains { $0.last.index == 4 } == isTold)
+    }
+
+    @Test("A witness that falls silent just after the other member learns nothing until it answers again")
+    func silentWitness() throws {
+        let desk = try leader { $0.timingBounds = nil }
+        desk.step([.command("a")])
+        desk.step([.durable(desk.lastWrite!)])
+        Places.stall(.ms(200), desk, beating: [3])
+        #expect(appends(3, Places.stall(.ms(900), desk, beating: [])).isEmpty)
+        #expect(appends(3, desk.step([Places.beats(3, desk)]).acts).map(\.last.index) == [4])
+    }
+
+    @Test("A witness learns of uncommitted entries of earlier terms only together with one of this term")
+    func earlierTerm() throws {
+        let desk = try leader(isSettled: false)
+        desk.step([Places.beats(3, desk), Places.acknowledges(2, desk, through: 2)])
+        #expect(desk.lastForWitness == 0)
+        desk.step([Places.acknowledges(2, desk, through: 3)])
+        #expect(desk.lastForWitness == 3)
+    }
+
     @Test("A leader that has given up its vote tells the witness only what a voter with data has")
     func demotedLeader() throws {
         let desk = try leader { $0.timingBounds = nil }
@@ -236,4 +270,8 @@ struct WitnessTests {
         #expect(try refusal(isWitness: true) == nil)
         #expect(try refusal(isWitness: false, incarnation: 9) == nil, "this one was added later, with an empty log")
     }
+}
+
+extension Desk<LeaderRules> {
+    fileprivate var lastForWitness: LogIndex { rules.lastForWitness(state) }
 }
