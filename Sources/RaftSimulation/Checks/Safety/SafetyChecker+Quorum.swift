@@ -16,6 +16,7 @@ extension SafetyChecker {
     ///
     /// A witness never campaigns, and votes for nobody who lacks an entry that it knows of. If it knows more than all
     /// voters with data among these nodes, they must be a majority without it. That excuse ends when no node is missing.
+    /// It covers only entries that may be committed: a witness that stores any other has already broken I35.
     func canElect(_ given: [NodeID]) -> Bool {
         let ids = witnesses.isEmpty || nodes.allSatisfy(given.contains) ? given : votersForData(among: given)
         func isDecided(_ configuration: ClusterConfiguration) -> Bool { configuration.isDecided { ids.contains($0) } }

@@ -30,7 +30,7 @@ extension SafetyChecker {
     }
 
     private func noteCopy(of id: LogID, on node: NodeID) {
-        if !witnesses.isEmpty, fewestCopies > 1 { storedOn[id, default: []].append(node) }
+        if !witnesses.isEmpty, storedOn[id]?.contains(node) != true { storedOn[id, default: []].append(node) }
     }
 
     /// Records the prefix hash of an entry in the logs of witnesses that have it already. That happens only as long as the
@@ -69,13 +69,25 @@ extension SafetyChecker {
             // If the leader restarted now, it would lack the entry, and get no vote from the witness.
             fail("I35", "witness \(node) stored entry \(entry.id), which is on the disk of no node with data")
         }
-        if fewestCopies > 1, entry.id.index.rawValue > committed.count, isKnown, let holders = storedOn[entry.id],
-            zoneCount(of: Set(holders)) < fewestCopies
+        if entry.id.index.rawValue > committed.count, let holders = storedOn[entry.id],
+            !couldCommit(holders, since: mirror.configurations.last ?? .zero), isKnown
         {
-            // It would refuse its vote to a member in another zone that has every acknowledged write.
+            // It would refuse its vote to a member that has every acknowledged write.
             fail("I35", "witness \(node) stored entry \(entry.id), which cannot be committed: only \(holders) have it")
         }
         return prefix ?? 0
+    }
+
+    /// Whether copies on these nodes and the witnesses could commit an entry that follows the given configuration.
+    ///
+    /// The leader may have used a later configuration, even one that is on no disk yet. That shares a set of voters with
+    /// the one before it (I12).
+    private func couldCommit(_ holders: [NodeID], since first: LogID) -> Bool {
+        guard fewestCopies <= 1 || zoneCount(of: holders) >= fewestCopies else { return false }
+        func isMajority(of set: [NodeID]) -> Bool {
+            set.count { holders.contains($0) || witnesses.contains($0) } > set.count / 2
+        }
+        return configurations.contains { $0.key >= first && $0.value.voterSets.contains(where: isMajority) }
     }
 
     /// Whether every committed configuration after this one names the node as a witness. One that was removed and joins anew

@@ -69,8 +69,8 @@ final class SafetyChecker: @unchecked Sendable {
     @exclusivity(unchecked) var leadersAwakeAt = NodeTable<Int64>()
     /// I37: the zones that an operator has named for each node.
     @exclusivity(unchecked) var namedZones = NodeTable<Set<String>>()
-    /// I35: the fewest zones that the policy has ever asked for, or may be about to; and who has stored each entry while
-    /// those were several.
+    /// I35: the fewest zones that the policy has ever asked for, or may be about to; and who has stored each entry, in
+    /// runs with a witness.
     @exclusivity(unchecked) var fewestCopies = 1
     @exclusivity(unchecked) var storedOn: [LogID: [NodeID]] = [:]
     /// The longest election timeout in any configuration so far; zero if none has timers.
