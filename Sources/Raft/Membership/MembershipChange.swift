@@ -185,11 +185,11 @@ enum MembershipChange {
         next(made(configuration.voterSets, configuration, members: members, policy: policy))
     }
 
-    /// Returns the same configuration with the plain commit rule, or nil if it has that already.
-    static func withPlainCommits(_ configuration: ClusterConfiguration) -> ClusterConfiguration? {
-        guard configuration.policy.durableZones > 1 else { return nil }
+    /// Returns the same configuration with copies in fewer zones, or nil if the count is invalid or not lower.
+    static func loweringCopies(to count: Int, in configuration: ClusterConfiguration) -> ClusterConfiguration? {
+        guard count < configuration.policy.durableZones else { return nil }
         var policy = configuration.policy
-        policy.durableZones = 1
+        policy.durableZones = count
         return next(made(configuration.voterSets, configuration, leaving: configuration.leaving, policy: policy))
     }
 

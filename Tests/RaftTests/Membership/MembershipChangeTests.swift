@@ -133,12 +133,12 @@ struct MembershipChangeTests {
 
     @Test("The return to the plain commit rule keeps everything else, also during a change of voters")
     func plainCommits() throws {
-        #expect(MembershipChange.withPlainCommits(Self.start) == nil)
+        #expect(MembershipChange.loweringCopies(to: 1, in: Self.start) == nil)
         let zoned = try #require(try Self.places(.zone(2, "b")).get())
         let copied = try #require(try Self.places(.durableZones(2), in: zoned).get())
-        #expect(MembershipChange.withPlainCommits(copied) == zoned)
+        #expect(MembershipChange.loweringCopies(to: 1, in: copied) == zoned)
         let joint = try Self.next(.remove(3), in: copied)
-        let relaxed = try #require(MembershipChange.withPlainCommits(joint))
+        let relaxed = try #require(MembershipChange.loweringCopies(to: 1, in: joint))
         #expect(relaxed.voterSets == joint.voterSets && relaxed.leaving == [3] && relaxed.policy.durableZones == 1)
     }
 

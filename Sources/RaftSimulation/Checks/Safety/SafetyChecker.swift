@@ -223,7 +223,7 @@ final class SafetyChecker: @unchecked Sendable {
     /// The two configurations must share a set of voters, because a majority of it decides in both.
     ///
     /// There are two exceptions: a leader may take back a change that it has begun itself before that is committed, and it
-    /// may end the wait for copies in several zones at any time, because that changes no vote.
+    /// may ask for copies in fewer zones at any time, because that changes no vote.
     private func note(_ entry: Entry, on node: NodeID) {
         let previous = mirrors[node]!.configurations.last
         if let old = previous.flatMap({ configurations[$0] })?.voterSets,
@@ -237,8 +237,8 @@ final class SafetyChecker: @unchecked Sendable {
             let next = try? ClusterConfiguration(decoding: entry.payload)
             let new = next?.voterSets
             let isRelaxed =
-                new == configurations[previous]?.voterSets && next?.policy.durableZones == 1
-                && configurations[previous].map { $0.policy.durableZones > 1 } == true
+                new == configurations[previous]?.voterSets
+                && (next?.policy.durableZones ?? .max) < (configurations[previous]?.policy.durableZones ?? 0)
             let isTakenBack =
                 previous.term == entry.id.term && configurations[previous]?.isJoint == true
                 && new == configurations[previous].map { [$0.voterSets[0]] }

@@ -10,8 +10,8 @@ extension LeaderRules {
             effects.add(.fail([order.call], refusal))
             return
         }
-        if mustRelax(for: order, configuration, state), let next = MembershipChange.withPlainCommits(configuration) {
-            membershipWork.relaxing = .init(call: order.call, deadline: order.timeout.map { state.now + $0 })
+        if let next = relaxed(for: order, state) {
+            membershipWork.relaxing.append(.init(call: order.call, deadline: order.timeout.map { state.now + $0 }))
             return enter(next, &state, &effects)
         }
         let isRedirection = if case .redirect? = order.request.membership { true } else { false }
@@ -78,15 +78,15 @@ extension LeaderRules {
         }
     }
 
-    /// Whether the request ends the wait for copies in several zones, and nothing can be committed because of that wait.
+    /// The next configuration, if the request asks for fewer copies while other changes must wait for a commit.
     ///
     /// This change alone is made even then, or the loss of a zone with the leader could never be overcome. No vote changes,
     /// so every quorum stays the same, whatever is not committed yet.
-    private func mustRelax(
-        for order: PendingMembershipChange, _ configuration: ClusterConfiguration, _ state: borrowing NodeState
-    ) -> Bool {
-        order.request == .durableZones(1) && configuration.policy.durableZones > 1
-            && (state.commitIndex < openingIndex || !state.isConfigurationCommitted)
+    private func relaxed(for order: PendingMembershipChange, _ state: borrowing NodeState) -> ClusterConfiguration? {
+        guard case .durableZones(let count) = order.request, let configuration = state.membership.current,
+            state.commitIndex < openingIndex || !state.isConfigurationCommitted
+        else { return nil }
+        return MembershipChange.loweringCopies(to: count, in: configuration)
     }
 
     private func refusal(of order: PendingMembershipChange, _ state: borrowing NodeState) -> RaftError? {
@@ -98,7 +98,8 @@ extension LeaderRules {
                     id: transfer.target, address: state.membership.current?.address(of: transfer.target)))
         }
         if membershipWork.stepDownDeadline != nil { return state.notLeader() }
-        guard state.commitIndex >= openingIndex || order.request == .durableZones(1) else {
+        let needsNoCommit = order.request == .durableZones(1) || relaxed(for: order, state) != nil
+        guard state.commitIndex >= openingIndex || needsNoCommit else {
             return RaftError(
                 .notCommittedInTerm,
                 "node \(state.me) leads term \(state.currentTerm) and has not committed an entry of it yet; try again soon"
@@ -184,7 +185,7 @@ extension LeaderRules {
 
     private mutating func step(_ state: inout NodeState, _ effects: inout Effects) {
         guard let configuration = state.membership.current, membershipWork.stepDownDeadline == nil else { return }
-        if let relaxing = membershipWork.relaxing.take() { effects.add(.succeed(relaxing.call)) }
+        while let relaxing = membershipWork.relaxing.popLast() { effects.add(.succeed(relaxing.call)) }
         if configuration.isJoint {
             let known = bound(configuration, state)
             guard transfer == nil,
@@ -336,12 +337,12 @@ extension LeaderRules {
             effects.add(.fail([deferred.order.call], error))
             membershipWork.deferredChange = nil
         }
-        if let relaxing = membershipWork.relaxing, isOver(relaxing) {
+        for relaxing in membershipWork.relaxing where isOver(relaxing) {
             let error = RaftError(
                 .deadlineExceeded, "the change is not committed yet, but continues", outcome: .unknown)
             effects.add(.fail([relaxing.call], error))
-            membershipWork.relaxing = nil
         }
+        membershipWork.relaxing.removeAll(where: isOver)
         for catchUp in membershipWork.catchUps where isOver(catchUp.waiting) {
             let reason = unfitness(of: catchUp.learner, state)?.message ?? "it has not caught up"
             let error = RaftError(
@@ -370,7 +371,7 @@ extension LeaderRules {
         let unconfirmed = membershipWork.confirmations.map(\.waiting.call)
         if !unconfirmed.isEmpty { effects.add(.fail(unconfirmed, state.notLeader())) }
         var late = membershipWork.catchUps.map(\.waiting.call)
-        late += [membershipWork.change, membershipWork.relaxing].compactMap { $0?.call }
+        late += [membershipWork.change].compactMap { $0?.call } + membershipWork.relaxing.map(\.call)
         membershipWork = MembershipWork()
         guard !late.isEmpty else { return }
         let error = RaftError(

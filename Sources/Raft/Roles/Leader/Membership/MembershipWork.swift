@@ -34,8 +34,8 @@ struct MembershipWork: Sendable {
     /// The caller of the change in progress. Nil if an earlier leader started the change, or if it only binds
     /// incarnations.
     var change: Waiting?
-    /// The caller of a return to the plain commit rule that was made while nothing could be committed.
-    var relaxing: Waiting?
+    /// The callers that asked for fewer copies while nothing could be committed.
+    var relaxing: [Waiting] = []
     /// The learner that the change adds, if its caller waits until the learner has caught up.
     var adding: NodeID?
     /// The voters with which the joint configuration is to end, if not those it names.

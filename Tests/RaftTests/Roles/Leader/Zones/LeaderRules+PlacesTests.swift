@@ -321,6 +321,20 @@ struct LeaderRulesPlacesTests {
         #expect(caller.answerCount == 1 && caller.error == nil && desk.isConfigurationCommitted)
     }
 
+    @Test("A new leader that can commit nothing lowers the copies step by step, answers each caller, and raises none")
+    func fewerCopies() throws {
+        let desk = try Places.leader(
+            [2: "a", 3: "a", 4: "b", 5: "c"], policy: .init(durableZones: 3), isSettled: false)
+        #expect(Places.ask(.durableZones(0), desk).error != nil)
+        let first = Places.ask(.durableZones(2), desk)
+        #expect(Places.ask(.durableZones(3), desk).error?.code == .notCommittedInTerm)
+        let second = Places.ask(.durableZones(1), desk)
+        #expect(first.answerCount == 0 && second.answerCount == 0)
+        Places.pass(.ms(300), desk, answering: [2: .ms(1), 3: .ms(1)])
+        for caller in [first, second] { #expect(caller.answerCount == 1 && caller.error == nil) }
+        #expect(desk.state.membership.current?.policy.durableZones == 1)
+    }
+
     @Test("The return to the plain rule needs a majority all the same, and its caller learns if it takes too long")
     func noMajority() throws {
         let desk = try Places.leader(
