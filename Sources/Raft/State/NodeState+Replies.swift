@@ -11,6 +11,7 @@ extension NodeState {
 
     /// Refuses a read request, because this node does not lead in the request's term.
     mutating func refuse(_ request: ReadIndexRequest, _ path: any ReplyPath, _ effects: inout Effects) {
+        guard !ReachProbe.ignores(request, self) else { return }
         answer(path, .readIndex(ReadIndexReply(term: currentTerm, id: request.id, index: nil)), &effects)
     }
 }

@@ -7,6 +7,21 @@ struct ReachProbe: Sendable {
     private var askedAt: Instant?
     /// Requests for real reads have random ids.
     private static let id: UInt64 = 0
+    /// The members that answered this node but stored nothing when it last led, and until when they count as not reached.
+    private var stalledUntil: [NodeID: Instant] = [:]
+    private static let stallMemory = Duration.seconds(60)
+
+    /// Whether to leave a request unanswered because it is a probe and this node's disk hangs. Another leader would not
+    /// help then, so the answers end before the leader regards this node as absent.
+    static func ignores(_ request: ReadIndexRequest, _ state: borrowing NodeState) -> Bool {
+        request.id == id && state.oldestWriteAge >= DataCopies.shortestStall / 2
+    }
+
+    /// Notes the members for which this node gives up its leadership. A probe may pass where entries do not, and would
+    /// bring the leadership back at once.
+    mutating func noteStalled(_ members: [NodeID], now: Instant) {
+        stalledUntil = Dictionary(uniqueKeysWithValues: members.map { ($0, now + Self.stallMemory) })
+    }
 
     /// Asks all other members, unless it has just done so. The request names the term, so that must be durable.
     mutating func ask(_ state: borrowing NodeState, _ effects: inout Effects) {
@@ -21,7 +36,7 @@ struct ReachProbe: Sendable {
 
     /// Notes an answer, whatever its term: a member that hears no leader may be in an old one.
     mutating func note(_ reply: ReadIndexReply, from member: NodeID, now: Instant) {
-        if reply.id == Self.id { answeredAt[member] = now }
+        if reply.id == Self.id, now >= stalledUntil[member] ?? now { answeredAt[member] = now }
     }
 
     /// This node, its leader, and the members that have answered within the election timeout; in order of id.

@@ -360,7 +360,7 @@ struct LeaderRules: RoleRules {
         adaptToPlaces(&state, &effects)
         // Much shorter timers must not run out before the next heartbeat, which was planned with the old ones.
         nextHeartbeat = min(nextHeartbeat, state.now + state.timing.electionTimeout.lowerBound / 2)
-        if seekZones(state, &effects) {
+        if seekZones(&state, &effects) {
             state.standsBack = true
             return .become(state.passiveRole)
         }

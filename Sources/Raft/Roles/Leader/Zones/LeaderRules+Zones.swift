@@ -37,29 +37,33 @@ extension LeaderRules {
 
     // MARK: A leader that cannot meet the policy
 
-    /// Passes leadership on if this leader hears too few zones and another voter reaches enough. If nobody does, it stays: a
-    /// new leader could not even serve reads. Called once per heartbeat.
+    /// Passes leadership on if too few zones store this leader's entries and another voter reaches enough. If nobody does,
+    /// it stays: a new leader could not even serve reads. Called once per heartbeat.
     ///
     /// - Returns: Whether to step down, because only voters that this leader cannot reach could commit.
-    mutating func seekZones(_ state: borrowing NodeState, _ effects: inout Effects) -> Bool {
+    mutating func seekZones(_ state: inout NodeState, _ effects: inout Effects) -> Bool {
         survey.expire(now: state.now)
         guard let configuration = state.membership.current, configuration.policy.durableZones > 1, transfer == nil,
             !state.isStopping, membershipWork.stepDownDeadline == nil
         else { return false }
         let copies = DataCopies(configuration, progress, state)
-        guard copies.zones(among: { !copies.isSilent($0) }).count < configuration.policy.durableZones else {
+        guard copies.zones(among: { !copies.isAbsent($0) }).count < configuration.policy.durableZones else {
             survey.alternativeSince = nil
             return false
         }
         survey.keepOpen(now: state.now, for: state.timing.electionTimeout.upperBound)
-        let reports = survey.reports.filter { !copies.isSilent($0.key) }
+        // No other leader could make these store anything.
+        let unable = progress.filter { $0.cannotStore && !copies.isSilent($0.peer) }.map(\.peer)
+        let reports = survey.reports.filter { !copies.isSilent($0.key) }.mapValues {
+            $0.filter { !unable.contains($0) }
+        }
         let successor = fittestSuccessor(state, includesNever: true) { peer in
-            reports[peer.peer].map { copies.suffice($0.contains) } ?? false
+            !copies.isAbsent(peer.peer) && reports[peer.peer].map { copies.suffice($0.contains) } == true
         }
         // A witness that follows this leader refuses its vote to the others.
         let blocksOthers = reports.contains { reporter, reached in
             let candidates = reached.filter { configuration.isVoter($0) && copies.keepsData($0) }
-            let others = reached.filter { !candidates.contains($0) || copies.isSilent($0) }
+            let others = reached.filter { !candidates.contains($0) || copies.isAbsent($0) }
             return !copies.keepsData(reporter) && others.contains(where: candidates.contains)
                 && copies.suffice(others.contains)
         }
@@ -74,9 +78,15 @@ extension LeaderRules {
             return false
         }
         survey.alternativeSince = nil
+        let stalled = progress.map(\.peer).filter { id in
+            copies.keepsData(id) && copies.isAbsent(id) && !copies.isSilent(id) && !unable.contains(id)
+        }
+        state.reach.noteStalled(stalled, now: state.now)
         guard let successor else {
+            let reasons = [silentVoters(state)].filter { !$0.isEmpty } + stalled.map { "node \($0) stores nothing" }
             effects.warn(
-                "term \(state.currentTerm): steps down because other voters reach more zones: \(silentVoters(state))")
+                "term \(state.currentTerm): steps down because other voters reach more zones: \(reasons.joined(separator: ", "))"
+            )
             return true
         }
         pass(to: successor, .lacksZones, nil, state, &effects)

@@ -19,6 +19,9 @@ struct WitnessStatus: Sendable {
 extension Progress {
     /// Whether the peer keeps no data, according to the configuration or to itself.
     var isWitness: Bool { witness.isRecorded || witness.isClaimed }
+
+    /// Whether the peer has said that its disk is full or its release too old.
+    var cannotStore: Bool { facts.isFull == true || facts.isIncompatible }
 }
 
 extension LeaderRules {
@@ -78,13 +81,13 @@ extension DataCopies {
     func isAbsent(_ id: NodeID) -> Bool {
         guard !isSilent(id) else { return true }
         guard let at = position(of: id) else { return false }
-        let isUnable = progress[at].facts.isFull == true || progress[at].facts.isIncompatible
+        let isUnable = progress[at].cannotStore
         let patience = isUnable ? timeout.lowerBound : max(timeout.upperBound * 4, Self.shortestStall)
         return now - progress[at].presence.advancedAt >= patience
     }
 
     /// Loading a snapshot shows no progress for a while.
-    private static let shortestStall = Duration.seconds(10)
+    static let shortestStall = Duration.seconds(10)
 
     /// Which voters with data hold everything through an entry. Nil if no witness votes. While the voters change, it is
     /// about the set with fewer copies.

@@ -128,6 +128,21 @@ struct LeaderRulesZonesTests {
         #expect(!asks(desk) && desk.rules.transfer == nil)
     }
 
+    @Test("It hands over if the second zone answers but stores nothing, unless that is full", arguments: [false, true])
+    func stalledZone(isFull: Bool) throws {
+        let desk = try leader([2: "a", 3: "b"])
+        desk.step([.command("a")])
+        desk.step([.durable(desk.lastWrite!), Places.acknowledges(2, desk)])
+        for _ in 0..<200 where desk.rules.transfer == nil {
+            desk.now += .ms(100)
+            let replies = ([2, 3] as [NodeID]).map { peer in
+                Places.beats(peer, desk, saying: { ($0.reached, $0.isFull) = ([1, 2, 3], isFull && peer == 3) })
+            }
+            desk.step(replies + [.tick])
+        }
+        #expect(desk.rules.transfer?.target == (isFull ? nil : 2))
+    }
+
     @Test("It steps down if its witness reaches voters that could commit without it", arguments: [false, true])
     func stepsDown(isEnough: Bool) throws {
         let desk = try leader([2: "a", 3: "b", 4: "c", 5: "d"], witnesses: [5])
