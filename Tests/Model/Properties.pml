@@ -2,7 +2,7 @@
 
 mtype = {
     OneLeaderPerTerm, CommittedEntriesStay, WritesOnEnoughDisks, WritesInTwoZones,
-    ElectableWithAllUp, ElectableAfterFailure, ElectableAfterZoneLoss
+    ElectableWithAllUp, ElectableAfterFailure, ElectableAfterZoneLoss, ElectableWithAllWrites, WitnessKnowsOnlyCommits
 };
 mtype violated;
 
@@ -53,6 +53,19 @@ inline checkCommit(l, index) {
     fi
 }
 
+// The witness has stored leader l's entry at `index`. One of an earlier term is committed only through a later one, which
+// may come in another message.
+inline noteWitnessed(l, index) {
+    isCommitUnderWay = false;
+    for (j : index .. node[l].lastIndex) {
+        findDisks(l, j);
+        isCommitUnderWay = isCommitUnderWay ||
+            (index > committedCount && TERM(node[l].log[index]) < node[l].currentTerm &&
+             TERM(node[l].log[j]) == node[l].currentTerm && IS_QUORUM(disks | WITNESSES, CURRENT(l)))
+    };
+    skip
+}
+
 hidden byte supporters[NODES];
 
 // Sets `found` if the nodes outside `down` can elect one of them.
@@ -99,7 +112,25 @@ inline checkElections() {
     findElectable(0);
     require(ElectableWithAllUp, found);
 
+#if WITNESSES != 0
+    EACH(i) {
+        require(WitnessKnowsOnlyCommits,
+            !HAS(WITNESSES, i) || isCommitUnderWay || CURRENT(i) == committed[node[i].lastIndex])
+    };
+#endif
 #if WITNESSES != 0 && !defined(VOTER_SETS)
+    // Any majority elects a leader if one of its voters has the data of every commit, whatever outages there were.
+    disks = 0;
+    EACH(i) { disks = disks | (node[i].log[committedCount] == committed[committedCount] -> SET(i) : 0) };
+    for (failed : 1 .. VOTERS) {
+        if
+        :: COUNT(VOTERS & ~failed) == MAJORITY(VOTERS) && (disks & VOTERS & WITH_DATA & ~failed) != 0 ->
+            findElectable(failed);
+            require(ElectableWithAllWrites, found || isCommitUnderWay)
+        :: else
+        fi
+    };
+
     // Any minority may fail. A voter that has not caught up after an outage counts as one of the failures.
     for (failed : 1 .. VOTERS) {
         if

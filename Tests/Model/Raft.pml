@@ -123,7 +123,11 @@ inline sendEntry(l, n) {
         truncate(n, common);
         node[n].lastIndex++;
         CURRENT(n) = node[l].log[common + 1];
-        node[l].matchIndex[n] = common + 1
+        node[l].matchIndex[n] = common + 1;
+        if
+        :: HAS(WITNESSES, n) -> noteWitnessed(l, common + 1)
+        :: else
+        fi
     :: else
     fi;
     printf("node %d acknowledges entry %d to node %d\n", n, node[l].matchIndex[n], l)
@@ -137,7 +141,8 @@ inline advance(l) {
         holders = (DURABLE(l) >= i -> SET(l) : 0);
         EACH(k) { holders = holders | (node[l].matchIndex[k] >= i -> SET(k) : 0) };
         if
-        :: WITNESSES != 0 && DURABLE(l) >= i && MAY_TELL_WITNESS(holders, CURRENT(l)) -> node[l].lastForWitness = i
+        :: WITNESSES != 0 && DURABLE(l) >= i && MAY_END_WITNESS_LOG(l, i) && MAY_TELL_WITNESS(holders, CURRENT(l)) ->
+            node[l].lastForWitness = i
         :: else
         fi;
         if

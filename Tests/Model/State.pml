@@ -31,6 +31,7 @@
 #ifndef FIRST_LEADERS
 #define FIRST_LEADERS 1
 #endif
+// A silent witness needs no step of its own: it is only sent nothing.
 #ifndef MAY_FALL_SILENT
 #define MAY_FALL_SILENT WITH_DATA
 #endif
@@ -88,6 +89,7 @@ byte silent[NODES];  // For each leader: the nodes that have not answered it for
 byte recovering;  // Nodes that were silent and have not caught up since.
 byte mayHaveOneCopy;  // The operator has asked for one copy, whether or not that was committed.
 byte isDiskLost;
+byte isCommitUnderWay;  // The witness has stored a part of the entries that its acknowledgement would commit.
 
 // The peer, voter set or electorate of the step that is being taken.
 byte choice;

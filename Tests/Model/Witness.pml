@@ -37,9 +37,19 @@ inline findPresent(l) {
 #define MAY_TELL_WITNESS(nodes, entry) (!IS_QUORUM(present, entry) || (present & OLD(entry) & ~(nodes)) == 0)
 #else
 #define MAY_COMMIT(nodes, entry) (IS_QUORUM(nodes, entry) && ENOUGH_DATA(nodes, entry) && ENOUGH_ZONES(nodes, entry))
-#ifdef WITNESS_IGNORES_ZONES
-#define MAY_TELL_WITNESS(nodes, entry) ENOUGH_DATA(nodes, entry)
-#else
+#if defined(WITNESS_IGNORES_ZONES)
+#define MAY_TELL_WITNESS(nodes, entry) (IS_QUORUM((nodes) | WITNESSES, entry) && ENOUGH_DATA(nodes, entry))
+#elif defined(WITNESS_IGNORES_QUORUM)
 #define MAY_TELL_WITNESS(nodes, entry) (ENOUGH_DATA(nodes, entry) && ENOUGH_ZONES(nodes, entry))
+#else
+#define MAY_TELL_WITNESS(nodes, entry) MAY_COMMIT((nodes) | WITNESSES, entry)
 #endif
+#endif
+
+// Copies commit only an entry of the leader's term. The leader is assumed to know which older ones are committed.
+#if defined(OLD_WITNESS_RULE) || defined(WITNESS_IGNORES_TERM)
+#define MAY_END_WITNESS_LOG(l, index) true
+#else
+#define MAY_END_WITNESS_LOG(l, index) \
+    (TERM(node[l].log[index]) == node[l].currentTerm || node[l].log[index] == committed[index])
 #endif

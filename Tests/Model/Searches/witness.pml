@@ -5,6 +5,7 @@
 // broken: OLD_WITNESS_RULE violates ElectableAfterFailure
 // broken: PROBED_IS_ABSENT violates WritesOnEnoughDisks
 // broken: BEHIND_IS_ABSENT violates WritesOnEnoughDisks
+// broken: WITNESS_IGNORES_TERM violates ElectableWithAllWrites
 #define NODES 3
 #define TERMS 3
 #define ENTRIES 5
