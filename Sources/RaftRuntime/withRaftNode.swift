@@ -14,7 +14,7 @@ public import RaftTransport
 ///     members: [1: "a.example:7001", 2: "b.example:7001", 3: "c.example:7001"]
 /// ) { node in
 ///     try await node.untilLeader()
-///     print(try await node.propose(.init(for: "ann"), forwarding: .toLeader()))
+///     print(try await node.propose(.init(for: "ann"), options: .init(forwarding: .toLeader())))
 /// }
 /// ```
 ///

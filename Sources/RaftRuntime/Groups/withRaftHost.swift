@@ -31,7 +31,7 @@ public struct HostOptions: Sendable {
 ///     machine: { name in Cart() }
 /// ) { host in
 ///     try await host.create("cart-17", on: [1, 2, 3])
-///     try await host.group("cart-17").propose(.add("tea"), forwarding: .toLeader())
+///     try await host.group("cart-17").propose(.add("tea"), options: .init(forwarding: .toLeader()))
 /// }
 /// ```
 ///
