@@ -157,7 +157,7 @@ struct DocumentedCommandTests {
         #expect(Self.mistake(in: ["member", "ad", "4"], of: raft) == "`member` has no subcommand ad")
     }
 
-    @Test("Swift accepts every documented build, run and test command")
+    @Test("Swift accepts every documented build, run and test command", .needs(program: "swift"))
     func swift() async throws {
         var seen: Set<[String]> = []
         for document in try Self.documents() {

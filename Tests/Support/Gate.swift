@@ -1,4 +1,4 @@
-internal import Synchronization
+internal import Raft
 
 /// Admits a limited number of callers at once, in order of arrival.
 final class Gate: Sendable {
@@ -6,9 +6,9 @@ final class Gate: Sendable {
         var places: Int
         var waiting: [CheckedContinuation<Void, Never>] = []
     }
-    private let state: Mutex<State>
+    private let state: Locked<State>
 
-    init(places: Int) { state = Mutex(State(places: places)) }
+    init(places: Int) { state = Locked(State(places: places)) }
 
     func enter() async {
         await withCheckedContinuation { continuation in

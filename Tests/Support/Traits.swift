@@ -1,21 +1,19 @@
 // The Testing module is not available with a static standard library, but no test is built with that.
 #if canImport(Testing)
+    internal import Foundation
     public import Testing
 
     /// For tests that compute for a long time without waiting: simulations, crash states, searches.
     ///
     /// All tests of a run start at once, on a pool with one thread per processor. There, a test that waits for an
     /// answer in real time would queue behind seconds of computation, which no real program does: on two processors an
-    /// idle timeout expired, or a leader lost its followers. Heavy tests therefore have their own threads, with a low
-    /// priority.
+    /// idle timeout expired, or a leader lost its followers. Heavy tests therefore have their own threads.
     public struct Heavy: SuiteTrait, TestTrait, TestScoping {
         public var isRecursive: Bool { true }
 
         public func provideScope(
             for test: Test, testCase: Test.Case?, performing function: @concurrent @Sendable () async throws -> Void
         ) async throws {
-            // A new thread inherits the priority of its creator. These threads must not inherit the low one.
-            _ = TestThreads.live
             try await withTaskExecutorPreference(TestThreads.heavy) { try await function() }
         }
     }
@@ -56,5 +54,27 @@
         public static var live: Self { Self(Live.few) }
         /// Tests that start several processes.
         public static var processes: Self { Self(Live.two) }
+    }
+
+    extension Trait where Self == ConditionTrait {
+        /// For tests of processes that take too long with debug builds.
+        public static var long: Self {
+            .enabled(
+                if: !_isDebugAssertConfiguration() || ProcessInfo.processInfo.environment["RAFT_PROGRAMS"] != nil,
+                "it needs optimized programs; `.ci/run optimized` runs it")
+        }
+
+        /// Skips a test unless the program is on the `PATH`.
+        public static func needs(program: String) -> Self {
+            let folders = ProcessInfo.processInfo.environment["PATH"]?.split(separator: ":") ?? []
+            return .enabled(
+                if: folders.contains { FileManager.default.isExecutableFile(atPath: "\($0)/\(program)") },
+                "\(program) is not installed")
+        }
+
+        /// Skips a test unless a script has set the variable.
+        public static func needs(variable: String, from script: String) -> Self {
+            .enabled(if: ProcessInfo.processInfo.environment[variable] != nil, "`\(script)` runs it, with \(variable)")
+        }
     }
 #endif

@@ -7,7 +7,7 @@ import Testing
 struct MutantPatchTests {
     private static let patches = SourceFile.all(under: "Tests/Mutants", endings: [".patch"])
 
-    @Test("Each patch applies")
+    @Test("Each patch applies", .needs(program: "git"))
     func apply() throws {
         let git = Process()
         let output = Pipe()

@@ -122,7 +122,7 @@ struct TidyTests {
     @Test("No lock holds a function directly")
     func lockedFunctions() {
         for file in Self.sources {
-            for (number, text) in file.code where text.contains(/Locked<\(*@Sendable/) {
+            for (number, text) in file.code where text.contains("Locked<") && text.contains(/Locked<\(*@Sendable/) {
                 breach(file.path, number, "each access wraps the function again", cure: "Use `LockedFunction`.")
             }
         }

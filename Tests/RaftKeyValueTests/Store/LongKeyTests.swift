@@ -1,4 +1,5 @@
 import CLMDB
+import Foundation
 import Raft
 import TestSupport
 import Testing
@@ -55,7 +56,7 @@ struct LongKeyTests {
             for past in [revision, UInt64.random(in: 1...revision, using: &random)] {
                 for range in [KeyRange(), KeyRange(from: from), KeyRange(from: from, upTo: upTo)] {
                     let expected = states[Int(past)].keys.filter { range.contains($0) }
-                        .sorted { $0.lexicographicallyPrecedes($1) }
+                        .sorted { (memcmp($0, $1, min($0.count, $1.count)), $0.count) < (0, $1.count) }
                     let found = try machine.read(KeyQuery(range, revision: past)).entries
                     #expect(found.map(\.key) == expected, "\(past) at \(revision)")
                     #expect(found.allSatisfy { states[Int(past)][$0.key] == $0.revision })

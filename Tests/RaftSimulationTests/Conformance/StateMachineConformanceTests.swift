@@ -79,10 +79,9 @@ struct StateMachineConformanceTests {
     }
 
     @Test("A state machine that traps on unknown bytes ends the checking process")
-    func traps() async {
-        await #expect(processExitsWith: .failure) {
-            _ = Trap.conformance.violation(of: .garbage)
-        }
+    func traps() async throws {
+        let hasTrapped = try await endsInTrap { _ = Trap.conformance.violation(of: .garbage) }
+        #expect(hasTrapped)
     }
 
     @Test("The fingerprint is the same in every call and process, and differs for another state machine")

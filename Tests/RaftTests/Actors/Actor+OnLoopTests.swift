@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import Raft
@@ -29,12 +30,11 @@ struct ActorOnLoopTests {
 
     #if DEBUG
         @Test("A call from another thread stops a debug build")
-        func elsewhere() async {
-            await #expect(processExitsWith: .failure) {
-                let loop = ThreadLoop(name: "test")
-                let counter = Counter(loop)
-                _ = try? counter.onLoop { try $0.add(1) }
+        func elsewhere() async throws {
+            let hasTrapped = try await endsInTrap {
+                _ = try? Counter(ThreadLoop(name: "test")).onLoop { try $0.add(1) }
             }
+            #expect(hasTrapped)
         }
     #endif
 }
