@@ -41,10 +41,13 @@ let clientExample: [Target.Dependency] = [
 ]
 
 /// A program that the released version showed, unchanged. It may use deprecated names, and nothing that is `package`.
-func released(_ name: String, _ dependencies: [Target.Dependency], packageAccess: Bool = false) -> Target {
+func released(
+    _ name: String, _ dependencies: [Target.Dependency], packageAccess: Bool = false,
+    settings: [SwiftSetting] = language
+) -> Target {
     .executableTarget(
         name: "Released\(name)", dependencies: dependencies, path: "Tests/Compatibility/Programs/\(name)",
-        packageAccess: packageAccess, swiftSettings: language)
+        packageAccess: packageAccess, swiftSettings: settings)
 }
 
 let package = Package(
@@ -82,7 +85,7 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-metrics", from: "2.10.0"),
         .package(url: "https://github.com/apple/swift-distributed-tracing", from: "1.7.3"),
         .package(url: "https://github.com/apple/swift-collections", from: "1.1.0"),
-        .package(url: "https://github.com/apple/swift-nio", from: "2.90.0"),
+        .package(url: "https://github.com/apple/swift-nio", from: "2.95.0"),
         .package(url: "https://github.com/apple/swift-nio-http2", from: "1.46.0"),
         .package(url: "https://github.com/apple/swift-argument-parser", from: "1.5.0"),
         .package(url: "https://github.com/swift-server/swift-service-lifecycle", from: "2.6.0"),
@@ -347,7 +350,8 @@ let package = Package(
             name: "RaftStorageTests", dependencies: ["Raft", "RaftSimulation", "RaftStorage", "TestSupport"],
             swiftSettings: settings),
         .testTarget(
-            name: "RaftSimulationTests", dependencies: ["Raft", "RaftSimulation", "RaftStorage", "TestSupport"],
+            name: "RaftSimulationTests",
+            dependencies: ["Raft", "RaftGroups", "RaftSimulation", "RaftStorage", "TestSupport"],
             exclude: ["mutants.txt", "seeds.txt"], swiftSettings: settings),
         .testTarget(
             name: "RaftKeyValueSimulationTests",
@@ -361,6 +365,11 @@ let package = Package(
                 "RaftSimulateCommand", "RaftSimulation", "TestSupport",
                 argumentParser,
             ],
+            swiftSettings: settings),
+        // Simulations that need an optimized build.
+        .executableTarget(
+            name: "LongRuns", dependencies: ["Raft", "RaftKeyValueSimulation", "RaftSimulation"],
+            path: "Tests/LongRuns",
             swiftSettings: settings),
         // Runs the texts of Tests/Scenarios.
         .testTarget(
@@ -432,6 +441,8 @@ let package = Package(
         released("Ledger", ["Raft", "RaftStorage"]),
         released("Durable", ["Raft", "RaftStorage", "RaftTransport", nioCore, nioPosix]),
         released("SQLite", ["CSQLite", "Raft", "RaftStorage"]),
+        released("JobQueue", ["RaftRuntime"], settings: []),
+        released("Bank", ["RaftRuntime"], settings: []),
         // A function that these two had in common was `package`.
         released("Discovery", clientExample, packageAccess: true),
         released("Election", clientExample, packageAccess: true),
@@ -454,9 +465,14 @@ let package = Package(
                 "BankExample", "JobQueueExample", "LedgerExample",
                 "LockExample", "SQLiteExample",
                 "ReleasedCounter", "ReleasedDiscovery", "ReleasedDurable", "ReleasedElection", "ReleasedLedger",
-                "ReleasedLock", "ReleasedSQLite",
+                "ReleasedLock", "ReleasedSQLite", "ReleasedJobQueue", "ReleasedBank",
                 nioPosix,
             ],
             swiftSettings: settings),
     ]
 )
+
+// `swift test --filter` still builds every test. `RAFT_TEST_TARGETS=RaftTests,PaperTests` leaves the others out.
+if let chosen = Context.environment["RAFT_TEST_TARGETS"]?.split(separator: ",") {
+    package.targets.removeAll { $0.isTest && !chosen.contains($0.name[...]) }
+}

@@ -25,7 +25,7 @@ let package = Package(
     dependencies: [
         // By name, because the folder of a clone may have any name.
         .package(name: "swift-raft", path: "../.."),
-        .package(url: "https://github.com/apple/swift-nio", from: "2.90.0"),
+        .package(url: "https://github.com/apple/swift-nio", from: "2.95.0"),
         .package(url: "https://github.com/apple/swift-argument-parser", from: "1.5.0"),
         .package(url: "https://github.com/apple/swift-log", from: "1.16.0"),
     ],

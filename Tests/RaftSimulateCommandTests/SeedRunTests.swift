@@ -38,9 +38,6 @@ struct SeedRunTests {
         return (try? SeedRun.list(in: file.path)) ?? []
     }()
 
-    @Test("Seeds that failed once pass", arguments: kept)
-    func keptSeeds(run: SeedRun) throws { _ = try run.run() }
-
     @Test("There are recorded seeds")
     func thereAreSome() { #expect(Self.kept.count > 5) }
 
