@@ -14,11 +14,9 @@ private struct Files: StateMachine, Codable {
     }
 }
 
-@Suite("Foundation's Data in commands and states", .live, .timeLimit(.minutes(10)))
+@Suite("Foundation's Data in commands and states")
 struct DataTests {
     private let upload = Files.Upload(contents: Data(repeating: 200, count: 1000))
-    private let network = LocalNetwork()
-    private let loops = NodeLoops.threads(name: "data")
 
     private func encoded(in version: ClusterVersion) -> [UInt8] {
         var bytes: [UInt8] = []
@@ -39,7 +37,9 @@ struct DataTests {
     }
 
     @Test("Bytes are used only when every member reads them", arguments: [ClusterVersion.places, .bytes])
-    func cluster(oldest: ClusterVersion) async throws {
+    func cluster(oldest: ClusterVersion) throws {
+        let (loop, network) = (ManualLoop(), LocalNetwork())
+        let loops = NodeLoops(loop: loop, disk: loop, apply: loop, reads: loop)
         var nodes: [RaftNode<Files>] = []
         for id in [1, 2] as [NodeID] {
             var configuration = Configuration(id: id)
@@ -52,23 +52,29 @@ struct DataTests {
                     bootstrap: ClusterConfiguration(voters: [1, 2].map { .init(id: $0, address: "local:\($0)") }),
                     snapshots: MemorySnapshotStore()))
         }
-        for node in nodes { try await node.start() }
-        let options = ProposalOptions(timeout: .seconds(60), forwarding: .toLeader())
-        let first = nodes[0]
-        _ = try await first.untilLeader()
-        #expect(try await first.propose(upload, options: options) == 1000)
+        func settle<Value: Sendable>(_ call: (@escaping @Sendable (Result<Value, RaftError>) -> Void) -> Void) throws
+            -> Value
+        {
+            let result = Locked<Result<Value, RaftError>?>(nil)
+            call { outcome in result.withLock { $0 = outcome } }
+            loop.advance(.seconds(20))
+            return try #require(result.withLock { $0 }).get()
+        }
+        func propose(_ upload: Files.Upload) throws -> Int {
+            try settle { nodes[0].propose(upload, options: .init(forwarding: .toLeader()), completion: $0) }
+        }
+        for node in nodes { try settle { node.start(completion: $0) } }
+        #expect(try propose(upload) == 1000)
         // As numbers, this one is too large.
         let large = Files.Upload(contents: Data(repeating: 200, count: 2000))
         if oldest == .bytes {
-            while first.status.clusterVersion < .bytes { try await Task.sleep(for: .milliseconds(5)) }
-            #expect(try await first.propose(large, options: options) == 2000)
-            #expect(try await first.triggerSnapshot().byteCount < 2100)
+            #expect(try propose(large) == 2000)
         } else {
-            try await Task.sleep(for: .milliseconds(500))
-            let error = await #expect(throws: RaftError.self) { try await first.propose(large, options: options) }
+            let error = #expect(throws: RaftError.self) { try propose(large) }
             #expect(error?.code == .tooLarge)
-            #expect(try await first.triggerSnapshot().byteCount > 2000)
         }
-        for node in nodes { await node.stop() }
+        let snapshot = try settle { nodes[0].triggerSnapshot(completion: $0) }
+        #expect(oldest == .bytes ? snapshot.byteCount < 2100 : snapshot.byteCount > 2000)
+        for node in nodes { try settle { node.stop(completion: $0) } }
     }
 }

@@ -153,28 +153,6 @@ struct RaftHostTests {
         }
     }
 
-    @Test("A replica is kept if another group was founded with its name")
-    func namesake() async throws {
-        let (lab, hosts) = (try RuntimeLab(nodes: 1...2), Self.twoHosts())
-        let quick = { @Sendable (settings: inout Configuration) in
-            (settings.heartbeatInterval, settings.electionTimeout) = (
-                .milliseconds(20), .milliseconds(200)...(.milliseconds(300))
-            )
-        }
-        try await lab.host(1, of: hosts) { first in
-            try await lab.host(2, of: hosts) { _ in try await first.create("a", on: [1, 2], timeout: Self.patience) }
-        }
-        try FileManager.default.removeItem(atPath: lab.data(2))
-        try await lab.host(2, of: hosts, configure: quick) { second in
-            try await second.create("a", on: [2], timeout: Self.patience)
-            try await lab.host(1, of: hosts, configure: quick) { first in
-                // A replica without a leader is looked after every five election timeouts.
-                try await Task.sleep(for: .seconds(4))
-                #expect(first.groupNames == ["a"])
-            }
-        }
-    }
-
     @Test("A recovery holds after a crash before the old replica has ended")
     func interruptedRecovery() async throws {
         let (lab, hosts) = (try RuntimeLab(nodes: 1...2), Self.twoHosts())

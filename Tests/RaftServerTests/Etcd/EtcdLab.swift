@@ -18,6 +18,8 @@ struct EtcdLab {
     let caller: EtcdCaller
     /// The methods that the store has called at the leader. All of these calls fail, because there is no such node.
     let leaderCalls = Locked<[String]>([])
+    /// Moves the clock of the services, but not that of the node.
+    let skippedTime = Locked(Duration.zero)
 
     /// - Parameter voters: with more than one, the node may have no leader yet. Only member 1 may lead.
     init(
@@ -43,7 +45,7 @@ struct EtcdLab {
             ServerConfiguration(id: 1, cluster: "c", listen: "", data: "", certificate: "", key: "", ca: ""))
         let watchLoop = MultiThreadedEventLoopGroup.singleton.next()
         front = KeyValueFrontend(node: node, published, limits, watchLoop: watchLoop, longReads: longReads) {
-            loops.loop.now
+            [skippedTime] in loops.loop.now + skippedTime.withLock { $0 }
         }
         relay.set(front)
         store = EtcdStore(

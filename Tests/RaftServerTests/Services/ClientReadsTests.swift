@@ -28,7 +28,7 @@ struct ClientReadsTests {
         let results = Locked<[Result<EtcdRangeResponse, RPCStatus>]>([])
         var request = EtcdRangeRequest(.from([0]))
         request.isSerializable = true
-        for timeout in [nil, Duration.milliseconds(500)] {
+        for timeout in [nil, Duration.seconds(5)] {
             lab.store.range(request, for: EtcdCaller(lab.caller.principal, timeout: timeout)) { result in
                 results.withLock { $0.append(result) }
             }
@@ -36,7 +36,7 @@ struct ClientReadsTests {
         let before = try await lab.range(.single([1, 1])).revision
         _ = try await lab.delete(.from([2]))
         #expect(try await lab.range().count == 100)
-        try await Task.sleep(for: .milliseconds(600))
+        lab.skippedTime.withLock { $0 += .seconds(5) }
         #expect(results.withLock { $0.allSatisfy { (try? $0.get()) == nil } })
 
         gate.signal()

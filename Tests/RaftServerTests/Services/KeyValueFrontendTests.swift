@@ -156,7 +156,8 @@ struct KeyValueFrontendTests {
         while told.count == 0 { try await Task.sleep(for: .milliseconds(1)) }
         for _ in 0..<5 {
             front.check()
-            try await Task.sleep(for: .milliseconds(20))
+            // The watches count ticks, not time. The read of a tick ends before this one.
+            try await nodes[1].read { _ in }
         }
         #expect(told.endCode == nil)
         if isRemoved {
