@@ -9,7 +9,7 @@ import Testing
 @testable import RaftCommand
 
 /// Certificates are renewed, replaced and revoked while the cluster serves.
-@Suite("Certificates of a cluster of processes", .processes, .serialized)
+@Suite("Certificates of a cluster of processes", .long, .processes, .serialized)
 struct CertificateTests {
     private struct Status: Decodable {
         struct Node: Decodable {

@@ -9,7 +9,7 @@ import Testing
 /// Real processes over real mTLS, used as a person would use `raft` in a terminal.
 @Suite("A cluster of processes", .processes, .serialized, .timeLimit(.minutes(10)))
 struct ClusterTests {
-    @Test("raft auth limits a client to its prefixes, until the rules are disabled")
+    @Test("raft auth limits a client to its prefixes, until the rules are disabled", .long)
     func permissions() async throws {
         let cluster = try await DevCluster()
         #expect(try await cluster.run("put", "other/a", "1").code == 0)
@@ -83,7 +83,7 @@ struct ClusterTests {
         #expect(try await cluster.stop().code == 0)
     }
 
-    @Test("Values are returned byte for byte up to the size limit, and a larger put is refused")
+    @Test("Values are returned byte for byte up to the size limit, and a larger put is refused", .long)
     func values() async throws {
         let cluster = try await DevCluster()
         let binary = Data((0..<70_000).map { UInt8(truncatingIfNeeded: $0 &* 7) })
@@ -131,7 +131,7 @@ struct ClusterTests {
         }
     }
 
-    @Test("Every put acknowledged to the client library survives three kills of the leader")
+    @Test("Every put acknowledged to the client library survives three kills of the leader", .long)
     func acknowledgedSurvive() async throws {
         let cluster = try await DevCluster()
         let certificates = cluster.data + "/certificates"
@@ -185,7 +185,7 @@ struct ClusterTests {
         await client.close()
     }
 
-    @Test("With two of three nodes dead no write is acknowledged")
+    @Test("With two of three nodes dead no write is acknowledged", .long)
     func minority() async throws {
         let cluster = try await DevCluster(["--no-restart"])
         try await cluster.putUntilDone("a", "1")
@@ -213,7 +213,7 @@ struct ClusterTests {
         #expect(stop.code == 0, "\(stop.errors)")
     }
 
-    @Test("A leader without followers does not acknowledge a write and reports an unknown outcome")
+    @Test("A leader without followers does not acknowledge a write and reports an unknown outcome", .long)
     func lonelyLeader() async throws {
         let cluster = try await DevCluster(["--no-restart"])
         try await cluster.putUntilDone("a", "1")
@@ -224,7 +224,7 @@ struct ClusterTests {
         #expect(try await cluster.run("get", "a", "--timeout", "2s").code == 4)
     }
 
-    @Test("After a restart in the same directory the data is there, and a different number of nodes is refused")
+    @Test("After a restart in the same directory the data is there, and a different number of nodes is refused", .long)
     func startAgain() async throws {
         let cluster = try await DevCluster()
         try await cluster.putUntilDone("kept", "yes")
@@ -244,7 +244,7 @@ struct ClusterTests {
         #expect(try await cluster.run("get", "kept").text == "yes")
     }
 
-    @Test("Killing raft dev also ends all its nodes")
+    @Test("Killing raft dev also ends all its nodes", .long)
     func killDev() async throws {
         let cluster = try await DevCluster()
         cluster.program.signal(SIGKILL)
@@ -253,7 +253,7 @@ struct ClusterTests {
         try await cluster.putUntilDone("a", "1")
     }
 
-    @Test("If a node cannot start, raft dev ends with the node's reason")
+    @Test("If a node cannot start, raft dev ends with the node's reason", .long)
     func nodeCannotStart() async throws {
         let cluster = try await DevCluster()
         #expect(try await cluster.stop().code == 0)

@@ -92,13 +92,13 @@ struct ExampleProgramsTests {
         "the leader is nobody",
     ]
 
-    @Test("The discovery and election examples print their results")
+    @Test("The discovery and election examples print their results", .long)
     func services() async throws {
         try await run("DiscoveryExample", shows: Self.discovery)
         try await run("ElectionExample", shows: Self.election)
     }
 
-    @Test("The discovery and election examples also work with a cluster of processes")
+    @Test("The discovery and election examples also work with a cluster of processes", .long)
     func servicesOfProcesses() async throws {
         let cluster = try await DevCluster()
         try await run("DiscoveryExample", [cluster.context], shows: Self.discovery)

@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-@Suite("A lost disk", .processes, .serialized)
+@Suite("A lost disk", .long, .processes, .serialized)
 struct LostDiskTests {
     @Test("A member that returns with an empty disk under its old id is refused and does not count for a majority")
     func wiped() async throws {

@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-@Suite("Disk space and damage in a cluster", .processes, .timeLimit(.minutes(10)))
+@Suite("Disk space and damage in a cluster", .long, .processes, .timeLimit(.minutes(10)))
 struct StorageTests {
     @Test("The lowest quota applies whoever leads, deleting makes room, and removing its member lifts it")
     func quota() async throws {

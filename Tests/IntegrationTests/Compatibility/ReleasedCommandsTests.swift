@@ -2,7 +2,8 @@ import TestSupport
 import Testing
 
 /// Scripts that were written for the released version: its commands, their exit codes, and the fields of their JSON.
-@Suite("Commands of the released version give the same exit codes and fields", .processes, .timeLimit(.minutes(10)))
+@Suite(
+    "Commands of the released version give the same exit codes and fields", .long, .processes, .timeLimit(.minutes(10)))
 struct ReleasedCommandsTests {
     private static let value = ["key", "value", "revision", "created", "version", "lease"]
     private static let members = [

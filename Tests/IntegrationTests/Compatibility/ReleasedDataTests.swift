@@ -6,7 +6,7 @@ import Testing
 /// output of its `raft kv export`. The data was written by the release that introduced the cluster version in the name.
 @Suite("Data of earlier releases", .processes, .timeLimit(.minutes(10)))
 struct ReleasedDataTests {
-    private static let folder = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
+    static let folder = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
         .deletingLastPathComponent().appending(path: "Compatibility/Data")
 
     /// - Returns: The exported keys.
@@ -29,7 +29,7 @@ struct ReleasedDataTests {
         #expect(try await cluster.require("kv", "export") == keys)
     }
 
-    @Test("A cluster continues with all its keys, also after its versions are raised", arguments: [1, 2])
+    @Test("A cluster continues with all its keys, also after its versions are raised", .long, arguments: [1, 2])
     func continues(version: Int) async throws {
         let cluster = try await ServedCluster(3, name: "dev")
         let keys = try await unpack(version, for: cluster)

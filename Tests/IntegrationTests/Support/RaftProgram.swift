@@ -4,10 +4,12 @@ import Foundation
 enum RaftProgram {
     static var path: String { path(of: "raft") }
 
-    /// The path of any program that was built beside these tests.
+    /// The path of any program that was built beside these tests, or in the folder `RAFT_PROGRAMS`.
     static func path(of program: String) -> String {
-        program.hasPrefix("/")
-            ? program : Bundle.main.executableURL!.deletingLastPathComponent().appendingPathComponent(program).path
+        let folder =
+            ProcessInfo.processInfo.environment["RAFT_PROGRAMS"]
+            ?? Bundle.main.executableURL!.deletingLastPathComponent().path
+        return program.hasPrefix("/") ? program : "\(folder)/\(program)"
     }
 
     struct Ending {
