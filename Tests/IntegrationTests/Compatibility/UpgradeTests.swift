@@ -1,0 +1,60 @@
+import Foundation
+import TestSupport
+import Testing
+
+/// `.ci/checks/upgrade` does the same for the server.
+@Suite(
+    "Upgrading embedded nodes from the last release and back, under load", .processes, .serialized,
+    .timeLimit(.minutes(20)),
+    .needs(variable: "RAFT_OLD_PROGRAMS", from: ".ci/run upgrade"))
+struct UpgradeTests {
+    private let folder = ProcessInfo.processInfo.environment["RAFT_OLD_PROGRAMS"] ?? ""
+
+    @Test("Hosts lose no acknowledged write")
+    func hosts() async throws {
+        let (bank, old) = (try await Bank(), "\(folder)/BankExample")
+        bank.program = old
+        for id in 1...3 { try bank.start(id) }
+        for id in 1...3 { try await bank.untilServing(id) }
+        for (round, program) in ["ReleasedBank", old, "ReleasedBank"].enumerated() {
+            bank.program = program
+            for id in 1...3 {
+                try await bank.raft("group create spare-\(round)-\(id) --on 1,2,3")
+                try await bank.kill([id])
+                try bank.start(id)
+                try await bank.untilServing(id)
+                try await bank.raft("group delete spare-\(round)-\(id)")
+            }
+        }
+        try await bank.until("group list", prints: /groups: 64, in trouble: 0/)
+        try await bank.kill([1, 2, 3])
+        bank.expectNoLoss()
+    }
+
+    @Test("An application loses no job, and finishes none twice")
+    func application() async throws {
+        let (queue, old) = (try await Queue(), "\(folder)/JobQueueExample")
+        queue.program = old
+        for id in 1...3 { try queue.start(id, "data") }
+        let worker = try queue.example(["work"])
+        defer { worker.signal(SIGKILL) }
+        var texts: [String] = []
+        for program in ["ReleasedJobQueue", old, "ReleasedJobQueue"] {
+            queue.program = program
+            for id in 1...3 {
+                let new = (1...40).map { "job-\(texts.count + $0)" }
+                texts += new
+                let adding = try queue.example(["add", "1"] + new)
+                try await eventually("jobs are added") { adding.output.contains("added") }
+                try await queue.kill([id])
+                try queue.start(id, "data")
+                #expect(try await adding.ending().code == 0)
+                // Each release also starts from snapshots of the other.
+                try await eventually("snapshots") { try await queue.run(["snapshot", "trigger"]).code == 0 }
+            }
+        }
+        try await queue.work(until: texts)
+        #expect(queue.notices.values.allSatisfy { $0.count == 1 })
+        try await queue.kill([1, 2, 3])
+    }
+}
