@@ -1,12 +1,12 @@
 internal import Glibc
-internal import Synchronization
+internal import Raft
 
 /// Finds free TCP ports of 127.0.0.1.
 enum Ports {
     /// Below the ephemeral ports of Linux (32768 and up) and the IANA (49152 and up): an outgoing connection could take
     /// such a port after it is chosen here and before the node listens on it.
     private static let range: Range<UInt16> = 15_000..<32_000
-    private static let given = Mutex<Set<UInt16>>([])
+    private static let given = Locked<Set<UInt16>>([])
 
     /// Returns `count` different free ports. No port is returned twice by the same process.
     static func free(_ count: Int) throws(Failure) -> [UInt16] {
