@@ -1,0 +1,47 @@
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  workflow_dispatch:
+    inputs:
+      long:
+        description: Also run the stage that a release runs
+        type: boolean
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+jobs:
+  # One job, because the stages share their builds.
+  stages:
+    runs-on: ubuntu-latest
+    timeout-minutes: ${{ inputs.long && 300 || 90 }}
+    container:
+      image: swift:6.3-bookworm
+      options: --init
+    steps:
+      - run: apt-get update && apt-get install -y curl git perl procps python3 xz-utils
+      - uses: actions/checkout@v4
+        with:
+          # The upgrade builds the last release.
+          fetch-depth: 0
+      - run: git config --global --add safe.directory '*'
+      - uses: actions/cache@v4
+        with:
+          path: ~/.cache/swift-raft
+          key: released-programs-${{ hashFiles('Tests/Compatibility/releases.txt') }}
+      - run: .ci/run lint
+      - run: .ci/run cluster
+      - run: .ci/run tests
+      - run: .ci/run interface
+      - run: .ci/run optimized
+      - run: .ci/run upgrade
+      - run: .ci/run system
+      - if: inputs.long
+        run: .ci/run long
