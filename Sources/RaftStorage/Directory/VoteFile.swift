@@ -11,11 +11,17 @@ internal import Raft
 ///                    40  u64  voted for; 0 for no vote
 ///
 /// A change is written and synced to the first copy, then to the second, so at least one copy is intact at any moment.
+///
+/// Without its newest segments a log would look whole, so their number is here too. A damaged number counts as none:
+///
+///            offset 512  u64  a segment that holds durable frames
+///                   520  u32  CRC-32C of that number
 struct VoteFile {
     private static let magic: UInt64 = 0x4554_4F56_5446_4152  // "RAFTVOTE"
     private static let copySize = 48
     private static let offsets = [0, 4096]
     private static let fileSize = 8192
+    private static let segmentOffset = 512
 
     private struct Copy: Equatable {
         var generation: UInt64
@@ -25,6 +31,8 @@ struct VoteFile {
     private let file: any FileHandle
     private let incarnation: Incarnation
     private var current: Copy
+    /// A log without any segment is refused anyway.
+    private var notedSegment: UInt64 = 1
 
     /// The durable term and vote.
     var state: HardState { current.state }
@@ -135,6 +143,38 @@ struct VoteFile {
     private func put(_ copy: Copy, at offset: Int) throws(RaftError) {
         try file.write(Self.encode(copy, incarnation), at: offset)
         try file.sync()
+    }
+
+    /// Records that the log has reached a segment. Call it before anything in that segment is acknowledged.
+    mutating func note(segment: UInt64) throws(RaftError) {
+        guard segment > notedSegment else { return }
+        try file.write(Self.encode(segment: segment), at: Self.segmentOffset)
+        try file.sync()
+        notedSegment = segment
+    }
+
+    /// - Throws: `.corrupt` if the log has once reached a later segment than the last one that it has now.
+    static func check(_ path: String, lastSegment: Segment?, fileSystem: any FileSystem) throws(RaftError) {
+        guard let lastSegment, try fileSystem.kind(of: path) == .file else { return }
+        let file = try fileSystem.open(path, .read)
+        defer { file.close() }
+        let bytes = try file.bytes(segmentOffset..<segmentOffset + 12)
+        guard bytes.count == 12, case let noted = bytes.withUnsafeBytes({ $0.word64(0) }),
+            bytes == encode(segment: noted),
+            noted > lastSegment.number
+        else { return }
+        throw .corrupt(
+            parentDirectory(of: lastSegment.file.path), at: 0,
+            "segment \(lastSegment.number + 1) is missing, but the log has reached segment \(noted)")
+    }
+
+    private static func encode(segment: UInt64) -> [UInt8] {
+        var bytes = [UInt8](repeating: 0, count: 12)
+        bytes.withUnsafeMutableBytes {
+            $0.put(segment, at: 0)
+            $0.put(Format.checksum(UnsafeRawBufferPointer(rebasing: $0[..<8])), at: 8)
+        }
+        return bytes
     }
 
     func close() { file.close() }

@@ -4,7 +4,8 @@ public import Raft
 ///
 /// Entries are stored in segments: files that are filled with zeros in advance and then written once, front to back;
 /// see ``Format``. A write costs one `pwrite` and one `fdatasync`. A write that continues in another segment, or holds
-/// more than 8 MiB, costs one of each per part. A change of term or vote costs two of each. Only a new segment needs
+/// more than 8 MiB, costs one of each per part, and one more for a new segment.
+/// A change of term or vote costs two of each. Only a new segment needs
 /// free disk space. A write that finds none waits, together with all later ones, and is completed by a later call.
 public final class SegmentedLog: LogStore, @unchecked Sendable {
     // @unchecked: `extents` has its lock; everything else that changes is touched only by open, write and close, which
@@ -78,6 +79,7 @@ public final class SegmentedLog: LogStore, @unchecked Sendable {
             directory: directory.logPath, fileSystem: fileSystem, incarnation: incarnation)
         recovery.index = ExtentIndex(extentBytes: extentBytes)
         try recovery.run()
+        try VoteFile.check(directory.votePath, lastSegment: recovery.segments.last, fileSystem: fileSystem)
         // Opening the vote file may repair it, so this comes after every check that can refuse the log.
         let vote = try VoteFile.open(directory.votePath, incarnation: incarnation, fileSystem: fileSystem)
         self.vote = vote
@@ -107,6 +109,7 @@ public final class SegmentedLog: LogStore, @unchecked Sendable {
             writer.prepareNext()
         }
         self.writer = writer
+        try self.vote?.note(segment: newestSegment)
         lowest = recovery.segments[0].number
         extents.withLock { $0 = recovery.index }
         var log = RecoveredLog(
@@ -156,6 +159,7 @@ public final class SegmentedLog: LogStore, @unchecked Sendable {
         do throws(RaftError) {
             if writer!.isBlocked { try makeRoom(for: all) }
             try perform(all, &progress)
+            try vote!.note(segment: writer!.lastFrameSegment)
             writer!.lookForRoom()
         } catch {
             guard error.code == .outOfSpace, writer!.isBlocked else {

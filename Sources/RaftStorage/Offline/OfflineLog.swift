@@ -36,6 +36,7 @@ public final class OfflineLog: LogStore {
             mode: .read)
         do throws(RaftError) {
             try recovery.run()
+            try VoteFile.check(path + "/vote", lastSegment: recovery.segments.last, fileSystem: fileSystem)
             damage = nil
         } catch {
             guard error.code == .corrupt else {

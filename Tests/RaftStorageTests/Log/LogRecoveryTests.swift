@@ -136,6 +136,15 @@ struct LogRecoveryTests {
         }
     }
 
+    @Test("A log without its newest segments prevents the start")
+    func newestSegments() throws {
+        let (disk, _) = try written()
+        for name in try disk.list("/data/log").sorted().dropFirst() {
+            disk.setContents(of: "/data/log/" + name, to: nil)
+        }
+        expectRefused(disk, naming: "segment 2 is missing")
+    }
+
     @Test("A missing, shortened, swapped or foreign segment prevents the start")
     func segments() throws {
         let (disk, _) = try written()

@@ -60,10 +60,12 @@ struct TornTailTests {
     func everyByte(eighth: Int) throws {
         let (disk, model, frame) = try written()
         let whole = try #require(disk.contents(of: secondSegment))
+        let vote = disk.contents(of: "/data/vote")
         for cut in stride(from: frame.lowerBound + eighth, to: frame.upperBound, by: 8) {
             var bytes = whole
             bytes.replaceSubrange(cut..<frame.upperBound, with: repeatElement(0, count: frame.upperBound - cut))
             if bytes == whole { continue }
+            disk.setContents(of: "/data/vote", to: vote)
             for name in try disk.list("/data/log") where name != "0000000000000001.segment" {
                 disk.setContents(of: "/data/log/\(name)", to: nil)
             }
@@ -83,6 +85,7 @@ struct TornTailTests {
         // With these paddings the frame's header is in one sector, or crosses into the next.
         let (disk, model, frame) = try written(padding: padding)
         let whole = try #require(disk.contents(of: secondSegment))
+        let vote = disk.contents(of: "/data/vote")
         let sectors = (frame.lowerBound / 512)...((frame.upperBound - 1) / 512)
         for subset in 1..<(1 << sectors.count) {
             var bytes = whole
@@ -90,6 +93,7 @@ struct TornTailTests {
                 let lost = max(frame.lowerBound, sector * 512)..<min(frame.upperBound, sector * 512 + 512)
                 bytes.replaceSubrange(lost, with: repeatElement(0, count: lost.count))
             }
+            disk.setContents(of: "/data/vote", to: vote)
             for name in try disk.list("/data/log") where name != "0000000000000001.segment" {
                 disk.setContents(of: "/data/log/\(name)", to: nil)
             }
