@@ -26,6 +26,14 @@ package final class MemoryBudget: @unchecked Sendable {
     package var usedByteCount: Int { tails.used + uncommitted.used }
 }
 
+/// The hosts to which no group should hand its leadership, whatever it prefers: they are drained, or in trouble.
+package final class AvoidedHosts: @unchecked Sendable {
+    // @unchecked: the nodes of a host share one loop, and only that uses it.
+    package var ids: Set<NodeID> = []
+
+    package init() {}
+}
+
 /// What differs for a node that is one of many groups on a host.
 package final class HostShare: @unchecked Sendable {
     // @unchecked: only the node's loop uses what changes.
@@ -36,16 +44,20 @@ package final class HostShare: @unchecked Sendable {
     /// Replaces ``LeaderRules/noticeDelay``. Each of many groups is written to rarely, and would send a heartbeat per write.
     let noticeDelay: Duration
     private let budget: MemoryBudget
+    private let avoided: AvoidedHosts
     @exclusivity(unchecked) private var tailBytes = 0
     @exclusivity(unchecked) private var uncommittedBytes = 0
     /// Empty until the node has been busy.
     @exclusivity(unchecked) var workingSet = WorkingSet()
 
-    package init(_ budget: MemoryBudget, rests: Bool, noticeDelay: Duration) {
+    package init(_ budget: MemoryBudget, rests: Bool, noticeDelay: Duration, avoided: AvoidedHosts = AvoidedHosts()) {
+        self.avoided = avoided
         self.budget = budget
         self.rests = rests
         self.noticeDelay = noticeDelay
     }
+
+    func avoids(_ host: NodeID) -> Bool { avoided.ids.contains(host) }
 
     /// Counts what a node holds after a step, and tells it what it may hold.
     func settle(_ state: inout NodeState, uncommitted: Int) {

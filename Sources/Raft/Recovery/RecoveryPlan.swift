@@ -37,13 +37,16 @@ public struct RecoveryPlan: Hashable, Sendable {
     ) throws(RaftError) {
         try self.init(
             of: survivor, comparing: others, address: address, incarnation: incarnation, mark: mark,
-            gap: IndexGap.length(mark))
+            gap: nil)
     }
 
-    /// - Parameter gap: The number of indexes to skip. A simulation uses a small gap, because it tracks each index.
+    /// - Parameters:
+    ///   - gap: The number of indexes to skip; nil for the usual. A simulation uses a small gap, because it tracks each index.
+    ///   - parent: The generation id of the old cluster, if the new one is to record it.
+    ///   - canStart: Whether the survivor could still serve in the old cluster.
     package init(
         of survivor: Survivor, comparing others: [Survivor] = [], address: String? = nil, incarnation: Incarnation,
-        mark: UInt64, gap: UInt64
+        mark: UInt64, gap: UInt64?, parent: UInt64? = nil, canStart: Bool = true
     ) throws(RaftError) {
         func refuse(_ reason: String) -> RaftError { RaftError(.invalidConfiguration, "recovery refused: \(reason)") }
         let me = survivor.node
@@ -75,10 +78,10 @@ public struct RecoveryPlan: Hashable, Sendable {
         guard !old.isRemoved(me, survivor.incarnation) else {
             throw refuse("node \(me) was removed from the cluster, which continued without it")
         }
-        if old.isSoleVoter(me) {
+        if canStart, old.isSoleVoter(me) {
             throw refuse("node \(me) is the only voter of its cluster and needs no other member; start it")
         }
-        let present = ([survivor] + others).filter { one in
+        let present = ((canStart ? [survivor] : []) + others).filter { one in
             old.member(one.node).map { $0.incarnation == nil || $0.incarnation == one.incarnation } ?? false
         }.map(\.node)
         if VoterQuorum(old).isReached(where: present.contains) {
@@ -93,7 +96,7 @@ public struct RecoveryPlan: Hashable, Sendable {
             throw refuse("the new incarnation of node \(me) must not be 0 or \(survivor.incarnation), the old one")
         }
         let term = max(survivor.hardState.currentTerm, survivor.last.term)
-        guard let id = IndexGap.entry(behind: survivor.last, term: term, gap: gap) else {
+        guard let id = IndexGap.entry(behind: survivor.last, term: term, gap: gap ?? IndexGap.length(mark)) else {
             throw refuse("there is no term above \(term), or no index after \(survivor.last)")
         }
         self.survivor = survivor
@@ -104,13 +107,15 @@ public struct RecoveryPlan: Hashable, Sendable {
         configuration = try ClusterConfiguration(
             voterSets: [[me]],
             members: [.init(id: me, address: address, incarnation: incarnation, zone: old.zone(of: me))],
-            removed: Self.removed(survivor, others), leaseWindow: old.leaseWindow, policy: old.policy.versions
+            removed: Self.removed(survivor, others, parent), leaseWindow: old.leaseWindow, policy: old.policy.versions
         ).continuing(nil)
     }
 
     /// Returns the members that were removed earlier, then all members of the old cluster, with their incarnations as
     /// far as they are known.
-    private static func removed(_ survivor: Survivor, _ others: [Survivor]) -> [ClusterConfiguration.Removed] {
+    private static func removed(_ survivor: Survivor, _ others: [Survivor], _ parent: UInt64?) -> [ClusterConfiguration
+        .Removed]
+    {
         let old = survivor.configuration
         var ids: Set<NodeID> = []
         var gone: [ClusterConfiguration.Removed] = []
@@ -123,6 +128,9 @@ public struct RecoveryPlan: Hashable, Sendable {
         }
         if !ids.contains(survivor.node) { gone.append(.init(id: survivor.node, incarnation: survivor.incarnation)) }
         gone.sort { $0.id < $1.id }
+        if let parent {
+            gone.append(.init(id: ClusterConfiguration.ancestorMark, incarnation: Incarnation(rawValue: parent)))
+        }
         let all = old.removed.filter { !gone.contains($0) } + gone
         return Array(all.suffix(ClusterConfiguration.maximumRemovedCount))
     }
@@ -151,6 +159,21 @@ public struct RecoveryPlan: Hashable, Sendable {
         }
         return state.beginning(at: id, configuration, mark: mark, builder: incarnation)
     }
+}
+
+extension ClusterConfiguration {
+    /// Earlier generations are recorded as removed members with this id, which every release keeps and passes on.
+    package static let ancestorMark = NodeID(.max - 1)
+
+    /// The generations from which this one was recovered, newest first.
+    package var ancestors: [UInt64] {
+        removed.reversed().filter { $0.id == Self.ancestorMark }.compactMap { $0.incarnation?.rawValue }
+    }
+}
+
+extension LogID {
+    /// Whether the log has had a recovery or a restore before this entry.
+    package var followsRecovery: Bool { index.rawValue >= IndexGap.minimum }
 }
 
 extension SnapshotManifest {

@@ -27,7 +27,7 @@ package final class HostWire: Sendable {
         /// The listener hears nothing more.
         package func close(_ reason: String) {
             listener = nil
-            // Also releases the connection, after what was sent.
+            // Also releases the connection, and drops what is not written yet.
             (light ?? bulk)?.outbox.post(.close(reason))
             (light, bulk, dialled) = (nil, nil, nil)
         }

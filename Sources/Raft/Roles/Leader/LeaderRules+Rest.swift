@@ -85,7 +85,8 @@ extension LeaderRules {
             if isAway(peer, state) { return true }
             let isAwaited =
                 configuration.member(peer.peer)?.isPromotedWhenReady == true
-                || (configuration.preference(of: peer.peer) == .preferred && state.preference != .preferred)
+                || (configuration.preference(of: peer.peer) == .preferred && state.preference != .preferred
+                    && state.settings.share?.avoids(peer.peer) != true)
             return peer.matchIndex == last && peer.notice.toldIndex == last && !isAwaited
         }
     }

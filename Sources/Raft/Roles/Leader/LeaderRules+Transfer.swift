@@ -197,8 +197,10 @@ extension LeaderRules {
     /// Starts an automatic transfer to the best of the wanted voters, once it is known to reach enough zones.
     private mutating func passIfPossible(
         _ cause: LeadershipTransfer.Cause, includesNever: Bool = false, _ state: borrowing NodeState,
-        _ effects: inout Effects, to isWanted: (Progress) -> Bool
+        _ effects: inout Effects, to isSuited: (Progress) -> Bool
     ) {
+        let share = cause == .isPreferred || cause == .neverLeads ? state.settings.share : nil
+        func isWanted(_ peer: Progress) -> Bool { isSuited(peer) && share?.avoids(peer.peer) != true }
         guard fittestSuccessor(state, includesNever: includesNever, where: isWanted) != nil else { return }
         if state.membership.current.map({ $0.policy.durableZones > 1 }) == true {
             survey.keepOpen(now: state.now, for: state.timing.electionTimeout.upperBound)
