@@ -53,11 +53,26 @@ struct SharedIndex {
 
     private(set) var replicas: [Incarnation: Replica] = [:]
     private(set) var tombstones: [String: (kind: Tombstone, record: LogIndex)] = [:]
+    private(set) var notes: [String: (value: [UInt8], record: LogIndex)] = [:]
+    private var noteBytes = 0
+    /// The last record about a replica.
+    private(set) var position = LogIndex.zero
 
     /// The size of the records that are still needed.
-    var liveBytes: Int { replicas.values.reduce(tombstones.count * 64) { $0 + $1.byteCount + Self.fixedBytes } }
+    var liveBytes: Int {
+        replicas.values.reduce(tombstones.count * 64 + noteBytes) { $0 + $1.byteCount + Self.fixedBytes }
+    }
 
     mutating func apply(_ record: SharedRecord, at number: LogIndex) {
+        if case .note(let key, let value) = record.content {
+            func size(_ value: [UInt8]) -> Int {
+                value.isEmpty ? 0 : Self.recordBytes + 8 + key.utf8.count + value.count
+            }
+            noteBytes += size(value) - size(notes[key]?.value ?? [])
+            notes[key] = value.isEmpty ? nil : (value, number)
+            return
+        }
+        position = number
         if case .tombstone(let name, let kind) = record.content {
             replicas[record.replica] = nil
             tombstones[name] = (kind, number)
@@ -97,7 +112,7 @@ struct SharedIndex {
             replica.header?.reset(to: id)
         case .operation(.hardState(let state)): replica.header?.hardState = state
         case .peer(let node, let incarnation): replica.header?.peers[node] = incarnation
-        case .tombstone: break
+        case .tombstone, .note: break
         }
     }
 

@@ -13,6 +13,8 @@ struct Cleaning {
     var isAboveLimit = false
     /// Whether a replica has given up entries since.
     var hasFreed = false
+    /// Whether the disk was found full, and the log is freed as far as that pays.
+    var isUrgent = false
     /// The last record of the segment that is being freed.
     var end: LogIndex?
     /// The replicas that may still have records in it.
@@ -22,6 +24,20 @@ struct Cleaning {
 extension SharedLog {
     /// How much is copied between two passes of writes.
     private static let stepBytes = 1 << 20
+
+    /// Gives up the reserve if the disk is full and cleaning will return more. Otherwise builds it up, once the log is large
+    /// enough to be worth freeing.
+    func tendReserve() {
+        guard log.shortage != nil || !unsynced.isEmpty else {
+            if !cleaning.isUrgent, log.newestSegment > 2 {
+                do { try reserve.grow() } catch { note(error) }
+            }
+            return
+        }
+        guard unsynced.contains(where: \.freesEntries) || log.filledBytes > 2 * liveBytes else { return }
+        (cleaning.isUrgent, cleaning.checkedSegment) = (true, 0)
+        reserve.release()
+    }
 
     /// Does one step, and returns whether there is more to do. No record may be unsynced, because a copy must repeat exactly
     /// what the records before it say.
@@ -47,10 +63,16 @@ extension SharedLog {
         for (name, kind) in tombstones.sorted(by: { $0.key < $1.key }) {
             records.append(SharedRecord(replica: Incarnation(rawValue: 0), content: .tombstone(name, kind)))
         }
+        let notes = index.withLock { $0.notes.filter { $0.value.record <= end }.mapValues(\.value) }
+        records += Self.records(ofNotes: notes)
         // Not in one write with the purge: on a full disk that would come first, and readers must know of the copies.
         guard isWritten(write(records)) else { return false }
         cleaning.end = nil
-        return isWritten(write([], purgingThrough: end))
+        do { try purge(through: end) } catch {
+            note(RaftError(error, or: .storage))
+            return false
+        }
+        return true
     }
 
     private func isWritten(_ outcome: QueueingLogStore.Outcome) -> Bool {
@@ -63,8 +85,8 @@ extension SharedLog {
         guard hasGrown || cleaning.isAboveLimit && cleaning.hasFreed else { return nil }
         let (live, filled) = (index.withLock { $0.liveBytes }, log.filledBytes)
         // With less than twice the live bytes, cleaning would copy more than it frees.
-        guard filled > 2 * live, filled > cleaning.maximumBytes || log.shortage != nil else {
-            cleaning.checkedSegment = log.newestSegment
+        guard filled > 2 * live, filled > cleaning.maximumBytes || cleaning.isUrgent else {
+            (cleaning.checkedSegment, cleaning.isUrgent) = (log.newestSegment, false)
             (cleaning.isAboveLimit, cleaning.hasFreed) = (filled > cleaning.maximumBytes, false)
             if hasGrown, live > cleaning.maximumBytes / 4 { askForSnapshots(freeing: live / 2) }
             return nil

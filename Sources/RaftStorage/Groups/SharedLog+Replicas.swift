@@ -16,6 +16,24 @@ extension SharedLog {
     /// The size of the records that are still needed.
     package var liveBytes: Int { index.withLock { $0.liveBytes } }
 
+    package func header(of replica: Incarnation) -> ReplicaHeader? { index.withLock { $0.replicas[replica]?.header } }
+
+    /// The number of the last durable record about a replica. A later start never finds fewer records.
+    package var position: LogIndex { index.withLock { $0.position } }
+
+    package var notes: [String: [UInt8]] { index.withLock { $0.notes.mapValues(\.value) } }
+
+    /// Writes notes in the order of their keys; an empty one is removed. From the first one on, 0.3.0 refuses the log.
+    package func keep(notes: [String: [UInt8]], completion: @escaping Completion) {
+        add(Self.records(ofNotes: notes), waitsForRoom: true, completion: completion)
+    }
+
+    static func records(ofNotes notes: [String: [UInt8]]) -> [SharedRecord] {
+        notes.sorted { $0.key < $1.key }.map {
+            SharedRecord(replica: Incarnation(rawValue: 0), content: .note($0.key, $0.value))
+        }
+    }
+
     /// Begins an empty replica. `completion` is called on the owner's loop once that is durable, or has failed.
     package func begin(
         _ replica: Incarnation, of name: String, founding: ClusterConfiguration?, completion: @escaping Completion
@@ -36,14 +54,20 @@ extension SharedLog {
 
     /// Call it once the replica's end is durable. The next start removes what is left after an error.
     package func removeSnapshots(of replica: Incarnation) throws(RaftError) {
-        let (fileSystem, folder) = (directory.fileSystem, "\(snapshotsPath)/\(replica)")
-        guard try fileSystem.kind(of: folder) == .directory else { return }
-        for name in try fileSystem.list(folder) { try fileSystem.remove(folder + "/" + name) }
-        try fileSystem.syncDirectory(folder)
-        try fileSystem.remove(folder)
+        try removeTree("\(snapshotsPath)/\(replica)")
     }
 
-    private var snapshotsPath: String { directory.path + "/groups" }
+    func removeTree(_ path: String) throws(RaftError) {
+        let fileSystem = directory.fileSystem
+        guard let kind = try fileSystem.kind(of: path) else { return }
+        if kind == .directory {
+            for name in try fileSystem.list(path) { try removeTree(path + "/" + name) }
+            try fileSystem.syncDirectory(path)
+        }
+        try fileSystem.remove(path)
+    }
+
+    var snapshotsPath: String { directory.path + "/groups" }
 
     func removeUnusedSnapshots() throws(RaftError) {
         try directory.fileSystem.makeDirectories(snapshotsPath)

@@ -33,6 +33,9 @@ package final class SharedLog: Activated, @unchecked Sendable {
     private struct Queue {
         var writes: [Write] = []
         var isPosted = false
+        /// Whether a write is not yet durable.
+        var isBusy = false
+        var passCount = 0
     }
 
     /// The term of all records.
@@ -48,6 +51,13 @@ package final class SharedLog: Activated, @unchecked Sendable {
     let index = Locked(SharedIndex())
     let loop: any Loop
     var cleaning: Cleaning
+    var reserve: CleaningReserve
+    /// The last record that the start has found.
+    package private(set) var openedAt = LogIndex.zero
+    /// For the simulator: told of each operation before it is written, and again once it is durable.
+    package var observer: ((Incarnation, LogOperation, _ isDurable: Bool) -> Void)?
+    private var firstNeeded = LogIndex.zero
+    private var isBeginningStored = false
     private(set) var events: Events?
     private let disk: any Loop
     private let queue = Locked(Queue())
@@ -75,6 +85,8 @@ package final class SharedLog: Activated, @unchecked Sendable {
         cleaning = Cleaning(maximumBytes: maximumBytes)
         let segmentBytes = min(max(maximumBytes / 8 / 4096, 1) * 4096, SegmentedLog.defaultSegmentBytes)
         log = try SegmentedLog(directory: directory, segmentBytes: segmentBytes, preparation: preparation)
+        // One segment for the writes that wait, and two for copies.
+        reserve = CleaningReserve(in: directory, byteCount: 3 * segmentBytes)
         log.extentBytes = 2048
     }
 
@@ -88,6 +100,8 @@ package final class SharedLog: Activated, @unchecked Sendable {
         self.events = events
         do {
             let recovered = try log.open()
+            try LogBeginning.check(recovered, in: directory.logPath)
+            (firstNeeded, openedAt) = (recovered.purged.index.next, recovered.last.index)
             var (next, replayed) = (recovered.purged.index.next, SharedIndex())
             while next <= recovered.last.index {
                 let batch = try log.read(from: next, through: recovered.last.index, maximumBytes: 1 << 20)
@@ -106,6 +120,8 @@ package final class SharedLog: Activated, @unchecked Sendable {
             try removeUnusedSnapshots()
         } catch {
             log.close()
+            // For the next start: after a torn write it needs a new segment.
+            if (error as? RaftError)?.code == .outOfSpace { reserve.release() }
             throw RaftError(error, or: .storage)
         }
     }
@@ -117,6 +133,9 @@ package final class SharedLog: Activated, @unchecked Sendable {
         log.close()
     }
 
+    /// A number that changes as writes become durable; nil if none waits.
+    package var progress: Int? { queue.withLock { $0.isBusy ? $0.passCount : nil } }
+
     // MARK: Writing
 
     /// - Parameter completion: called on the owner's loop.
@@ -124,6 +143,7 @@ package final class SharedLog: Activated, @unchecked Sendable {
         let write = Write(records: records[...], waitsForRoom: waitsForRoom, completion: completion)
         let wasPosted = queue.withLock { queue in
             queue.writes.append(write)
+            queue.isBusy = true
             defer { queue.isPosted = true }
             return queue.isPosted
         }
@@ -132,12 +152,23 @@ package final class SharedLog: Activated, @unchecked Sendable {
 
     package func activate() {
         let writes = queue.withLock { queue in
-            defer { queue = Queue() }
+            defer { (queue.writes, queue.isPosted) = ([], false) }
             return queue.writes
         }
         waiting += writes
         pass()
-        let wantsMore = failure == nil && unsynced.isEmpty && clean()
+        if failure == nil { tendReserve() }
+        var wantsMore = failure == nil && unsynced.isEmpty && clean()
+        // Other writes must not use up the reserve.
+        let end = lastDurable
+        while wantsMore, cleaning.isUrgent {
+            // Copying the copies would free nothing more.
+            cleaning.isUrgent = firstNeeded <= end
+            wantsMore = clean()
+        }
+        if unsynced.isEmpty {
+            queue.withLock { ($0.isBusy, $0.passCount) = (!$0.writes.isEmpty || !waiting.isEmpty, $0.passCount + 1) }
+        }
         guard wantsMore || !waiting.isEmpty else { return }
         let wasPosted = queue.withLock { queue in
             defer { queue.isPosted = true }
@@ -178,7 +209,7 @@ package final class SharedLog: Activated, @unchecked Sendable {
     }
 
     /// Makes records durable, after those that have waited for room. Call it on the disk loop.
-    func write(_ records: [SharedRecord], purgingThrough end: LogIndex? = nil) -> QueueingLogStore.Outcome {
+    func write(_ records: [SharedRecord]) -> QueueingLogStore.Outcome {
         if let failure { return .failure(failure) }
         let byteCount = records.reduce(0) { $0 + 64 + ($1.entries?.byteCount ?? 0) }
         var builder = EntryBatch.Builder(
@@ -190,8 +221,8 @@ package final class SharedLog: Activated, @unchecked Sendable {
             builder.append(.command, scratch)
         }
         unsynced += records
-        var operations = builder.finish().map { [LogOperation.append($0)] } ?? []
-        if let end { operations.append(.purge(through: LogID(term: Self.term, index: end))) }
+        observe(records, areDurable: false)
+        let operations = builder.finish().map { [LogOperation.append($0)] } ?? []
         do { try log.write(operations) } catch { return .failure(note(RaftError(error, or: .storage))) }
         index.withLock { index in
             for record in unsynced {
@@ -200,8 +231,33 @@ package final class SharedLog: Activated, @unchecked Sendable {
                 if record.freesEntries { cleaning.hasFreed = true }
             }
         }
+        observe(unsynced, areDurable: true)
         unsynced.removeAll(keepingCapacity: true)
+        if !isBeginningStored {
+            do { try storeBeginning() } catch { return .failure(note(RaftError(error, or: .storage))) }
+        }
         return .success(log.shortage)
+    }
+
+    private func observe(_ records: [SharedRecord], areDurable: Bool) {
+        guard let observer else { return }
+        for record in records {
+            if case .operation(let operation) = record.content { observer(record.replica, operation, areDurable) }
+        }
+    }
+
+    /// Removes the segments whose records have all been copied. No record may be unsynced.
+    func purge(through end: LogIndex) throws {
+        firstNeeded = max(firstNeeded, end.next)
+        try storeBeginning()
+        try log.write([.purge(through: LogID(term: Self.term, index: end))])
+    }
+
+    private func storeBeginning() throws {
+        // 0.3.0 can still open a log without notes, and would not keep the beginning current.
+        guard index.withLock({ !$0.notes.isEmpty }) else { return }
+        try log.write([LogBeginning.storing(firstNeeded)])
+        isBeginningStored = true
     }
 
     /// Returns the error again.

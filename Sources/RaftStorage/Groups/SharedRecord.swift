@@ -14,10 +14,10 @@ package struct ReplicaHeader: Sendable {
     package let founding: ClusterConfiguration?
     var hardState = HardState()
     var purged = LogID.zero
-    var last = LogID.zero
+    package internal(set) var last = LogID.zero
     var termStarts: [LogID] = []
-    var configurations: [(id: LogID, payload: [UInt8])] = []
-    var peers: [NodeID: Incarnation] = [:]
+    package internal(set) var configurations: [(id: LogID, payload: [UInt8])] = []
+    package internal(set) var peers: [NodeID: Incarnation] = [:]
 }
 
 /// One entry of a ``SharedLog``. Its payload is a kind, the incarnation of the replica, and the fields below.
@@ -31,10 +31,12 @@ struct SharedRecord: Sendable {
         case copy(EntryBatch)
         /// Ends the replica, if there is one.
         indirect case tombstone(String, Tombstone)
+        /// What the host itself remembers under a key. Without bytes, it removes the key.
+        indirect case note(String, [UInt8])
     }
     private enum Kind: UInt8 {
         case header = 1
-        case hardState, truncate, append, purge, reset, peer, copy, tombstone
+        case hardState, truncate, append, purge, reset, peer, copy, tombstone, note
     }
 
     let replica: Incarnation
@@ -83,6 +85,10 @@ struct SharedRecord: Sendable {
             begin(.tombstone)
             bytes.put(counted: Array(name.utf8))
             bytes.append(tombstone.rawValue)
+        case .note(let key, let value):
+            begin(.note)
+            bytes.put(counted: Array(key.utf8))
+            bytes.put(counted: value)
         case .header(let header):
             begin(.header)
             header.encode(into: &bytes)
@@ -111,6 +117,7 @@ extension SharedRecord {
                 throw RaftError(.corrupt, "the tombstone of group \(name) needs a later release")
             }
             content = .tombstone(name, tombstone)
+        case .note: content = .note(String(decoding: try rest.takeCounted(), as: UTF8.self), try rest.takeCounted())
         case nil: throw RaftError(.corrupt, "kind \(number) of the shared log's records needs a later release")
         }
         try rest.end()

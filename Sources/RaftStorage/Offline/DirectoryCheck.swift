@@ -70,6 +70,7 @@ public struct DirectoryCheck: Sendable {
         look("log", DataDirectory.logPath(log.path)) { () throws(RaftError) in
             if let damage = log.damage { throw damage }
             try Self.readAll(log, progress)
+            if log.identity.isOfHost { try LogBeginning.check(try log.open(), in: DataDirectory.logPath(log.path)) }
             // A host's log is purged by copying what is still needed.
             guard end >= log.purged.index || log.identity.isOfHost else {
                 throw RaftError(

@@ -227,6 +227,21 @@ struct SharedLogTests {
         #expect(found.replicas["g1"]?.ids.count == 6)
     }
 
+    @Test("A log that is mostly dead frees itself on a full disk")
+    func reserve() throws {
+        let disk = SimulatedFileSystem()
+        let open = try OpenLog(disk)
+        open.fill(1, count: 2, size: 2500)
+        open.fill(2, count: 40, size: 2500)
+        let full = disk.byteCount
+        disk.limitCapacity(full)
+        open.log.end(Incarnation(rawValue: 2), of: "g2", .deleted) { _ in }
+        open.settle()
+        open.fill(3, count: 4, size: 2500)
+        #expect(try open.read().replicas.mapValues(\.ids.count) == ["g1": 2, "g3": 4])
+        #expect(disk.byteCount < full / 2)
+    }
+
     @Test("Entries can be read while their segment is removed")
     func readDuringCleaning() throws {
         let disk = WatchedRemovals()
