@@ -4761,7 +4761,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__list_groups_request__descripto
   (ProtobufCMessageInit) raft__admin__v1__list_groups_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__replica__field_descriptors[10] =
+static const ProtobufCFieldDescriptor raft__admin__v1__replica__field_descriptors[11] =
 {
   {
     "group",
@@ -4883,6 +4883,18 @@ static const ProtobufCFieldDescriptor raft__admin__v1__replica__field_descriptor
     0 | PROTOBUF_C_FIELD_FLAG_PACKED,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "moving_from",
+    11,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__Replica, moving_from),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__admin__v1__replica__field_indices_by_name[] = {
   4,   /* field[4] = applied */
@@ -4891,6 +4903,7 @@ static const unsigned raft__admin__v1__replica__field_indices_by_name[] = {
   6,   /* field[6] = is_resting */
   3,   /* field[3] = leader */
   9,   /* field[9] = learners */
+  10,   /* field[10] = moving_from */
   7,   /* field[7] = problem */
   1,   /* field[1] = role */
   2,   /* field[2] = term */
@@ -4899,7 +4912,7 @@ static const unsigned raft__admin__v1__replica__field_indices_by_name[] = {
 static const ProtobufCIntRange raft__admin__v1__replica__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 10 }
+  { 0, 11 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__replica__descriptor =
 {
@@ -4909,14 +4922,14 @@ const ProtobufCMessageDescriptor raft__admin__v1__replica__descriptor =
   "Raft__Admin__V1__Replica",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__Replica),
-  10,
+  11,
   raft__admin__v1__replica__field_descriptors,
   raft__admin__v1__replica__field_indices_by_name,
   1,  raft__admin__v1__replica__number_ranges,
   (ProtobufCMessageInit) raft__admin__v1__replica__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__list_groups_response__field_descriptors[5] =
+static const ProtobufCFieldDescriptor raft__admin__v1__list_groups_response__field_descriptors[7] =
 {
   {
     "host",
@@ -4978,18 +4991,44 @@ static const ProtobufCFieldDescriptor raft__admin__v1__list_groups_response__fie
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "problem",
+    6,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__ListGroupsResponse, problem),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "set_aside",
+    7,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_STRING,
+    offsetof(Raft__Admin__V1__ListGroupsResponse, n_set_aside),
+    offsetof(Raft__Admin__V1__ListGroupsResponse, set_aside),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__admin__v1__list_groups_response__field_indices_by_name[] = {
   4,   /* field[4] = addresses */
   3,   /* field[3] = has_more */
   0,   /* field[0] = host */
   1,   /* field[1] = is_draining */
+  5,   /* field[5] = problem */
   2,   /* field[2] = replicas */
+  6,   /* field[6] = set_aside */
 };
 static const ProtobufCIntRange raft__admin__v1__list_groups_response__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 5 }
+  { 0, 7 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__list_groups_response__descriptor =
 {
@@ -4999,7 +5038,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__list_groups_response__descript
   "Raft__Admin__V1__ListGroupsResponse",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__ListGroupsResponse),
-  5,
+  7,
   raft__admin__v1__list_groups_response__field_descriptors,
   raft__admin__v1__list_groups_response__field_indices_by_name,
   1,  raft__admin__v1__list_groups_response__number_ranges,

@@ -277,6 +277,51 @@ void   raft__host__v1__answer__free_unpacked
   assert(message->base.descriptor == &raft__host__v1__answer__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
+void   raft__host__v1__memory__init
+                     (Raft__Host__V1__Memory         *message)
+{
+  static const Raft__Host__V1__Memory init_value = RAFT__HOST__V1__MEMORY__INIT;
+  *message = init_value;
+}
+size_t raft__host__v1__memory__get_packed_size
+                     (const Raft__Host__V1__Memory *message)
+{
+  assert(message->base.descriptor == &raft__host__v1__memory__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t raft__host__v1__memory__pack
+                     (const Raft__Host__V1__Memory *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &raft__host__v1__memory__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t raft__host__v1__memory__pack_to_buffer
+                     (const Raft__Host__V1__Memory *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &raft__host__v1__memory__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Raft__Host__V1__Memory *
+       raft__host__v1__memory__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Raft__Host__V1__Memory *)
+     protobuf_c_message_unpack (&raft__host__v1__memory__descriptor,
+                                allocator, len, data);
+}
+void   raft__host__v1__memory__free_unpacked
+                     (Raft__Host__V1__Memory *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &raft__host__v1__memory__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
 static const ProtobufCFieldDescriptor raft__host__v1__batch__field_descriptors[1] =
 {
   {
@@ -379,7 +424,7 @@ const ProtobufCMessageDescriptor raft__host__v1__message__descriptor =
   (ProtobufCMessageInit) raft__host__v1__message__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__host__v1__beat__field_descriptors[4] =
+static const ProtobufCFieldDescriptor raft__host__v1__beat__field_descriptors[11] =
 {
   {
     "address",
@@ -429,17 +474,108 @@ static const ProtobufCFieldDescriptor raft__host__v1__beat__field_descriptors[4]
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "is_stalled",
+    5,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__Beat, is_stalled),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "unreachable",
+    6,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_UINT64,
+    offsetof(Raft__Host__V1__Beat, n_unreachable),
+    offsetof(Raft__Host__V1__Beat, unreachable),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_PACKED,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "disk",
+    7,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__Beat, disk),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "run",
+    8,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__Beat, run),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "opened_at",
+    9,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__Beat, opened_at),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "position",
+    10,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__Beat, position),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "outdated_run",
+    11,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__Beat, outdated_run),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__host__v1__beat__field_indices_by_name[] = {
   0,   /* field[0] = address */
+  6,   /* field[6] = disk */
   3,   /* field[3] = is_draining */
+  4,   /* field[4] = is_stalled */
   2,   /* field[2] = leader_count */
+  8,   /* field[8] = opened_at */
+  10,   /* field[10] = outdated_run */
+  9,   /* field[9] = position */
+  7,   /* field[7] = run */
+  5,   /* field[5] = unreachable */
   1,   /* field[1] = zone */
 };
 static const ProtobufCIntRange raft__host__v1__beat__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 4 }
+  { 0, 11 }
 };
 const ProtobufCMessageDescriptor raft__host__v1__beat__descriptor =
 {
@@ -449,7 +585,7 @@ const ProtobufCMessageDescriptor raft__host__v1__beat__descriptor =
   "Raft__Host__V1__Beat",
   "raft.host.v1",
   sizeof(Raft__Host__V1__Beat),
-  4,
+  11,
   raft__host__v1__beat__field_descriptors,
   raft__host__v1__beat__field_indices_by_name,
   1,  raft__host__v1__beat__number_ranges,
@@ -507,7 +643,7 @@ const ProtobufCMessageDescriptor raft__host__v1__close__descriptor =
   (ProtobufCMessageInit) raft__host__v1__close__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__host__v1__question__field_descriptors[6] =
+static const ProtobufCFieldDescriptor raft__host__v1__question__field_descriptors[9] =
 {
   {
     "group",
@@ -581,19 +717,58 @@ static const ProtobufCFieldDescriptor raft__host__v1__question__field_descriptor
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "ballot",
+    7,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__Question, ballot),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "generations",
+    8,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_UINT64,
+    offsetof(Raft__Host__V1__Question, n_generations),
+    offsetof(Raft__Host__V1__Question, generations),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_PACKED,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "voters",
+    9,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_UINT64,
+    offsetof(Raft__Host__V1__Question, n_voters),
+    offsetof(Raft__Host__V1__Question, voters),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_PACKED,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__host__v1__question__field_indices_by_name[] = {
+  6,   /* field[6] = ballot */
   2,   /* field[2] = founding */
+  7,   /* field[7] = generations */
   0,   /* field[0] = group */
   1,   /* field[1] = kind */
   3,   /* field[3] = replaced */
   4,   /* field[4] = source */
   5,   /* field[5] = target */
+  8,   /* field[8] = voters */
 };
 static const ProtobufCIntRange raft__host__v1__question__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 6 }
+  { 0, 9 }
 };
 const ProtobufCMessageDescriptor raft__host__v1__question__descriptor =
 {
@@ -603,14 +778,14 @@ const ProtobufCMessageDescriptor raft__host__v1__question__descriptor =
   "Raft__Host__V1__Question",
   "raft.host.v1",
   sizeof(Raft__Host__V1__Question),
-  6,
+  9,
   raft__host__v1__question__field_descriptors,
   raft__host__v1__question__field_indices_by_name,
   1,  raft__host__v1__question__number_ranges,
   (ProtobufCMessageInit) raft__host__v1__question__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__host__v1__answer__field_descriptors[13] =
+static const ProtobufCFieldDescriptor raft__host__v1__answer__field_descriptors[15] =
 {
   {
     "code",
@@ -768,10 +943,35 @@ static const ProtobufCFieldDescriptor raft__host__v1__answer__field_descriptors[
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "ended",
+    14,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_UINT64,
+    offsetof(Raft__Host__V1__Answer, n_ended),
+    offsetof(Raft__Host__V1__Answer, ended),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_PACKED,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "memory",
+    15,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__Answer, memory),
+    &raft__host__v1__memory__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__host__v1__answer__field_indices_by_name[] = {
   0,   /* field[0] = code */
   5,   /* field[5] = configuration */
+  13,   /* field[13] = ended */
   4,   /* field[4] = founding */
   8,   /* field[8] = generation */
   3,   /* field[3] = incarnation */
@@ -781,13 +981,14 @@ static const unsigned raft__host__v1__answer__field_indices_by_name[] = {
   10,   /* field[10] = last_index */
   9,   /* field[9] = last_term */
   6,   /* field[6] = leader */
+  14,   /* field[14] = memory */
   1,   /* field[1] = message */
   11,   /* field[11] = stop_reason */
 };
 static const ProtobufCIntRange raft__host__v1__answer__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 13 }
+  { 0, 15 }
 };
 const ProtobufCMessageDescriptor raft__host__v1__answer__descriptor =
 {
@@ -797,11 +998,101 @@ const ProtobufCMessageDescriptor raft__host__v1__answer__descriptor =
   "Raft__Host__V1__Answer",
   "raft.host.v1",
   sizeof(Raft__Host__V1__Answer),
-  13,
+  15,
   raft__host__v1__answer__field_descriptors,
   raft__host__v1__answer__field_indices_by_name,
   1,  raft__host__v1__answer__number_ranges,
   (ProtobufCMessageInit) raft__host__v1__answer__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor raft__host__v1__memory__field_descriptors[5] =
+{
+  {
+    "promised",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__Memory, promised),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "accepted",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__Memory, accepted),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "claimed",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BYTES,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__Memory, claimed),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "met",
+    4,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_UINT64,
+    offsetof(Raft__Host__V1__Memory, n_met),
+    offsetof(Raft__Host__V1__Memory, met),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_PACKED,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "is_recovering",
+    5,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__Memory, is_recovering),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned raft__host__v1__memory__field_indices_by_name[] = {
+  1,   /* field[1] = accepted */
+  2,   /* field[2] = claimed */
+  4,   /* field[4] = is_recovering */
+  3,   /* field[3] = met */
+  0,   /* field[0] = promised */
+};
+static const ProtobufCIntRange raft__host__v1__memory__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 5 }
+};
+const ProtobufCMessageDescriptor raft__host__v1__memory__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "raft.host.v1.Memory",
+  "Memory",
+  "Raft__Host__V1__Memory",
+  "raft.host.v1",
+  sizeof(Raft__Host__V1__Memory),
+  5,
+  raft__host__v1__memory__field_descriptors,
+  raft__host__v1__memory__field_indices_by_name,
+  1,  raft__host__v1__memory__number_ranges,
+  (ProtobufCMessageInit) raft__host__v1__memory__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
 static const ProtobufCEnumValue raft__host__v1__kind__enum_values_by_number[10] =

@@ -928,10 +928,14 @@ struct  Raft__Admin__V1__Replica
   uint64_t generation;
   size_t n_learners;
   uint64_t *learners;
+  /*
+   * The source of an unfinished move to this host, or 0.
+   */
+  uint64_t moving_from;
 };
 #define RAFT__ADMIN__V1__REPLICA__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__replica__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0, 0,NULL, 0, (char *)protobuf_c_empty_string, 0, 0,NULL }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0, 0,NULL, 0, (char *)protobuf_c_empty_string, 0, 0,NULL, 0 }
 
 
 struct  Raft__Admin__V1__ListGroupsResponse
@@ -950,10 +954,19 @@ struct  Raft__Admin__V1__ListGroupsResponse
    */
   size_t n_addresses;
   char **addresses;
+  /*
+   * Why the host makes no progress; empty if it does.
+   */
+  char *problem;
+  /*
+   * On the last page: the first thousand replicas that were set aside, each as its folder, a colon and the reason.
+   */
+  size_t n_set_aside;
+  char **set_aside;
 };
 #define RAFT__ADMIN__V1__LIST_GROUPS_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__list_groups_response__descriptor) \
-    , 0, 0, 0,NULL, 0, 0,NULL }
+    , 0, 0, 0,NULL, 0, 0,NULL, (char *)protobuf_c_empty_string, 0,NULL }
 
 
 struct  Raft__Admin__V1__ChangeGroupsRequest
@@ -961,12 +974,12 @@ struct  Raft__Admin__V1__ChangeGroupsRequest
   ProtobufCMessage base;
   /*
    * 1 create, 2 move, 3 delete, 4 delete by force, 5 drain this host, 6 end its drain, 7 recover on this host,
-   * 8 discard its replica.
+   * 8 discard its replica, 9 forget another host.
    */
   uint32_t kind;
   char *group;
   /*
-   * For create: the founders. For move: the source and the target.
+   * For create: the founders. For move: the source and the target. For forget: that host.
    */
   size_t n_hosts;
   uint64_t *hosts;

@@ -21,6 +21,7 @@ typedef struct Raft__Host__V1__Beat Raft__Host__V1__Beat;
 typedef struct Raft__Host__V1__Close Raft__Host__V1__Close;
 typedef struct Raft__Host__V1__Question Raft__Host__V1__Question;
 typedef struct Raft__Host__V1__Answer Raft__Host__V1__Answer;
+typedef struct Raft__Host__V1__Memory Raft__Host__V1__Memory;
 
 
 /* --- enums --- */
@@ -98,10 +99,30 @@ struct  Raft__Host__V1__Beat
   char *zone;
   uint32_t leader_count;
   protobuf_c_boolean is_draining;
+  /*
+   * The fields below came with 0.4.0. Its log completes no write.
+   */
+  protobuf_c_boolean is_stalled;
+  /*
+   * The hosts that it cannot call.
+   */
+  size_t n_unreachable;
+  uint64_t *unreachable;
+  /*
+   * The ids of its directory and of this run; the log's last record at the start, and its last durable one.
+   */
+  uint64_t disk;
+  uint64_t run;
+  uint64_t opened_at;
+  uint64_t position;
+  /*
+   * The receiver's run, if that has begun on an old copy of its directory.
+   */
+  uint64_t outdated_run;
 };
 #define RAFT__HOST__V1__BEAT__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__host__v1__beat__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0 }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0, 0,NULL, 0, 0, 0, 0, 0 }
 
 
 struct  Raft__Host__V1__Close
@@ -135,14 +156,29 @@ struct  Raft__Host__V1__Question
    */
   uint64_t replaced;
   /*
-   * For move.
+   * For move, and the source for a join that is part of one.
    */
   uint64_t source;
   uint64_t target;
+  /*
+   * The fields below came with 0.4.0. For inquire: promise this ballot first, and accept `founding` if there is one.
+   */
+  uint64_t ballot;
+  /*
+   * A generation, then its ancestors. For inquire: set a replica of an ancestor aside first. For bury: the deleted one.
+   * For join: the generation that moves.
+   */
+  size_t n_generations;
+  uint64_t *generations;
+  /*
+   * For join: the other voters.
+   */
+  size_t n_voters;
+  uint64_t *voters;
 };
 #define RAFT__HOST__V1__QUESTION__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__host__v1__question__descriptor) \
-    , (char *)protobuf_c_empty_string, 0, {0,NULL}, 0, 0, 0 }
+    , (char *)protobuf_c_empty_string, 0, {0,NULL}, 0, 0, 0, 0, 0,NULL, 0,NULL }
 
 
 struct  Raft__Host__V1__Answer
@@ -179,10 +215,40 @@ struct  Raft__Host__V1__Answer
    * The replica has not started yet, so the answer does not say what it holds.
    */
   protobuf_c_boolean is_starting;
+  /*
+   * The fields below came with 0.4.0. For a tombstone: the generation that has ended here, then its ancestors.
+   */
+  size_t n_ended;
+  uint64_t *ended;
+  Raft__Host__V1__Memory *memory;
 };
 #define RAFT__HOST__V1__ANSWER__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__host__v1__answer__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, {0,NULL}, {0,NULL}, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0 }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, {0,NULL}, {0,NULL}, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0, 0,NULL, NULL }
+
+
+struct  Raft__Host__V1__Memory
+{
+  ProtobufCMessage base;
+  /*
+   * For an unknown group: the highest ballot that was promised, and the one with which `claimed` was accepted.
+   */
+  uint64_t promised;
+  uint64_t accepted;
+  ProtobufCBinaryData claimed;
+  /*
+   * The incarnations that the replica has met.
+   */
+  size_t n_met;
+  uint64_t *met;
+  /*
+   * The host is asking the others about a recovery of its own.
+   */
+  protobuf_c_boolean is_recovering;
+};
+#define RAFT__HOST__V1__MEMORY__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&raft__host__v1__memory__descriptor) \
+    , 0, 0, {0,NULL}, 0,NULL, 0 }
 
 
 /* Raft__Host__V1__Batch methods */
@@ -299,6 +365,25 @@ Raft__Host__V1__Answer *
 void   raft__host__v1__answer__free_unpacked
                      (Raft__Host__V1__Answer *message,
                       ProtobufCAllocator *allocator);
+/* Raft__Host__V1__Memory methods */
+void   raft__host__v1__memory__init
+                     (Raft__Host__V1__Memory         *message);
+size_t raft__host__v1__memory__get_packed_size
+                     (const Raft__Host__V1__Memory   *message);
+size_t raft__host__v1__memory__pack
+                     (const Raft__Host__V1__Memory   *message,
+                      uint8_t             *out);
+size_t raft__host__v1__memory__pack_to_buffer
+                     (const Raft__Host__V1__Memory   *message,
+                      ProtobufCBuffer     *buffer);
+Raft__Host__V1__Memory *
+       raft__host__v1__memory__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   raft__host__v1__memory__free_unpacked
+                     (Raft__Host__V1__Memory *message,
+                      ProtobufCAllocator *allocator);
 /* --- per-message closures --- */
 
 typedef void (*Raft__Host__V1__Batch_Closure)
@@ -319,6 +404,9 @@ typedef void (*Raft__Host__V1__Question_Closure)
 typedef void (*Raft__Host__V1__Answer_Closure)
                  (const Raft__Host__V1__Answer *message,
                   void *closure_data);
+typedef void (*Raft__Host__V1__Memory_Closure)
+                 (const Raft__Host__V1__Memory *message,
+                  void *closure_data);
 
 /* --- services --- */
 
@@ -332,6 +420,7 @@ extern const ProtobufCMessageDescriptor raft__host__v1__beat__descriptor;
 extern const ProtobufCMessageDescriptor raft__host__v1__close__descriptor;
 extern const ProtobufCMessageDescriptor raft__host__v1__question__descriptor;
 extern const ProtobufCMessageDescriptor raft__host__v1__answer__descriptor;
+extern const ProtobufCMessageDescriptor raft__host__v1__memory__descriptor;
 
 PROTOBUF_C__END_DECLS
 
