@@ -75,6 +75,12 @@ public struct HostStatus: Hashable, Sendable {
 
     /// The addresses of the other hosts.
     package var addresses: [String] = []
+    /// Why the host as a whole makes no progress.
+    package var problem: String?
+    /// The groups whose state machine does not get on with committed entries.
+    package var stalledGroups: Set<String> = []
+    /// The source of each unfinished move to this host.
+    package var moves: [String: NodeID] = [:]
 
     package init() {}
 }

@@ -172,7 +172,7 @@ struct RaftHostTests {
         try log.open(.init(failed: { _ in }, crowded: { _ in }))
         let plan = try log.prepareRecovery(
             of: log.contents.replicas[0].0, settings: Configuration(id: 1, cluster: cluster), machine: { Moody() },
-            makePlan: { try RecoveryPlan(of: $0, incarnation: Incarnation(rawValue: 7), mark: 7) })
+            makePlan: { held, _ in try RecoveryPlan(of: held, incarnation: Incarnation(rawValue: 7), mark: 7) })
         await withCheckedContinuation { done in log.begin(plan, of: "a") { _ in done.resume() } }
         #expect(log.contents.replicas.count == 2)
         loop.stop()

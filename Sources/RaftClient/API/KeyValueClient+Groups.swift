@@ -19,8 +19,7 @@ extension KeyValueClient {
     /// Returns what a host says about itself, and unless `onlyHost` all its replicas.
     package func groups(of endpoint: String, onlyHost: Bool = false) async throws(RaftClientError) -> GroupList {
         var replicas: [GroupList.Replica] = []
-        // No name comes after this one.
-        var request = ListGroupsRequest(after: onlyHost ? "\u{7F}" : "")
+        var request = ListGroupsRequest(after: onlyHost ? ListGroupsRequest.afterAll : "")
         while true {
             var page = try await ask(endpoint, ClientMethods.listGroups, request.encoded(), nil, decode: GroupList.init)
             replicas += page.replicas

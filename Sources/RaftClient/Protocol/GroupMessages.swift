@@ -36,6 +36,9 @@ extension InGroupRequest {
 package struct ListGroupsRequest: Hashable, Sendable {
     package var after = ""
 
+    /// No name comes after this one.
+    package static let afterAll = "\u{7F}"
+
     func encoded() -> [UInt8] {
         var bytes: [UInt8] = []
         bytes.put(plain: 1, Array(after.utf8))
@@ -65,6 +68,8 @@ package struct GroupList: Hashable, Sendable {
         package var problem: String?
         /// See ``Hello/bootstrap``; 0 for an empty replica.
         package var generation: UInt64 = 0
+        /// The source of an unfinished move to this host.
+        package var movingFrom: NodeID?
 
         package init(of group: String) { self.group = group }
     }
@@ -74,6 +79,10 @@ package struct GroupList: Hashable, Sendable {
     package var replicas: [Replica] = []
     package var hasMore = false
     package var addresses: [String] = []
+    /// Why the host makes no progress.
+    package var problem: String?
+    /// The folder and the reason of each replica that was set aside.
+    package var setAside: [String] = []
 
     package init(host: NodeID) { self.host = host }
 
@@ -93,10 +102,13 @@ package struct GroupList: Hashable, Sendable {
             field.put(plain: 8, Array((replica.problem ?? "").utf8))
             field.put(plain: 9, replica.generation)
             field.put(plain: 10, packed(replica.learners))
+            field.put(plain: 11, replica.movingFrom?.rawValue ?? 0)
             bytes.put(plain: 3, field)
         }
         bytes.put(plain: 4, hasMore ? 1 : 0)
         for address in addresses { bytes.put(plain: 5, Array(address.utf8)) }
+        bytes.put(plain: 6, Array((problem ?? "").utf8))
+        for line in setAside { bytes.put(plain: 7, Array(line.utf8)) }
         return bytes
     }
 
@@ -110,6 +122,11 @@ package struct GroupList: Hashable, Sendable {
             list.addresses = UnsafeBufferPointer(start: message.addresses, count: message.n_addresses).map {
                 ProtobufCodec.string($0)
             }
+            let problem = ProtobufCodec.string(message.problem)
+            list.problem = problem.isEmpty ? nil : problem
+            list.setAside = UnsafeBufferPointer(start: message.set_aside, count: message.n_set_aside).map {
+                ProtobufCodec.string($0)
+            }
             for case let pointer? in UnsafeBufferPointer(start: message.replicas, count: message.n_replicas) {
                 let (field, problem) = (pointer.pointee, ProtobufCodec.string(pointer.pointee.problem))
                 var replica = Replica(of: ProtobufCodec.string(field.group))
@@ -120,6 +137,7 @@ package struct GroupList: Hashable, Sendable {
                 replica.voters = UnsafeBufferPointer(start: field.voters, count: field.n_voters).map { NodeID($0) }
                 (replica.isResting, replica.problem) = (field.is_resting != 0, problem.isEmpty ? nil : problem)
                 replica.generation = field.generation
+                replica.movingFrom = field.moving_from == 0 ? nil : NodeID(field.moving_from)
                 replica.learners = UnsafeBufferPointer(start: field.learners, count: field.n_learners).map {
                     NodeID($0)
                 }
@@ -138,6 +156,7 @@ package enum GroupChange: Hashable, Sendable {
     case drain(Bool)
     case recover(String)
     case discard(String)
+    case forget(NodeID)
 
     package func encoded() -> [UInt8] {
         let (kind, group, hosts): (UInt64, String, [NodeID]) =
@@ -148,6 +167,7 @@ package enum GroupChange: Hashable, Sendable {
             case .drain(let isWanted): (isWanted ? 5 : 6, "", [])
             case .recover(let group): (7, group, [])
             case .discard(let group): (8, group, [])
+            case .forget(let host): (9, "", [host])
             }
         var bytes: [UInt8] = []
         bytes.put(plain: 1, kind)
@@ -170,10 +190,13 @@ package enum GroupChange: Hashable, Sendable {
             case 5, 6: return .drain(kind == 5)
             case 7: return .recover(group)
             case 8: return .discard(group)
+            case 9 where hosts.count == 1: return .forget(hosts[0])
             default: throw RPCStatus(refusing: "an unknown change of groups; the client may be of a newer release")
             }
         }
     }
 }
 
-private func packed(_ ids: [NodeID]) -> [UInt8] { ids.reduce(into: []) { Varint.write($1.rawValue, to: &$0) } }
+/// The bytes of a repeated field of numbers.
+package func packed(_ numbers: [UInt64]) -> [UInt8] { numbers.reduce(into: []) { Varint.write($1, to: &$0) } }
+package func packed(_ ids: [NodeID]) -> [UInt8] { packed(ids.map(\.rawValue)) }

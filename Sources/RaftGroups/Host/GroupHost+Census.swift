@@ -17,7 +17,8 @@ extension GroupHost {
     @discardableResult
     func takeCensus() -> [Replica] {
         var (counted, leading, troubled): (HostStatus, [Replica], [Replica]) = (HostStatus(), [], [])
-        let (now, patience) = (loop.now, template.electionTimeout.upperBound * 5)
+        let (now, patience) = (loop.now, patience)
+        var (arrived, joined): ([Replica], [Replica]) = ([], [])
         for replica in replicas.values {
             let look = replica.node?.withStatus { Look($0) } ?? Look()
             if look.isResting { counted.restingCount += 1 }
@@ -27,33 +28,61 @@ extension GroupHost {
                 counted.leaderlessCount += 1
             }
             if look.role == .leader { leading.append(replica) }
-            if look.isInOrder { replica.tendedAt = now }
-            let isDue = look.hasEnded || now - replica.tendedAt >= (look.isRemoved ? .zero : patience)
+            if !look.hasBacklog || look.applied != replica.applying.index {
+                replica.applying = (look.applied, board.beatCount)
+            } else if hasLasted(board.beatCount - replica.applying.since, patience) {
+                counted.stalledGroups.insert(replica.name)
+            }
+            if replica.founding == nil, !replica.isGenerationNoted { joined.append(replica) }
+            if let move = replica.move {
+                if hasArrived(replica, move) {
+                    arrived.append(replica)
+                } else {
+                    counted.moves[replica.name] = move.source
+                }
+            } else if look.isInOrder {
+                replica.tendedAt = now
+            }
+            let hasNews = look.isRecovered && look.role != .stopped && replica.announcedAt != board.openedCount
+            let isDue =
+                look.hasEnded || look.isRemoved || replica.isUrgent || hasNews || now - replica.tendedAt >= patience
             if isDue, !replica.isChecking { troubled.append(replica) }
         }
         (counted.groupCount, counted.leaderCount, counted.isDraining) = (replicas.count, leading.count, isDrained)
         counted.unreachableHosts = board.sortedPeers.filter { !$0.isReachable }.map(\.id)
         counted.addresses = board.sortedPeers.map(\.address)
         (counted.liveLogBytes, counted.memoryBytes) = (log.liveBytes, budget.usedByteCount)
+        counted.problem = problem
         published.withLock { $0 = counted }
-        (board.beat.leaderCount, board.beat.isDraining) = (leading.count, isDrained || isStopping)
+        (board.beat.leaderCount, board.beat.isDraining) = (
+            leading.count, isDrained || isStopping || board.beat.isStalled
+        )
+        for replica in joined.sorted(by: { $0.name < $1.name }) {
+            guard let generation = replica.node?.clusterGenerationID else { continue }
+            (memory[generationOf: replica.incarnation], replica.isGenerationNoted) = (generation, true)
+        }
+        for replica in arrived.sorted(by: { $0.name < $1.name }) { endMove(of: replica) }
         for replica in troubled.sorted(by: { ($0.tendedAt, $0.name) < ($1.tendedAt, $1.name) }).prefix(
             Self.maximumActionCount)
         {
             tend(replica)
         }
+        avoidUnfitHosts(leading)
         balance(&leading)
         sweepSessions()
         return leading
     }
 
-    private struct Look {
+    struct Look {
         var role = NodeRole.stopped
         var (isResting, hasLeader, isRemoved, hasEnded, isInOrder) = (false, false, false, false, false)
+        var (isRecovered, hasBacklog, applied) = (false, false, LogIndex.zero)
 
         init() {}
         init(_ status: NodeStatus) {
             (role, isResting, isRemoved) = (status.role, status.isResting, status.isRemoved)
+            (isRecovered, applied) = (status.last.followsRecovery, status.lastApplied)
+            hasBacklog = role != .stopped && applied < min(status.commitIndex, status.durableIndex)
             hasLeader = status.leader != nil
             hasEnded = status.configuration?.hasEnded == true && status.configurationID.index <= status.commitIndex
             // A learner has no timer that would tell it that its leader is gone.
@@ -65,14 +94,18 @@ extension GroupHost {
     // MARK: Leaders
 
     private func balance(_ leading: inout [Replica]) {
-        let others = board.sortedPeers.filter(\.isReachable).compactMap { peer in
+        let isUrgent = board.beat.isDraining
+        let fit = board.sortedPeers.filter {
+            $0.isReachable && board.isCalled(by: $0.id) && (isUrgent || $0.avoidedUntil <= loop.now)
+        }
+        let others = fit.compactMap { peer in
             peer.beat.map { BalanceRules.Host(peer.id, $0, leaderZones: settings.leaderZones) }
         }
         var rules = BalanceRules(
             own: .init(id, board.beat, leaderZones: settings.leaderZones), others: others,
             balances: settings.balancesLeaders)
         // The others count every census, and their beats must bring the result of the last transfers.
-        guard rules.mayGive, isDrained || board.beatCount % (Self.beatsPerCensus * 3) == 0 else { return }
+        guard rules.mayGive, isUrgent || board.beatCount % (Self.beatsPerCensus * 3) == 0 else { return }
         leading.sort { $0.name < $1.name }
         var left = Self.maximumActionCount
         // Those that rest first, because their callers notice nothing.
@@ -81,7 +114,9 @@ extension GroupHost {
                 guard let successor = node.withStatus({ $0.isResting == isResting ? rules.successor(in: $0) : nil })
                 else { continue }
                 left -= 1
-                node.leadership.transfer(to: successor) { _ in }
+                node.leadership.transfer(to: successor) { [self] in
+                    if $0.failure != nil { loop.post(Block { [self] in backOff(from: successor) }) }
+                }
             }
         }
     }
@@ -100,9 +135,7 @@ extension GroupHost {
             guard status.role == .leader, status.isResting, status.sessions.sessions > 0 || lacksSnapshot else {
                 continue
             }
-            node.look(.linearizable, timeout: nil) { _ in
-            } failure: { _ in
-            }
+            wake(node)
         }
     }
 
@@ -115,60 +148,5 @@ extension GroupHost {
             }
             node.triggerSnapshot { _ in }
         }
-    }
-
-    // MARK: Replicas in trouble
-
-    /// Removes a replica whose group has ended or continues without it, and completes an interrupted founding.
-    private func tend(_ replica: Replica) {
-        let name = replica.name
-        guard changing[name] == nil else { return }
-        replica.tendedAt = loop.now
-        if replica.node?.withStatus({ Look($0).hasEnded }) == true { return end(name, .deleted) }
-        replica.isChecking = true
-        let before = progress(of: replica)
-        askAll(.inquire, name) { [self] reports, _ in
-            replica.isChecking = false
-            guard replicas[name] === replica, !isStopping else { return }
-            if reports.contains(where: { $0.report.knowledge == .deleted }) { return serve(.bury, name) { _ in } }
-            let current = report(name).configuration
-            let missing = reports.filter { host, report in
-                report.knowledge == .unknown && current?.member(host)?.incarnation == report.incarnation
-            }
-            // Only until there was a leader does the order of the founders matter. An earlier one may have left since.
-            if let founding = replica.founding, before.last.index <= 1 {
-                if !missing.isEmpty { spread(founding, name, to: founding.voters[...]) { _, _ in } }
-            } else {
-                let request = replica.founding.map(GroupRequest.found) ?? .catchUp
-                for (host, _) in missing { board.ask(host, request, name) { _ in } }
-            }
-            for (host, report) in reports where host == report.leader && host != id {
-                // A member's leader is not woken for nothing.
-                guard hasLeft(replica, report, since: before) else { continue }
-                board.ask(host, .confirm, name) { [self] result in
-                    guard let confirmed = try? result.get(), replicas[name] === replica, !isStopping,
-                        changing[name] == nil, hasLeft(replica, confirmed, since: before)
-                    else { return }
-                    end(name, .left)
-                }
-            }
-        }
-    }
-
-    private typealias Progress = (term: Term, last: LogID, joinCount: Int)
-
-    private func progress(of replica: Replica) -> Progress {
-        let (term, last) = replica.node?.withStatus { ($0.currentTerm, $0.last) } ?? (0, .zero)
-        return (term, last, replica.joinCount)
-    }
-
-    private func hasLeft(_ replica: Replica, _ leader: GroupReport, since before: Progress) -> Bool {
-        guard let configuration = leader.configuration else { return false }
-        // Another group of the same name has no say: this may be the only copy of its data.
-        if let own = replica.node?.clusterGenerationID, own != leader.generation {
-            return leader.supersedes(id, replica.incarnation, of: own)
-        }
-        return MoveRules.hasLeft(
-            id, replica.incarnation, confirmed: configuration, hasChanged: progress(of: replica) != before)
     }
 }

@@ -27,8 +27,6 @@ package final class HostCall: @unchecked Sendable {
 }
 
 extension GroupHost {
-    typealias Reports = [(host: NodeID, report: GroupReport)]
-
     /// Begins the attempts of a call. Can be called on any thread.
     func run(_ call: HostCall, _ what: String, _ timeout: Duration, _ attempt: @escaping @Sendable () -> Void) {
         loop.post(
@@ -54,18 +52,23 @@ extension GroupHost {
         call.pause = min(call.pause * 2, template.heartbeatInterval)
     }
 
-    /// Asks all hosts. `done` gets the answers in the order of the hosts, and why the others gave none.
+    /// Asks all hosts, and the members that their answers name. `done`
+    /// gets the answers in the order of the hosts, and why the others gave none.
     func askAll(
         _ request: GroupRequest, _ name: String, of chosen: [NodeID]? = nil,
         _ done: @escaping @Sendable (Reports, _ failures: [NodeID: RaftError]) -> Void
     ) {
         let results = Locked<[NodeID: Result<GroupReport, RaftError>]>([:])
         let hosts = chosen ?? ([id] + board.peers.keys).sorted()
-        let all = Countdown(on: loop) {
+        let all = Countdown(on: loop) { [self] in
             let results = results.withLock { $0 }
-            done(
-                hosts.compactMap { host in (try? results[host]?.get()).map { (host, $0) } },
-                results.compactMapValues { if case .failure(let error) = $0 { error } else { nil } })
+            let reports: Reports = hosts.compactMap { host in (try? results[host]?.get()).map { (host, $0) } }
+            let strangers = reports.flatMap { $0.report.configuration?.members ?? [] }.filter {
+                !hosts.contains($0.id) && $0.id != ClusterConfiguration.endMark
+            }
+            guard chosen == nil, !strangers.isEmpty else { return done(reports, results.compactMapValues(\.failure)) }
+            for member in strangers { board.learn(member.id, at: member.address) }
+            askAll(request, name, done)
         }
         for host in hosts {
             let answered = all.add()
@@ -97,7 +100,22 @@ extension GroupHost {
                 case .refuse(let error): call.end(.failure(error))
                 case .wait(let host): retry(call, because: failure?.message ?? "host \(host) has not answered", again)
                 case .exists: awaitLeader(name, call)
-                case .spread(let founding): spread(founding, name, to: founding.voters[...], act)
+                case .claim(let founding, let ballot):
+                    claim(founding, name, ballot: ballot, of: reports.map(\.host)) { [self] obstacle in
+                        if let obstacle {
+                            retry(call, because: obstacle, again)
+                        } else {
+                            act(on: .spread(founding), nil)
+                        }
+                    }
+                case .spread(let founding):
+                    let founders = reports.filter { founding.isVoter($0.host) }.map(\.report)
+                    // The group has changed its members since, and its replicas know better who is missing.
+                    if founders.contains(where: { $0.knowledge != .unknown && $0.founding == nil }) {
+                        return awaitLeader(name, call)
+                    }
+                    if let failure { return retry(call, because: failure.message, again) }
+                    spread(founding, name, to: FoundingRules.absentees(of: founding, reports)[...], act)
                 }
             }
             let decision = FoundingRules.decide(name, on: hosts.map { ($0, address(of: $0) ?? "") }, reports: reports)
@@ -106,7 +124,7 @@ extension GroupHost {
                 case .wait: return call.end(.failure(unknown(stranger)))
                 // A founder was retired.
                 case .spread: return awaitLeader(name, call)
-                case .exists, .refuse: break
+                case .claim, .exists, .refuse: break
                 }
             }
             // A group that has a leader needs no founder to answer.
@@ -117,8 +135,22 @@ extension GroupHost {
         }
     }
 
+    /// Runs both phases of the agreement on a first configuration. `done` gets nil if it is chosen, or else the reason.
+    private func claim(
+        _ founding: ClusterConfiguration, _ name: String, ballot: UInt64, of hosts: [NodeID], isPromised: Bool = false,
+        _ done: @escaping @Sendable (String?) -> Void
+    ) {
+        let writing = hosts.filter { ($0 == id ? board.beat : board.peers[$0]?.beat)?.isStalled != true }
+        askAll(.claim(ballot: ballot, isPromised ? founding : nil), name, of: writing) { [self] reports, _ in
+            let obstacle = FoundingRules.obstacle(
+                to: founding, ballot: ballot, reports, met: Set([id] + acquaintances.keys))
+            guard obstacle == nil, !isPromised else { return done(obstacle) }
+            claim(founding, name, ballot: ballot, of: reports.map(\.host), isPromised: true, done)
+        }
+    }
+
     /// Gives the first configuration to these founders, one after another.
-    func spread(
+    private func spread(
         _ founding: ClusterConfiguration, _ name: String, to founders: ArraySlice<NodeID>,
         _ done: @escaping @Sendable (FoundingRules.Decision, RaftError?) -> Void
     ) {
@@ -146,24 +178,12 @@ extension GroupHost {
             return call.end(.failure(error))
         }
         askAll(.inquire, name) { [self] reports, _ in
-            if reports.contains(where: { $0.report.knowledge == .deleted }) {
+            if EndingRules.isDeleted(reports) {
                 return call.end(.failure(FoundingRules.deleted(name)))
             }
-            guard Self.leader(in: reports) != nil else { return retry(call, because: "it has no leader", again) }
+            guard EndingRules.leader(in: reports) != nil else { return retry(call, because: "it has no leader", again) }
             call.end(.success(()))
         }
-    }
-
-    /// A host that leads by its own word, and preferably also by the word of others.
-    private static func leader(in reports: Reports) -> NodeID? {
-        let leaders = reports.filter { $0.host == $0.report.leader && successor(of: $0, in: reports) == nil }.map(
-            \.host)
-        return leaders.max { a, b in reports.count { $0.report.leader == a } < reports.count { $0.report.leader == b } }
-    }
-
-    /// A host at which the group was recovered without this replica.
-    static func successor(of one: Reports.Element, in reports: Reports) -> NodeID? {
-        reports.first { $0.report.supersedes(one.host, one.report.incarnation, of: one.report.generation) }?.host
     }
 
     private func absent(_ name: String) -> RaftError {
@@ -186,26 +206,20 @@ extension GroupHost {
         let again: @Sendable () -> Void = { [self] in move(name, from: source, to: target, call) }
         askAll(.inquire, name) { [self] reports, failures in
             let knowledge = reports.map(\.report.knowledge)
-            if knowledge.contains(.deleted) || failures.isEmpty && !knowledge.contains(.replica) {
+            if EndingRules.isDeleted(reports) || failures.isEmpty && !knowledge.contains(.replica) {
                 return call.end(.failure(absent(name)))
             }
-            guard let leader = Self.leader(in: reports) else {
+            guard let leader = EndingRules.leader(in: reports)?.host else {
                 return retry(call, because: "it has no leader; if its majority is lost for good, recover it", again)
             }
-            let generations = Set(
-                reports.filter { Self.successor(of: $0, in: reports) == nil }.compactMap(\.report.generation))
-            guard generations.count <= 1 else {
-                let text =
-                    "there are two groups \(name); discard the replicas of one with `raft group delete \(name) --on HOST`"
-                return call.end(.failure(RaftError(.invalidConfiguration, text)))
-            }
+            if let refusal = EndingRules.ambiguity(of: name, in: reports) { return call.end(.failure(refusal)) }
             board.ask(leader, .move(from: source, to: target), name) { [self] result in
                 switch result {
                 case .success(let report) where report.isDone: call.end(.success(()))
                 case .success:
                     call.pause = .milliseconds(5)
                     retry(call, because: "host \(target) is being added", again)
-                case .failure(let error) where [.invalidConfiguration, .unknownNode].contains(error.code):
+                case .failure(let error) where MoveRules.isFinal(error):
                     call.end(.failure(error))
                 case .failure(let error):
                     let zones = reports.first { $0.host == leader }?.report.configuration?.policy.durableZones ?? 1
@@ -232,28 +246,42 @@ extension GroupHost {
     /// - Parameter force: whether to remove the replicas without a leader that commits the group's end.
     package func delete(_ name: String, force: Bool, within timeout: Duration, _ call: HostCall) {
         if let fault = FoundingRules.fault(ofName: name) { return call.end(.failure(fault)) }
-        run(call, "deleting group \(name)", timeout) { [self] in delete(name, hasEnded: force, call) }
+        run(call, "deleting group \(name)", timeout) { [self] in delete(name, force: force, call) }
     }
 
-    private func delete(_ name: String, hasEnded: Bool, _ call: HostCall) {
-        let again: @Sendable () -> Void = { [self] in delete(name, hasEnded: hasEnded, call) }
+    private func delete(_ name: String, force: Bool, _ call: HostCall) {
+        let again: @Sendable () -> Void = { [self] in delete(name, force: force, call) }
         askAll(.inquire, name) { [self] reports, failures in
-            let knowing = reports.filter { $0.report.knowledge != .unknown }
+            let knowing = reports.filter(\.report.knowsName)
             if knowing.isEmpty, failures.isEmpty { return call.end(.failure(absent(name))) }
-            if !knowing.isEmpty, hasEnded || knowing.contains(where: { $0.report.knowledge == .deleted }) {
-                // A host that does not answer learns it from the first one that it calls.
-                return askAll(.bury, name, of: knowing.map(\.host)) { [self] _, failures in
-                    guard let first = failures.min(by: { $0.key < $1.key }) else { return call.end(.success(())) }
-                    retry(call, because: first.value.message, again)
-                }
+            if let refusal = EndingRules.ambiguity(of: name, in: reports) { return call.end(.failure(refusal)) }
+            if EndingRules.isDeleted(reports) || force && !knowing.isEmpty {
+                return bury(name, EndingRules.lineageToDelete(in: reports), call)
             }
-            guard let leader = Self.leader(in: reports) else {
+            guard let leader = EndingRules.leader(in: reports) else {
                 return retry(
                     call, because: "it has no leader; if it never will, recover it or force the deletion", again)
             }
-            board.ask(leader, .end, name) { [self] result in
-                if case .failure(let error) = result { return retry(call, because: error.message, again) }
-                delete(name, hasEnded: true, call)
+            board.ask(leader.host, .end, name) { [self] result in
+                switch result {
+                case .failure(let error): retry(call, because: error.message, again)
+                case .success(let ended):
+                    bury(name, ended.lineage.isEmpty ? leader.report.lineage : ended.lineage, call)
+                }
+            }
+        }
+    }
+
+    /// Leaves a tombstone on every host that knows the name. One that does not answer learns it when its replica asks.
+    private func bury(_ name: String, _ lineage: [UInt64], _ call: HostCall) {
+        askAll(.inquire, name) { [self] reports, _ in
+            let knowing = reports.filter(\.report.knowsName)
+            askAll(.bury(lineage), name, of: knowing.map(\.host)) { [self] buried, failures in
+                // A host without a replica need not hold up the deletion.
+                let missed = knowing.filter { $0.report.knowledge == .replica }.compactMap { failures[$0.host] }.first
+                guard missed != nil || buried.isEmpty else { return call.end(.success(())) }
+                retry(call, because: missed?.message ?? "its hosts do not answer") { [self] in bury(name, lineage, call)
+                }
             }
         }
     }

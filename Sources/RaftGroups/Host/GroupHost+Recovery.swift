@@ -12,7 +12,10 @@ extension GroupHost {
     }
 
     private func recover(_ name: String, _ call: HostCall) {
+        let asking = replicas[name]
+        asking?.recoveryCount += 1
         askAll(.inquire, name) { [self] reports, failures in
+            asking?.recoveryCount -= 1
             func refuse(_ reason: String) {
                 call.end(.failure(RaftError(.invalidConfiguration, "recovery refused: \(reason)")))
             }
@@ -32,16 +35,23 @@ extension GroupHost {
                     .failure(RaftError(.unknownNode, "host \(id) has no replica of group \(name) to recover from")))
             }
             let own = report(name)
-            if own.configuration?.isSoleVoter(id) == true { return awaitLeader(name, call) }
-            if reports.contains(where: { $0.report.knowledge == .deleted }) || own.configuration?.hasEnded == true {
+            let isOutdated = memory[isOutdated: replica.incarnation]
+            if own.configuration?.isSoleVoter(id) == true, !isOutdated { return awaitLeader(name, call) }
+            let evidence = EndingRules.ending(of: (id, own), in: reports)
+            if evidence?.by.report.knowledge == .deleted || own.configuration?.hasEnded == true {
                 return call.end(.failure(FoundingRules.deleted(name)))
             }
             let running = reports.filter { $0.host != id && $0.report.stopReason == nil }
             if let leader = reports.first(where: { $0.host == $0.report.leader })?.host {
                 return refuse("host \(leader) leads group \(name)")
             }
-            if let other = Self.successor(of: (id, own), in: reports) {
+            if let other = evidence?.by.host {
                 return refuse("group \(name) was recovered on host \(other)")
+            }
+            if let (host, better) = EndingRules.stoppedReplica(holdingMoreThan: (id, own), in: reports) {
+                return refuse(
+                    "host \(host) holds more of group \(name): its log ends at \(better.last), that of host \(id) at \(own.last). Its replica has stopped: restart that host, or recover there. To go on without it, set it aside with `raft group delete \(name) --on \(host)`"
+                )
             }
             let cluster = configuration(of: name).cluster
             let others = running.filter { $0.report.generation == own.generation || own.generation == nil }.compactMap {
@@ -60,6 +70,12 @@ extension GroupHost {
                     "host \(equal.node) holds as much of group \(name), and has a lower id; if a majority is lost, recover there"
                 )
             }
+            // That does not cover stopped replicas, or a log that has grown since its answer.
+            if let rival = reports.first(where: { $0.host != id && $0.report.isRecovering })?.host {
+                return rival < id
+                    ? refuse("group \(name) is being recovered on host \(rival)")
+                    : retry(call, because: "host \(rival) recovers it too") { [self] in recover(name, call) }
+            }
             replace(replica, comparing: others, call)
         }
     }
@@ -68,6 +84,7 @@ extension GroupHost {
     private func replace(_ old: Replica, comparing others: [Survivor], _ call: HostCall) {
         let (name, address) = (old.name, board.beat.address)
         let (incarnation, mark) = (Incarnation(rawValue: max(random.next(), 1)), max(random.next(), 1))
+        let (generation, isRunning) = (report(name).generation, stopReason(of: name) == nil)
         changing[name] = []
         let work = Block { [self] in
             do {
@@ -75,7 +92,8 @@ extension GroupHost {
                     of: old.incarnation, settings: configuration(of: name), machine: { try makeMachine(name) },
                     makePlan: {
                         try RecoveryPlan(
-                            of: $0, comparing: others, address: address, incarnation: incarnation, mark: mark)
+                            of: $0, comparing: others, address: address, incarnation: incarnation, mark: mark, gap: nil,
+                            parent: generation ?? $1, canStart: isRunning)
                     })
                 begin(plan, replacing: old, call)
             } catch {
@@ -86,13 +104,7 @@ extension GroupHost {
                     })
             }
         }
-        let stopped = Countdown(on: loop) { [loops] in loops.builds().post(work) }
-        old.port.close(LinkEnd("host \(id) recovers group \(name)"))
-        if let node = old.node {
-            let done = stopped.add()
-            node.stop { _ in done() }
-        }
-        stopped.begin()
+        stop(old, LinkEnd("host \(id) recovers group \(name)")) { [loops] in loops.builds().post(work) }
     }
 
     /// Can be called on any thread.
@@ -104,6 +116,7 @@ extension GroupHost {
             log.end(old.incarnation, of: name, .left) { [self] outcome in
                 if case .failure(let error) = outcome { return finishChange(name) { call.end(.failure(error)) } }
                 forget(name, .left)
+                (memory[move: name], memory[generationOf: plan.incarnation]) = (nil, plan.mark)
                 logger.warning(
                     "group \(name) is recovered through entry \(plan.survivor.last), without the hosts \(plan.lost.map(\.id))"
                 )
@@ -131,11 +144,10 @@ extension GroupHost {
             changing[name] == nil,
             !isStopping
         else { return }
-        logger.warning("group \(name) was recovered without this host; removing its old replica")
-        end(name, .left)
+        end(name, .superseded)
     }
 
-    /// Removes this host's replica, if another group of the same name has a leader.
+    /// Sets this host's replica aside, if it has stopped or another group of the same name has a leader.
     package func discard(_ name: String, within timeout: Duration, _ call: HostCall) {
         if let fault = FoundingRules.fault(ofName: name) { return call.end(.failure(fault)) }
         run(call, "discarding the replica of group \(name)", timeout) { [self] in discard(name, call) }
@@ -145,14 +157,19 @@ extension GroupHost {
         askAll(.inquire, name) { [self] reports, _ in
             guard replicas[name] != nil else { return call.end(.success(())) }
             if changing[name] == nil, !isStopping {
-                guard let own = report(name).generation,
-                    reports.contains(where: { $0.host == $0.report.leader && $0.report.generation != own })
+                let own = report(name)
+                let hasRival = reports.contains {
+                    $0.host == $0.report.leader && $0.report.generation != own.generation
+                }
+                guard own.stopReason != nil || own.generation != nil && hasRival
                 else {
                     let text =
                         "no other group \(name) has a leader, so the replica on host \(id) is needed; move it, or delete the whole group"
                     return call.end(.failure(RaftError(.invalidConfiguration, text)))
                 }
-                end(name, .left)
+                return end(name, as: .left, keepingBecause: "an operator has discarded it") {
+                    call.end($0.map { .failure($0) } ?? .success(()))
+                }
             }
             retry(call, because: "it is ending") { [self] in discard(name, call) }
         }

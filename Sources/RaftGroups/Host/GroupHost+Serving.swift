@@ -15,6 +15,17 @@ extension GroupHost {
         let replica = replicas[name]
         switch request {
         case .inquire: break
+        case .claim(let ballot, let founding):
+            var claim = memory[claim: name]
+            guard replica == nil, tombstones[name] == nil, ballot >= claim.promised else { break }
+            claim.promised = ballot
+            if let founding { (claim.accepted, claim.founding) = (ballot, founding) }
+            memory[claim: name] = claim
+            return memory.flush { [granted = report(name)] in answer(.success(granted)) }
+        case .supersede(let lineage):
+            guard tombstones[name] != .deleted, report(name).lineage.first.map(lineage.dropFirst().contains) == true
+            else { break }
+            end(name, .superseded, lineage: lineage)
         case .campaign: replica?.node?.campaignFirst()
         case .found(let founding):
             let incarnation = FoundingRules.incarnation(founding: name, in: directory)
@@ -26,20 +37,44 @@ extension GroupHost {
             guard replica == nil, tombstones[name] == nil else { break }
             let incarnation = FoundingRules.incarnation(founding: name, in: directory)
             return begin(Replica(name, incarnation, founding: nil, board), answer)
-        case .join(let replaced):
-            guard tombstones[name] != .deleted else { break }
+        case .join(let replaced, let move):
+            guard tombstones[name] != .deleted else {
+                let text =
+                    "host \(id) has deleted a group \(name), and takes none of that name again; choose another host"
+                return answer(.failure(RaftError(.invalidConfiguration, text)))
+            }
+            let own = report(name)
+            if let move, own.generation ?? move.generation != move.generation {
+                return answer(.failure(RaftError(.transport, "host \(id) still has another group \(name)")))
+            }
+            let needsNoRepair =
+                move?.source == id && own.stopReason == nil && own.configuration?.isVoter(id) == true && replaced == nil
+            if !needsNoRepair {
+                memory[move: name] = move
+                replica?.move = move
+            }
             guard let replica else {
                 return begin(Replica(name, Incarnation(rawValue: max(random.next(), 1)), founding: nil, board), answer)
             }
             replica.joinCount += 1
             replica.tendedAt = loop.now
-            guard replica.incarnation == replaced else { break }
-            end(name, .left)
-            return serve(request, name, answer: answer)
-        case .bury:
-            guard tombstones[name] != .deleted else { break }
-            end(name, .deleted)
-            return serve(request, name, answer: answer)
+            // The leader's next step may remove a voter, and the move must outlive a crash after that.
+            guard replica.incarnation == replaced else {
+                return memory.flush { [self] in serve(.inquire, name, answer: answer) }
+            }
+            return end(name, as: .left, keepsMove: true) { [self] error in
+                if let error { answer(.failure(error)) } else { serve(request, name, answer: answer) }
+            }
+        case .bury(let lineage):
+            let own = report(name)
+            if own.isStarting {
+                return answer(.failure(RaftError(.transport, "the replica on host \(id) is starting")))
+            }
+            guard own.knowledge != .deleted, let ending = EndingRules.ending(of: own, deleting: lineage, isLikely: true)
+            else { break }
+            return end(name, ending, lineage: lineage) { [self] in
+                answer($0.map { .failure($0) } ?? .success(report(name)))
+            }
         case .confirm: return confirm(name, answer)
         case .move(let source, let target): return move(name, from: source, to: target, answer)
         case .end:
@@ -53,16 +88,30 @@ extension GroupHost {
     func report(_ name: String) -> GroupReport {
         guard let replica = replicas[name] else {
             let knowledge: GroupReport.Knowledge = tombstones[name].map { $0 == .left ? .left : .deleted } ?? .unknown
-            return GroupReport(knowledge, FoundingRules.incarnation(founding: name, in: directory))
+            var report = GroupReport(knowledge, FoundingRules.incarnation(founding: name, in: directory))
+            if knowledge == .unknown { report.claim = memory[claim: name] } else { report.ended = memory[ended: name] }
+            return report
         }
         var report = GroupReport(.replica, replica.incarnation)
         (report.founding, report.generation) = (replica.founding, replica.node?.clusterGenerationID)
-        report.stopReason = stopReason(of: name)?.message
+        (report.stopReason, report.isRecovering) = (stopReason(of: name)?.message, replica.recoveryCount > 0)
         report.isStarting = report.stopReason == nil && replica.node?.withStatus { $0.role == .stopped } != false
         replica.node?.withStatus { status in
             (report.configuration, report.last) = (status.configuration, status.last)
             report.leader = status.role == .leader ? id : status.leader?.id
         }
+        if replica.port.isStopped { report.leader = nil }
+        guard let stored = log.header(of: replica.incarnation) else { return report }
+        // The other two keys hold facts about the replica itself.
+        report.met = stored.peers.filter { $0.key != 0 && $0.key != id }.sorted { $0.key < $1.key }.map(\.value)
+        guard report.isStarting || report.stopReason != nil else { return report }
+        // A replica that does not run still holds what is on its disk.
+        let configurations = stored.configurations.compactMap { try? ClusterConfiguration(decoding: $0.payload) }
+        let first = replica.founding ?? (stored.configurations.first?.id.index == 1 ? configurations.first : nil)
+        (report.last, report.generation) = (
+            stored.last, report.generation ?? first?.bootstrapID ?? memory[generationOf: replica.incarnation]
+        )
+        report.configuration = report.configuration ?? configurations.last
         return report
     }
 
@@ -74,45 +123,12 @@ extension GroupHost {
         log.begin(replica.incarnation, of: name, founding: replica.founding) { [self] outcome in
             if case .failure(let error) = outcome { return finishChange(name) { answer(.failure(error)) } }
             replicas[name] = replica
-            tombstones[name] = nil
+            (tombstones[name], memory[ended: name], memory[claim: name]) = (nil, [], Claim())
             guard !isStopping else { return finishChange(name) { answer(.success(report(name))) } }
             start(replica) { [self] in
                 loop.post(Block { [self] in finishChange(name) { answer(.success(report(name))) } })
             }
         }
-    }
-
-    /// Stops the replica, if there is one, and replaces it by a tombstone. After a crash before that, it starts again and
-    /// learns its end once more.
-    func end(_ name: String, _ kind: Tombstone) {
-        changing[name] = []
-        let replica = replicas[name]
-        let stopped = Countdown(on: loop) { [self] in
-            log.end(replica?.incarnation, of: name, kind) { [self] outcome in
-                if case .success = outcome { forget(name, kind) }
-                finishChange(name) {}
-            }
-        }
-        // Without links, a leader does not look for a successor.
-        let reason = kind == .deleted ? "group \(name) was deleted" : "host \(id) has left group \(name)"
-        replica?.port.close(LinkEnd(reason, kind == .deleted ? .groupDeleted : .ordinary))
-        if let node = replica?.node {
-            let done = stopped.add()
-            node.stop { _ in done() }
-        }
-        stopped.begin()
-    }
-
-    func forget(_ name: String, _ kind: Tombstone) {
-        tombstones[name] = kind
-        startFailures.withLock { $0[name] = nil }
-        guard let replica = replicas.removeValue(forKey: name) else { return }
-        groups.withLock { $0.removeValue(forKey: name) }?.reads.post(
-            Block { [log, logger] in
-                do { try log.removeSnapshots(of: replica.incarnation) } catch {
-                    logger.warning("the snapshots of group \(name) stay until the next start: \(error)")
-                }
-            })
     }
 
     func finishChange(_ name: String, _ first: () -> Void) {
@@ -176,7 +192,11 @@ extension GroupHost {
                 case .refuse(let error): answer(.failure(error))
                 case .change(let request): change(name, request, since: entry, answer)
                 case .join(let replaced):
-                    board.ask(target, .join(replacing: replaced), name) { joined in
+                    let move = Move(
+                        of: confirmed.generation ?? 0, from: source,
+                        beside: configuration.learners.contains(target)
+                            ? [] : configuration.voters.filter { $0 != target })
+                    board.ask(target, .join(replacing: replaced, for: move), name) { joined in
                         guard case .success(let report) = joined, report.knowledge == .replica,
                             report.incarnation != replaced
                         else { return answer(joined) }

@@ -44,7 +44,19 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
         /// When it was last in order, or last looked after; see `GroupHost+Census.swift`.
         var tendedAt: Instant
         var joinCount = 0
+        /// How many recoveries wait for the answers of the other hosts.
+        var recoveryCount = 0
         var isChecking = false
+        /// Whether the next census looks after it, without waiting.
+        var isUrgent = false
+        var peers: ReplicaPeers?
+        var isGenerationNoted = false
+        /// The unfinished move that it is the target of.
+        var move: Move?
+        /// ``Switchboard/openedCount`` when it last told the other hosts of its recovery.
+        var announcedAt: Int?
+        /// The last entry that it has applied, and since which beat committed ones wait behind that.
+        var applying = (index: LogIndex.zero, since: 0)
 
         init(_ name: String, _ incarnation: Incarnation, founding: ClusterConfiguration?, _ board: Switchboard) {
             self.name = name
@@ -64,8 +76,17 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
     /// The settings of every replica.
     package let template: Configuration
     let board: Switchboard
-    let log: SharedLog
-    let directory: Incarnation
+    package let log: SharedLog
+    /// For the simulator: sees the stores of each replica that starts, and may wrap that of its snapshots.
+    package var observer: ((_ name: String, ReplicaStore, SnapshotDirectory) throws -> any SnapshotStore)?
+    let memory: HostMemory
+    /// Decides with which incarnations this host founds groups.
+    var directory: Incarnation
+    var acquaintances: [NodeID: HostMemory.Acquaintance] = [:]
+    /// Whether this run was found to have begun on an old copy of the directory.
+    var isFenced = false
+    var logWait: (progress: Int?, beatCount: Int) = (nil, 0)
+    let avoided = AvoidedHosts()
     let logger: Logger
     let budget: MemoryBudget
     let groups = Locked<[String: Group]>([:])
@@ -98,8 +119,8 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
     ) throws(RaftError) {
         var template = template
         template.zone = settings.zone ?? template.zone
-        template.maximumSnapshotBytesPerSecond = settings.maximumSnapshotBytesPerSecond.map {
-            $0 / Switchboard.maximumTransferCount
+        if let rate = settings.maximumSnapshotBytesPerSecond {
+            template.maximumSnapshotBytesPerSecond = rate / Switchboard.maximumTransferCount
         }
         // The hosts' own heartbeats have one interval for all groups.
         template.timingBounds = nil
@@ -107,7 +128,6 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
         (self.logger, makeMachine) = (logger, machine)
         grid = GridLoop(loops.loop)
         loop = grid
-        self.directory = directory.identity.incarnation
         random = RandomSource(seed: seed)
         budget = MemoryBudget(byteCount: settings.maximumMemoryBytes)
         logBudget = GroupLog.Budget(grid)
@@ -117,7 +137,11 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
         log = try SharedLog(
             directory: directory, maximumBytes: settings.maximumLogBytes, loop: grid, disk: loops.disk,
             preparation: loops.preparation)
+        memory = HostMemory(log, on: grid)
+        self.directory = directory.identity.incarnation
         try log.open(SharedLog.Events(failed: failed) { [weak self] in self?.makeRoom($0) })
+        memory.load()
+        if let disk = memory.disk { self.directory = Incarnation(rawValue: disk) }
     }
 
     var baseLoop: any Loop { loops.loop }
@@ -125,6 +149,9 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
     package var allGroups: [String: Group] { groups.withLock { $0 } }
     package var failures: [String: RaftError] { startFailures.withLock { $0 } }
     package var status: HostStatus { published.withLock { $0 } }
+
+    /// See ``SharedLog/listAside()``.
+    package func listAside() throws(RaftError) -> [(path: String, reason: String)] { try log.listAside() }
 
     /// Why a replica could not start, or has stopped.
     func stopReason(of name: String) -> RaftError? { failures[name] ?? replicas[name]?.node?.status.stopReason }
@@ -135,6 +162,12 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
     package func start(_ done: @escaping @Sendable () -> Void) {
         loop.post(
             Block { [self] in
+                if log.openedAt == 0, template.raisesClusterVersion { memory.makeDurable() }
+                if !memory.isDurable {
+                    logger.notice(
+                        "keeping the format of 0.3.0 while the version is held, or a host is older or does not answer")
+                }
+                recallHosts()
                 let contents = log.contents
                 tombstones = contents.tombstones
                 var found: [Replica] = []
@@ -154,6 +187,9 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
                 board.beat.isDraining = true
                 board.start(self)
                 tick()
+                for name in memory.movingNames where replicas[name] == nil {
+                    serve(.join(replacing: nil, for: memory[move: name]), name) { _ in }
+                }
                 start(found, done)
             })
     }
@@ -187,11 +223,17 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
 
     /// - Parameter done: called on any thread.
     func start(_ replica: Replica, _ done: @escaping @Sendable () -> Void) {
+        replica.move = memory[move: replica.name]
+        guard !memory[isOutdated: replica.incarnation] else {
+            keepStopped(replica, outdated)
+            return done()
+        }
         var configuration = configuration(of: replica.name)
         for id in configuration.skippedEntries.sorted() {
             logger.warning("entry \(id) of group \(replica.name) is skipped; every member must skip it")
         }
-        let share = HostShare(budget, rests: settings.restsIdleGroups, noticeDelay: template.heartbeatInterval / 4)
+        let share = HostShare(
+            budget, rests: settings.restsIdleGroups, noticeDelay: template.heartbeatInterval / 4, avoided: avoided)
         configuration.share = share
         let (snapshots, store) = (log.snapshots(of: replica.incarnation), ReplicaStore(log, replica.incarnation))
         let loop = ReplicaLoop(grid, share)
@@ -199,12 +241,14 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
         let own = NodeLoops(
             loop: loop, disk: loops.disk, apply: Machine.execution == .inline ? loop : loops.apply(),
             reads: loops.reads(), builds: loops.builds(), release: { share.release() })
+        let peers = ReplicaPeers(log, replica.incarnation, hold: replica.port.hold)
+        replica.peers = peers
         let handler = GroupLog(replica.name, logger, logBudget)
         do {
             let node = try RaftNode(
                 configuration: configuration, machine: try makeMachine(replica.name), store: store,
                 transport: replica.port, loops: own, bootstrap: try store.open().last == .zero ? replica.founding : nil,
-                snapshots: snapshots, peers: ReplicaPeers(log, replica.incarnation, hold: replica.port.hold),
+                snapshots: try observer?(replica.name, store, snapshots) ?? snapshots, peers: peers,
                 seed: random.next(), logger: Logger(label: logger.label) { _ in handler })
             replica.node = node
             groups.withLock {
@@ -214,17 +258,32 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
             node.start { _ in done() }
         } catch {
             let failure = RaftError(error, or: .stateMachine, "its state machine could not be made: ")
-            startFailures.withLock { $0[replica.name] = failure }
-            replica.port.stop()
+            keepStopped(replica, failure)
             logger.error("group \(replica.name) cannot start: \(error)")
             done()
         }
     }
 
+    func keepStopped(_ replica: Replica, _ reason: RaftError) {
+        startFailures.withLock { $0[replica.name] = reason }
+        groups.withLock { $0[replica.name] = nil }
+        replica.port.stop()
+    }
+
+    /// Closes a replica's links, so that a leader does not look for a successor, and stops its node.
+    func stop(_ replica: Replica?, _ end: LinkEnd, then done: @escaping @Sendable () -> Void) {
+        replica?.port.close(end)
+        guard let node = replica?.node else { return loop.post(Block(done)) }
+        node.stop { [loop] _ in loop.post(Block(done)) }
+    }
+
     private func tick() {
         guard board.owner != nil else { return }
+        watchLog()
+        noteHosts()
         board.tick()
-        if isStarted, !isStopping, isCensusDue { takeCensus() }
+        // A replica that hangs in its start must not leave the others unwatched.
+        if isStarted || hasLasted(board.beatCount, patience), !isStopping, isCensusDue { takeCensus() }
         loop.after(template.heartbeatInterval, Block { [self] in tick() })
     }
 
@@ -233,6 +292,7 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
         loop.post(
             Block { [self] in
                 isStopping = true
+                noteHosts()
                 board.beat.isDraining = true
                 let nodes = Countdown(on: loop) { [self] in close(done) }
                 for node in replicas.sorted(by: { $0.key < $1.key }).compactMap(\.value.node) {
@@ -275,9 +335,14 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
         String(decoding: cluster.utf8.dropFirst(template.cluster.utf8.count + 1), as: UTF8.self)
     }
 
-    func port(for cluster: String) -> Result<Port, LinkEnd> {
-        let name = name(in: cluster)
-        if tombstones[name] == .deleted { return .failure(LinkEnd("group \(name) was deleted", .groupDeleted)) }
+    func port(for hello: Hello) -> Result<Port, LinkEnd> {
+        let name = name(in: hello.cluster)
+        if tombstones[name] == .deleted {
+            // 0.3.0 erases its replica at this word alone.
+            let ended = memory[ended: name]
+            let isSame = ended.isEmpty || ended.first == hello.bootstrap
+            return .failure(LinkEnd("a group \(name) was deleted on host \(id)", isSame ? .groupDeleted : .ordinary))
+        }
         guard let replica = replicas[name] else {
             return .failure(LinkEnd("host \(id) has no replica of group \(name.cut(toBytes: 200))"))
         }
@@ -290,7 +355,15 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
 
     func heardDeleted(_ port: Port) {
         guard let cluster = port.receiver?.hello.cluster else { return }
-        serve(.bury, name(in: cluster)) { _ in }
+        replicas[name(in: cluster)]?.isUrgent = true
+    }
+
+    func met(_ hello: Hello, on port: Port) {
+        guard let replica = replicas[name(in: hello.cluster)], replica.port === port,
+            let peers = replica.peers, peers.incarnation(of: hello.node) == nil,
+            replica.node?.withStatus({ $0.configuration?.member(hello.node)?.incarnation }) == hello.incarnation
+        else { return }
+        peers.remember(hello.incarnation, of: hello.node)
     }
 }
 

@@ -33,12 +33,38 @@ package struct HostBeat: Hashable, Sendable {
     package var address: String
     package var zone: String?
     package var leaderCount = 0
-    /// Whether it wants to lead nothing: it is drained, starting or stopping.
+    /// Whether it wants to lead nothing: it is drained, starting, stopping or stalled.
     package var isDraining = false
+    /// Whether its log completes no write.
+    package var isStalled = false
+    /// The hosts that it cannot call.
+    package var unreachable: [NodeID] = []
+    /// Nil from 0.3.0.
+    package var disk: DiskState?
+    /// The ``DiskState/run`` of the receiver, if that has begun on an old copy of its directory; otherwise 0.
+    package var outdatedRun: UInt64 = 0
 
     package init(address: String, zone: String?) {
         self.address = address
         self.zone = zone
+    }
+}
+
+/// How far a host's log has got. The others remember it, and so notice if it goes back.
+package struct DiskState: Hashable, Sendable {
+    package var id: UInt64
+    /// Drawn at each start.
+    package var run: UInt64
+    /// The last record at that start, and the last durable one about a replica.
+    package var openedAt, position: UInt64
+
+    package init(id: UInt64, run: UInt64, openedAt: UInt64, position: UInt64) {
+        (self.id, self.run, self.openedAt, self.position) = (id, run, openedAt, position)
+    }
+
+    /// Whether this run has begun without records that an earlier one had.
+    func isBehind(_ earlier: DiskState) -> Bool {
+        id == earlier.id && run != earlier.run && openedAt < earlier.position
     }
 }
 
@@ -66,20 +92,47 @@ package enum GroupRequest: Hashable, Sendable {
     case inquire
     /// Like `inquire`, but only the leader answers, once a quorum has confirmed it and its configuration is committed.
     case confirm
+    /// Like `inquire`, after a durable promise to ignore lower ballots. With a first configuration, the host also accepts that.
+    case claim(ballot: UInt64, ClusterConfiguration?)
+    /// Like `inquire`, after setting aside a replica whose generation is an ancestor in this ``GroupReport/lineage``.
+    case supersede([UInt64])
     /// Begins a replica with this first configuration.
     case found(ClusterConfiguration)
     /// Begins an empty replica on a founder that has missed the first configuration, which no member knows any more.
     case catchUp
     /// Begins the first election.
     case campaign
-    /// Begins an empty replica, unless there is one with another incarnation than this.
-    case join(replacing: Incarnation?)
+    /// Begins an empty replica, unless there is one with another incarnation than this. The host remembers the move that it is
+    /// for, and completes it if the caller does not.
+    case join(replacing: Incarnation?, for: Move? = nil)
     /// Makes the leader take the next step of a move.
     case move(from: NodeID, to: NodeID)
     /// Makes the leader commit the end of the group.
     case end
-    /// Removes the replica of a group that has ended.
-    case bury
+    /// Ends the replica of a deleted group with this ``GroupReport/lineage``.
+    case bury([UInt64])
+}
+
+/// A move, as its target remembers it.
+package struct Move: Hashable, Sendable {
+    package var generation: UInt64
+    package var source: NodeID
+    /// The voters except the target. Empty once the target is a learner: a later removal then gives the move up.
+    package var others: [NodeID]
+
+    package init(of generation: UInt64, from source: NodeID, beside others: [NodeID]) {
+        (self.generation, self.source, self.others) = (generation, source, others)
+    }
+}
+
+/// A host's part in the agreement on a group's first configuration; see ``FoundingRules``.
+package struct Claim: Hashable, Sendable {
+    package var promised: UInt64 = 0
+    /// The ballot with which it has accepted `founding`.
+    package var accepted: UInt64 = 0
+    package var founding: ClusterConfiguration?
+
+    package init() {}
 }
 
 /// What a host knows of a group.
@@ -94,11 +147,18 @@ package struct GroupReport: Hashable, Sendable {
     package var leader: NodeID?
     /// See ``Hello/bootstrap``.
     package var generation: UInt64?
+    /// Of a tombstone: the ``lineage`` of the group that was deleted, or that continues elsewhere. Those of 0.3.0 have none.
+    package var ended: [UInt64] = []
+    package var claim = Claim()
+    /// The incarnations that the replica has met.
+    package var met: [Incarnation] = []
     package var last = LogID.zero
     /// Why the replica has stopped; nil if it runs.
     package var stopReason: String?
     /// Whether the replica has yet to start, and so cannot say what it holds.
     package var isStarting = false
+    /// Whether the host is asking the others about a recovery of its own.
+    package var isRecovering = false
     /// Whether the move that was asked for is complete.
     package var isDone = false
 
@@ -107,9 +167,20 @@ package struct GroupReport: Hashable, Sendable {
         self.incarnation = incarnation
     }
 
+    /// The generation, and then those from which it was recovered; empty if it is not known.
+    var lineage: [UInt64] { generation.map { [$0] + (configuration?.ancestors ?? []) } ?? ended }
+
+    var knowsName: Bool { knowledge != .unknown || claim.founding != nil }
+
+    /// Whether there is a replica that may hold anything.
+    var hasData: Bool { knowledge == .replica && (generation != nil || last != .zero || isStarting) }
+
     /// Whether this replica's group was recovered without the other replica. Founding a group with the same name is not that.
     func supersedes(_ host: NodeID, _ replica: Incarnation, of generation: UInt64?) -> Bool {
         guard let own = self.generation, let generation, own != generation else { return false }
-        return configuration?.removed.contains(.init(id: host, incarnation: replica)) == true
+        guard let configuration, last.followsRecovery else { return false }
+        // 0.3.0 has recorded only the old members.
+        return configuration.ancestors.contains(generation)
+            || configuration.removed.contains(.init(id: host, incarnation: replica))
     }
 }

@@ -19,6 +19,8 @@ final class Line: HostListener, Activated, @unchecked Sendable {
     private(set) var isEnded = false
     var heardAt: Instant
     var isSilent = false
+    /// Whether nothing that the other host says counts.
+    var isIgnored = false
     /// The links that this host has opened on a line that it has dialled, or else the other host's.
     @exclusivity(unchecked) var links: [UInt64: Link] = [:]
 
@@ -107,7 +109,7 @@ final class Line: HostListener, Activated, @unchecked Sendable {
     func received(_ messages: [HostMessage], isBulk: Bool) {
         guard !isEnded else { return }
         (heardAt, isSilent) = (loop.now, false)
-        for message in messages where !isEnded {
+        for message in messages where !isEnded && !isIgnored {
             guard case .credit(let count) = message else {
                 board.received(message, on: self)
                 continue

@@ -24,7 +24,11 @@ final class Link: PeerLink, ReplyPath, @unchecked Sendable {
     let hello: Hello?
     var isOpen = false
     var isEnded = false
-    /// Whether the last request was a leader's word that it rests.
+    /// Of a snapshot's link: when it began, or last made progress.
+    var advancedAt = Instant.zero
+    private var receivedBytes: UInt64 = 0
+    private var unansweredSince: Instant?
+    /// True if the last heartbeat announced that the group is idle.
     var rests = false
     @exclusivity(unchecked) var backlog: Deque<HostMessage> = []
     private var early: [PeerRequest] = []
@@ -52,6 +56,7 @@ final class Link: PeerLink, ReplyPath, @unchecked Sendable {
         guard !isEnded else { return }
         guard isOpen else { return early.count < Self.maximumEarlyCount ? early.append(request) : () }
         rests = request.rests
+        if isSnapshot { unansweredSince = unansweredSince ?? loop.now }
         emit(.request(link: id, request))
     }
 
@@ -84,6 +89,14 @@ final class Link: PeerLink, ReplyPath, @unchecked Sendable {
             if isBusy { line.send(inTurn: message, of: self) } else { line.send(message) }
         default: line.send(message)
         }
+    }
+
+    /// A receiver whose disk hangs still confirms pieces, but only when they are repeated. That is no progress.
+    func note(_ reply: SnapshotReply) {
+        let delay = unansweredSince.take().map { loop.now - $0 } ?? .zero
+        guard case .received(let count) = reply.outcome, count > receivedBytes else { return }
+        receivedBytes = count
+        if delay < port.board.timing.electionTimeout.lowerBound { advancedAt = loop.now }
     }
 
     func opened(to hello: Hello) {

@@ -13,7 +13,9 @@ extension Switchboard {
             }
             if let link = line.links[id] { receive(request, on: link) }
         case (.reply(let id, let reply), true):
-            if let link = line.links[id], link.isOpen { link.observer?.linkReceived(reply) }
+            guard let link = line.links[id], link.isOpen else { return }
+            if case .snapshot(let answer) = reply { link.note(answer) }
+            link.observer?.linkReceived(reply)
         case (.open(let id, let hello), false):
             guard hello.node == line.host, line.links[id] == nil else {
                 return refuse(line, "it opened link \(id) twice, or in the name of another node")
@@ -23,7 +25,9 @@ extension Switchboard {
             guard hello.node == line.host else { return refuse(line, "it answered in the name of node \(hello.node)") }
             guard let link = line.links[id], !link.isOpen, let receiver = link.port.receiver else { return }
             switch receiver.admit(hello) {
-            case .accepted: link.opened(to: hello)
+            case .accepted:
+                owner?.met(hello, on: link.port)
+                link.opened(to: hello)
             case .refused(let reason), .removed(let reason):
                 link.end(LinkEnd("node \(hello.node) is refused on host \(me): \(reason)"), tellsOtherEnd: true)
             }
@@ -33,6 +37,16 @@ extension Switchboard {
             if end.kind == .groupDeleted { owner?.heardDeleted(link.port) }
             if end.kind == .superseded, line.isDialled { owner?.heardSuperseded(link.port) }
         case (.beat(let theirs), _):
+            guard owner?.heard(theirs, from: line.host) != false else {
+                var verdict = beat
+                verdict.outdatedRun = theirs.disk?.run ?? 0
+                line.send(.beat(verdict))
+                line.isIgnored = true
+                // Closing at once would drop the verdict.
+                return loop.after(
+                    timing.electionTimeout.lowerBound,
+                    Block { line.close("host \(line.host) runs on an old copy of its directory") })
+            }
             let peer = learn(line.host, at: theirs.address)
             peer.beat = theirs
             guard !line.isDialled else { return }
@@ -53,7 +67,7 @@ extension Switchboard {
 
     /// A link never begins a replica: that could bring back one that has left, or a group that is deleted.
     private func accept(_ id: UInt64, _ hello: Hello, on line: Line) {
-        switch owner?.port(for: hello.cluster) {
+        switch owner?.port(for: hello) {
         case nil: break
         case .failure(let end): line.send(.close(link: id, end))
         case .success(let port):
@@ -73,6 +87,7 @@ extension Switchboard {
         guard let receiver = link.port.receiver, let hello = link.hello, !link.isEnded else { return }
         switch receiver.admit(hello) {
         case .accepted:
+            owner?.met(hello, on: link.port)
             link.isOpen = true
             link.emit(.opened(link: link.id, receiver.hello))
         case .refused where owner?.isSuperseded(hello) == true:
@@ -88,6 +103,7 @@ extension Switchboard {
             return link.end(LinkEnd("the members have changed since the link was opened"), tellsOtherEnd: true)
         }
         link.rests = request.rests
+        if case .snapshot = request { hasReceivedSnapshot = true }
         receiver.receive(request, reply: link)
     }
 }

@@ -4,14 +4,18 @@ internal import Raft
 
 /// What a ``Switchboard`` needs of its host.
 protocol SwitchboardOwner: AnyObject {
-    /// The port of the replica with this ``Hello/cluster``, or the reason why there is none.
-    func port(for cluster: String) -> Result<Port, LinkEnd>
-    /// Another host says that the group of this port is deleted.
+    /// The port of the replica that this one calls, or the reason why there is none.
+    func port(for hello: Hello) -> Result<Port, LinkEnd>
+    /// Another host says that a group with the name of this port's is deleted.
     func heardDeleted(_ port: Port)
     /// Whether the group was recovered without the replica that calls.
     func isSuperseded(_ hello: Hello) -> Bool
     /// Another host says that of the replica of this port.
     func heardSuperseded(_ port: Port)
+    /// A link of this port has opened, and has sent nothing yet.
+    func met(_ hello: Hello, on port: Port)
+    /// Takes a beat, and returns false if its host runs on an old copy of its directory.
+    func heard(_ beat: HostBeat, from host: NodeID) -> Bool
     func serve(_ request: GroupRequest, _ group: String, answer: @escaping Switchboard.Answer)
 }
 
@@ -36,6 +40,10 @@ final class Switchboard: @unchecked Sendable {
         /// Those who wait for the current probe; nil without one.
         var probes: [@Sendable () -> Void]?
         var hasRefusedProbe = false
+        /// Until when it gets no leaderships, after it has stalled or failed to take one.
+        var avoidedUntil = Instant.zero
+        /// For how many beats only one of the two hosts has been able to call the other.
+        var oneWayCount = 0
 
         init(_ id: NodeID, at address: String) {
             self.id = id
@@ -62,14 +70,18 @@ final class Switchboard: @unchecked Sendable {
     var beat: HostBeat
     private(set) var beatCount = 0
     private(set) var peers: [NodeID: Peer] = [:]
+    /// Whether a piece has arrived since the host last reset this.
+    var hasReceivedSnapshot = false
     var accepted: [Line] = []
     var questions: [UInt64: Question] = [:]
     private let network: any HostNetwork
-    private let timing: ClusterTiming
+    let timing: ClusterTiming
     /// The addresses that the operator has given. Others are learned from the hosts and from configurations.
-    private let listed: [NodeID: String]
+    let listed: [NodeID: String]
     private var lastID: UInt64 = 0
-    private var transferCount = 0
+    /// How often a host has become reachable.
+    private(set) var openedCount = 0
+    private var transfers: [Link] = []
     private var waitingTransfers: Deque<Link> = []
 
     init(
@@ -111,9 +123,12 @@ final class Switchboard: @unchecked Sendable {
     func tick() {
         beatCount += 1
         let now = loop.now
+        beat.unreachable = sortedPeers.filter { !$0.isReachable }.map(\.id)
+        beginTransfers()
         for peer in sortedPeers {
             if peer.line == nil, now >= peer.dialsAt { dial(peer) }
             if let line = peer.line, line.isOpen { line.send(.beat(beat)) }
+            peer.oneWayCount = peer.isReachable != isCalled(by: peer.id) ? peer.oneWayCount + 1 : 0
         }
         for line in sortedPeers.compactMap(\.line) + accepted
         where line.isOpen && !line.isSilent && now - line.heardAt >= timing.electionTimeout.lowerBound {
@@ -134,6 +149,18 @@ final class Switchboard: @unchecked Sendable {
         return peer
     }
 
+    func isCalled(by host: NodeID) -> Bool { accepted.contains { $0.host == host && !$0.isSilent } }
+
+    /// Stops calling a host, until it calls or a group needs it.
+    func forget(_ host: NodeID) {
+        guard let peer = peers[host] else { return }
+        peer.line?.close("it is forgotten")
+        peers[host] = nil
+        for link in peer.parked.values.sorted(by: { $0.id < $1.id }) {
+            link.end(LinkEnd("it is forgotten"), tellsOtherEnd: false)
+        }
+    }
+
     func dial(_ peer: Peer) {
         guard peer.line == nil, owner != nil else { return }
         let line = Line(to: peer.id, isDialled: true, self)
@@ -143,6 +170,7 @@ final class Switchboard: @unchecked Sendable {
 
     func opened(_ line: Line) {
         guard let peer = peers[line.host] else { return }
+        openedCount += 1
         if peer.failure.take() != nil { logger.notice("host \(peer.id) can be reached again") }
         line.send(.beat(beat))
         for link in peer.parked.values.sorted(by: { $0.id < $1.id }) { begin(link) }
@@ -231,9 +259,19 @@ final class Switchboard: @unchecked Sendable {
         }
     }
 
+    /// A transfer without progress goes on, but gives up its place. Its host then gets no further one.
     private func beginTransfers() {
-        while transferCount < Self.maximumTransferCount, let link = waitingTransfers.popFirst() {
-            transferCount += 1
+        guard !waitingTransfers.isEmpty else { return }
+        let overdue = loop.now - timing.electionTimeout.upperBound * 5
+        let stuck = Set(
+            transfers.filter { $0.advancedAt < overdue }.map(\.host)
+                + peers.values.filter { $0.beat?.isStalled == true }.map(\.id))
+        while transfers.count(where: { !stuck.contains($0.host) }) < Self.maximumTransferCount,
+            let position = waitingTransfers.firstIndex(where: { !stuck.contains($0.host) })
+        {
+            let link = waitingTransfers.remove(at: position)
+            link.advancedAt = loop.now
+            transfers.append(link)
             begin(link)
         }
     }
@@ -245,7 +283,7 @@ final class Switchboard: @unchecked Sendable {
         if let position = waitingTransfers.firstIndex(where: { $0 === link }) {
             waitingTransfers.remove(at: position)
         } else {
-            transferCount -= 1
+            transfers.removeAll { $0 === link }
             beginTransfers()
         }
     }

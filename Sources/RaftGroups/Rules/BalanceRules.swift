@@ -7,9 +7,10 @@ struct BalanceRules {
         /// Lower is better: 0 in a zone for leaders, 1 in another one, 2 when draining.
         let rank: Int
         var leaderCount: Int
+        let unreachable: [NodeID]
 
         init(_ id: NodeID, _ beat: HostBeat, leaderZones: Set<String>) {
-            self.id = id
+            (self.id, unreachable) = (id, beat.unreachable)
             let isInZone = leaderZones.isEmpty || beat.zone.map(leaderZones.contains) == true
             rank = beat.isDraining ? 2 : isInZone ? 0 : 1
             leaderCount = min(beat.leaderCount, 1 << 30)
@@ -24,7 +25,7 @@ struct BalanceRules {
     private let share: Int
     private let isAboveShare: Bool
 
-    /// - Parameter others: the hosts that answer.
+    /// - Parameter others: the hosts that may get leaderships.
     init(own: Host, others: [Host], balances: Bool) {
         self.own = own
         self.others = others
@@ -56,6 +57,7 @@ struct BalanceRules {
                 own.leaderCount >= share && host.leaderCount < share && host.leaderCount + 1 < own.leaderCount
             return (host.rank < own.rank || host.rank == own.rank && !isDraining && isLighter)
                 && configuration.isVoter(host.id) && configuration.preference(of: host.id) != .never
+                && configuration.voters.count(where: host.unreachable.contains) * 2 < configuration.voters.count
                 && status.peers.contains { $0.id == host.id && $0.isReachable && $0.steadyFor != nil }
         }
         guard

@@ -4,9 +4,14 @@ package import Raft
 ///
 /// That configuration binds each founder's incarnation, which follows from its host's directory. So repeated calls agree on
 /// it, and a host that has lost its disk does not fit it. A host that has ever had a replica remembers the name.
+///
+/// Before any replica begins, the hosts agree on that configuration by one instance of Paxos. Its quorum is all founders, and a
+/// majority of the hosts that the caller has met.
 enum FoundingRules {
     enum Decision: Equatable {
-        /// Give this to its members in the order of their ids. Two calls with different hosts then stop at a common one.
+        /// Get a quorum to promise this ballot, and then to accept the configuration.
+        case claim(ClusterConfiguration, ballot: UInt64)
+        /// Give this to its members that have no replica yet.
         case spread(ClusterConfiguration)
         case exists
         /// This host must answer first.
@@ -38,23 +43,66 @@ enum FoundingRules {
     ///   - hosts: the founders and their addresses, in the order of their ids.
     ///   - reports: the answers of all hosts that have given one.
     static func decide(
-        _ name: String, on hosts: [(id: NodeID, address: String)], reports: [(host: NodeID, report: GroupReport)]
+        _ name: String, on hosts: [(id: NodeID, address: String)], reports: Reports
     ) -> Decision {
-        let (ids, known) = (hosts.map(\.id), reports.map(\.report).filter { $0.knowledge != .unknown })
-        if known.contains(where: { $0.knowledge == .deleted || $0.configuration?.hasEnded == true }) {
+        let (ids, known) = (hosts.map(\.id), EndingRules.living(in: reports).map(\.report))
+        if EndingRules.isDeleted(reports) || known.contains(where: { $0.configuration?.hasEnded == true }) {
             return .refuse(deleted(name))
         }
         if let founding = known.compactMap(\.founding).first(where: { $0.voters == ids }) { return .spread(founding) }
         if known.contains(where: { $0.configuration?.voters == ids }) { return .exists }
         // Once every founder has left, nobody knows where the group has begun.
         if let other = known.compactMap(\.founding).first { return .refuse(conflict(name, other, ids)) }
-        guard known.isEmpty else { return .exists }
+        guard reports.allSatisfy({ $0.report.knowledge == .unknown }) else { return .exists }
         var members: [ClusterConfiguration.Member] = []
         for (id, address) in hosts {
             guard let report = reports.first(where: { $0.host == id })?.report else { return .wait(for: id) }
             members.append(.init(id: id, address: address, incarnation: report.incarnation))
         }
-        do { return .spread(try ClusterConfiguration(voters: members)) } catch { return .refuse(error) }
+        let founding: ClusterConfiguration
+        if let claimed = claimed(in: reports) {
+            guard claimed.voters == ids else { return .refuse(conflict(name, claimed, ids)) }
+            founding = claimed
+        } else {
+            do { founding = try ClusterConfiguration(voters: members) } catch { return .refuse(error) }
+        }
+        // A round, and a hash of the configuration. Callers that want the same share a ballot, and do not outbid each other.
+        let (highest, round) = (reports.map(\.report.claim.promised).max() ?? 0, UInt64(1) << 40)
+        let ballot = max(highest / round, 1) * round + founding.bootstrapID % round
+        return .claim(founding, ballot: ballot >= highest ? ballot : ballot &+ round)
+    }
+
+    /// The accepted configuration with the highest ballot. One whose founders have all lost their disks does not count.
+    static func claimed(in reports: Reports) -> ClusterConfiguration? {
+        func isLost(_ member: ClusterConfiguration.Member) -> Bool {
+            reports.contains { $0.host == member.id && $0.report.incarnation != member.incarnation }
+        }
+        return reports.map(\.report.claim).filter { $0.founding?.members.allSatisfy(isLost) == false }
+            .max { $0.accepted < $1.accepted }?.founding
+    }
+
+    /// Why the answers to one phase of a claim do not suffice; nil if they do. A host of 0.3.0 answers without a promise.
+    static func obstacle(to founding: ClusterConfiguration, ballot: UInt64, _ reports: Reports, met: Set<NodeID>)
+        -> String?
+    {
+        guard reports.allSatisfy({ $0.report.knowledge == .unknown && $0.report.claim.promised <= ballot }),
+            claimed(in: reports) ?? founding == founding
+        else { return "another call creates it" }
+        let silent = met.union(founding.voters).subtracting(reports.map(\.host))
+        guard !silent.isDisjoint(with: founding.voters) || silent.count * 2 >= met.count else { return nil }
+        return
+            "a new group needs its own hosts and a majority of all, but the hosts \(silent.sorted()) do not answer or cannot write; if one is gone for good, run `raft group forget-host`"
+    }
+
+    /// The founders among the members that have never had their replica, and may begin it empty.
+    ///
+    /// One that any replica has met has had it, and may have voted. So all voters must have answered.
+    static func absentees(of configuration: ClusterConfiguration, _ reports: Reports) -> [NodeID] {
+        guard configuration.voters.allSatisfy({ voter in reports.contains { $0.host == voter } }) else { return [] }
+        return reports.filter { host, report in
+            report.knowledge == .unknown && configuration.member(host)?.incarnation == report.incarnation
+                && !reports.contains { $0.report.met.contains(report.incarnation) }
+        }.map(\.host)
     }
 
     /// What follows from a founder's answer to the first configuration; nil to continue with the next founder.

@@ -23,8 +23,11 @@ enum MoveRules {
         if source != target {
             let hasLeft = !configuration.contains(source) && configuration.removed.contains { $0.id == source }
             if hasLeft, configuration.isVoter(target) { return .done }
-            if !configuration.contains(source), !configuration.learners.contains(target) {
-                return refuse(.unknownNode, "host \(source) has no replica to move")
+            // Another move has taken the source, so its target would be one voter too many.
+            if hasLeft, configuration.learners.contains(target) { return .change(.remove(target)) }
+            if !configuration.contains(source) { return refuse(.unknownNode, "host \(source) has no replica to move") }
+            if configuration.learners.contains(source), configuration.isVoter(target) {
+                return .change(.remove(source))
             }
             if configuration.isVoter(target) {
                 return refuse(.invalidConfiguration, "host \(target) has a replica; choose one without")
@@ -47,8 +50,19 @@ enum MoveRules {
         // The host has lost its disk.
         if let bound = member.incarnation, bound != replica { return .change(.remove(target)) }
         if configuration.isVoter(target) { return .done }
-        if source != target, configuration.learners.contains(source) { return .change(.remove(source)) }
         return .change(.replaceVoters(configuration.voters.filter { $0 != source } + [target], keepingOthers: false))
+    }
+
+    /// Whether repeating a step that has failed with this error is useless.
+    static func isFinal(_ error: RaftError) -> Bool { [.invalidConfiguration, .unknownNode].contains(error.code) }
+
+    /// Whether a move that its caller has left is still wanted: no operator has given it up or chosen other voters.
+    static func resumes(_ move: Move, to target: NodeID, in configuration: ClusterConfiguration)
+        -> Bool
+    {
+        if configuration.contains(target) { return true }
+        // A repair removes the old replica before it adds the new one.
+        return move.source == target && configuration.voters == move.others
     }
 
     /// Whether a replica may be removed from its host.

@@ -67,7 +67,7 @@ package final class GroupServer<Machine: StateMachine>: Sendable {
             resources.keep { $0.directory = directory }
             if directory.isNew {
                 logger.notice(
-                    "made a new data directory \(directory.path). If host \(template.id) had replicas, `raft group list` shows them as missing; bring each back with `raft group move NAME --from \(template.id) --to \(template.id)`"
+                    "made a new data directory \(directory.path). If host \(template.id) had replicas, `raft group list` shows them as missing; bring them back with `raft group replace-host \(template.id) \(template.id)`"
                 )
             }
             let audit = try AuditLog(settings.audit, node: template.id, logger: logger) { loop.now }
@@ -96,7 +96,7 @@ package final class GroupServer<Machine: StateMachine>: Sendable {
     package func start() async {
         let server = listeners.server
         let service = GroupService(
-            host, audit: audit, tls: tls, certificates: certificates, worker: threads.reads.makeLoop()
+            host, audit: audit, tls: tls, certificates: certificates, worker: resources.certificates
         ) { [weak server, activity, directory] in server.map { activity.report($0, directory) } }
         server.serve(.admin, service.table)
         let tick = TimeAmount.milliseconds(Int64(AuditLog.tick / .milliseconds(1)))
@@ -108,7 +108,11 @@ package final class GroupServer<Machine: StateMachine>: Sendable {
         await withCheckedContinuation { started in host.start { started.resume() } }
         listeners.metrics?.open({ nil }, server, tls, directory, nil, { [host] in Self.gauges(host.status) })
         // Whether a group has a leader says little about one host.
-        listeners.health?.open { $0(nil) }
+        listeners.health?.open { [host] answer in
+            let status = host.status
+            answer(
+                status.problem ?? status.stalledGroups.min().map { "the state machine of group \($0) applies nothing" })
+        }
     }
 
     private static func gauges(_ status: HostStatus) -> [String: Double] {
@@ -116,6 +120,8 @@ package final class GroupServer<Machine: StateMachine>: Sendable {
             "groups": status.groupCount, "groups_led": status.leaderCount, "groups_resting": status.restingCount,
             "groups_leaderless": status.leaderlessCount, "groups_stopped": status.stoppedCount,
             "hosts_unreachable": status.unreachableHosts.count, "host_is_draining": status.isDraining ? 1 : 0,
+            "groups_stalled": status.stalledGroups.count, "groups_moving": status.moves.count,
+            "host_is_stalled": status.problem == nil ? 0 : 1,
             "host_memory_bytes": status.memoryBytes, "log_live_bytes": status.liveLogBytes,
         ].mapValues(Double.init)
     }
@@ -138,6 +144,7 @@ extension GroupHost {
         case .create(let name, let hosts): create(name, on: hosts, within: timeout, call)
         case .move(let name, let source, let target): move(name, from: source, to: target, within: timeout, call)
         case .delete(let name, let force): delete(name, force: force, within: timeout, call)
+        case .forget(let host): forget(host: host, within: timeout, call)
         case .discard(let name): discard(name, within: timeout, call)
         case .recover(let name): recover(name, within: timeout, call)
         case .drain(let isWanted): drain(isWanted, within: timeout, call)

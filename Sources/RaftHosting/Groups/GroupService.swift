@@ -11,7 +11,7 @@ final class GroupService<Machine: StateMachine>: Sendable {
     private let audit: AuditLog
     private let tls: TLSContext
     private let certificates: CertificateWatcher
-    /// Makes lists, which would delay the heartbeats of all groups.
+    /// Makes lists, which would delay the heartbeats of all groups. It must not be one that waits for syncs.
     private let worker: any Loop
     private let activity: @Sendable () -> MemberStatus.Activity?
     /// The readers of the replicas whose snapshots are being saved.
@@ -112,6 +112,7 @@ final class GroupService<Machine: StateMachine>: Sendable {
             case .delete(let name, let force): "delete group \(name)\(force ? ", by force" : "")"
             case .drain(let isWanted): isWanted ? "drain this host" : "end the drain of this host"
             case .discard(let name): "discard this host's replica of group \(name)"
+            case .forget(let host): "forget host \(host)"
             case .recover(let name): "recover group \(name) from this host's replica"
             }
         let made = HostCall { [audit] result in
@@ -124,11 +125,16 @@ final class GroupService<Machine: StateMachine>: Sendable {
 
     private func list(after: String) -> GroupList {
         let (groups, failures, status) = (host.allGroups, host.failures, host.status)
-        let names = (Array(groups.keys) + failures.keys).filter { $0 > after }.sorted()
+        let names = Set(groups.keys).union(failures.keys).filter { $0 > after }.sorted()
         var list = GroupList(host: host.id)
         (list.isDraining, list.hasMore, list.addresses) = (
             status.isDraining, names.count > Self.pageCount, status.addresses
         )
+        list.problem = status.problem
+        // A disk that hangs must not hold up the answer that says so.
+        if !list.hasMore, after != ListGroupsRequest.afterAll, status.problem == nil {
+            list.setAside = ((try? host.listAside()) ?? []).prefix(1000).map { "\($0.path): \($0.reason)" }
+        }
         for name in names.prefix(Self.pageCount) {
             var replica = GroupList.Replica(of: name)
             replica.problem = failures[name]?.message
@@ -141,6 +147,15 @@ final class GroupService<Machine: StateMachine>: Sendable {
                 (replica.voters, replica.isResting) = (node.configuration?.voters ?? [], node.isResting)
                 replica.learners = node.configuration?.learners.filter { $0 != ClusterConfiguration.endMark } ?? []
                 replica.problem = Self.problem(of: node)
+                if node.role == .stopped, node.stopReason == nil {
+                    (replica.role, replica.problem) = (
+                        "starting", "the replica on host \(node.id) is starting or ending"
+                    )
+                }
+            }
+            replica.movingFrom = status.moves[name]
+            if status.stalledGroups.contains(name) {
+                replica.problem = "the state machine on host \(host.id) applies nothing"
             }
             replica.problem = replica.problem?.cut(toBytes: 300)
             list.replicas.append(replica)

@@ -1,6 +1,7 @@
 internal import CProtobufC
 internal import CRaftProtos
 internal import Raft
+internal import RaftClient
 internal import RaftGroups
 internal import RaftKeyValueModel
 internal import RaftTransport
@@ -41,6 +42,15 @@ enum HostCodec {
             body.put(plain: 2, Array((beat.zone ?? "").utf8))
             body.put(plain: 3, UInt64(clamping: beat.leaderCount))
             body.put(plain: 4, beat.isDraining ? 1 : 0)
+            body.put(plain: 5, beat.isStalled ? 1 : 0)
+            body.put(plain: 6, packed(beat.unreachable))
+            if let disk = beat.disk {
+                body.put(plain: 7, disk.id)
+                body.put(plain: 8, disk.run)
+                body.put(plain: 9, disk.openedAt)
+                body.put(plain: 10, disk.position)
+            }
+            body.put(plain: 11, beat.outdatedRun)
             return (RAFT__HOST__V1__KIND__BEAT, 0, body)
         case .close(let link, let end):
             body.put(plain: 1, UInt64(end.kind.rawValue))
@@ -63,6 +73,14 @@ enum HostCodec {
             body.put(plain: 11, report.last.index.rawValue)
             body.put(plain: 12, Array((report.stopReason ?? "").cut(toBytes: maximumTextBytes).utf8))
             body.put(plain: 13, report.isStarting ? 1 : 0)
+            body.put(plain: 14, packed(report.ended))
+            var memory: [UInt8] = []
+            memory.put(plain: 1, report.claim.promised)
+            memory.put(plain: 2, report.claim.accepted)
+            memory.put(plain: 3, report.claim.founding?.encoded ?? [])
+            memory.put(plain: 4, packed(report.met.map(\.rawValue)))
+            memory.put(plain: 5, report.isRecovering ? 1 : 0)
+            body.put(plain: 15, memory)
             return (RAFT__HOST__V1__KIND__ANSWER, id, body)
         }
     }
@@ -72,20 +90,33 @@ enum HostCodec {
         body.put(plain: 1, Array(group.utf8))
         switch request {
         case .inquire: body.put(plain: 2, 1)
+        // 0.3.0 ends the connection at an unknown kind, but answers these two as inquiries.
+        case .claim(let ballot, let founding):
+            body.put(plain: 2, 1)
+            body.put(plain: 3, founding?.encoded ?? [])
+            body.put(plain: 7, ballot)
+        case .supersede(let generations):
+            body.put(plain: 2, 1)
+            body.put(plain: 8, packed(generations))
         case .confirm: body.put(plain: 2, 2)
         case .found(let founding):
             body.put(plain: 2, 3)
             body.put(plain: 3, founding.encoded)
         case .campaign: body.put(plain: 2, 4)
-        case .join(let replaced):
+        case .join(let replaced, let move):
             body.put(plain: 2, 5)
             body.put(plain: 4, replaced?.rawValue ?? 0)
+            body.put(plain: 5, move?.source.rawValue ?? 0)
+            body.put(plain: 8, packed(move.map { [$0.generation] } ?? []))
+            body.put(plain: 9, packed(move?.others ?? []))
         case .move(let source, let target):
             body.put(plain: 2, 6)
             body.put(plain: 5, source.rawValue)
             body.put(plain: 6, target.rawValue)
         case .end: body.put(plain: 2, 7)
-        case .bury: body.put(plain: 2, 8)
+        case .bury(let lineage):
+            body.put(plain: 2, 8)
+            body.put(plain: 8, packed(lineage))
         case .catchUp: body.put(plain: 2, 9)
         }
         return body
@@ -118,10 +149,17 @@ enum HostCodec {
         case RAFT__HOST__V1__KIND__OPENED: return .opened(link: id, try PeerBytes.hello(body))
         case RAFT__HOST__V1__KIND__CREDIT: return .credit(Int(clamping: id))
         case RAFT__HOST__V1__KIND__BEAT:
-            return try ProtobufCodec.decode(body, budget: 8192, unpack: raft__host__v1__beat__unpack) {
+            return try ProtobufCodec.decode(body, budget: 65_536, unpack: raft__host__v1__beat__unpack) {
                 let zone = ProtobufCodec.string($0.pointee.zone)
                 var beat = HostBeat(address: ProtobufCodec.string($0.pointee.address), zone: zone.isEmpty ? nil : zone)
                 (beat.leaderCount, beat.isDraining) = (Int($0.pointee.leader_count), $0.pointee.is_draining != 0)
+                let field = $0.pointee
+                (beat.isStalled, beat.outdatedRun) = (field.is_stalled != 0, field.outdated_run)
+                beat.unreachable = numbers(field.unreachable, field.n_unreachable).map { NodeID($0) }
+                if field.disk != 0 {
+                    beat.disk = DiskState(
+                        id: field.disk, run: field.run, openedAt: field.opened_at, position: field.position)
+                }
                 return .beat(beat)
             }
         case RAFT__HOST__V1__KIND__CLOSE:
@@ -143,15 +181,23 @@ enum HostCodec {
     }
 
     private static func request(_ question: Raft__Host__V1__Question) throws(RPCStatus) -> GroupRequest {
+        let generations = numbers(question.generations, question.n_generations)
         switch question.kind {
-        case 1: return .inquire
+        case 1 where question.ballot != 0: return .claim(ballot: question.ballot, try configuration(question.founding))
+        case 1: return generations.isEmpty ? .inquire : .supersede(generations)
         case 2: return .confirm
         case 3: if let founding = try configuration(question.founding) { return .found(founding) }
         case 4: return .campaign
-        case 5: return .join(replacing: question.replaced == 0 ? nil : Incarnation(rawValue: question.replaced))
+        case 5:
+            let move = Move(
+                of: generations.first ?? 0, from: NodeID(question.source),
+                beside: numbers(question.voters, question.n_voters).map { NodeID($0) })
+            return .join(
+                replacing: question.replaced == 0 ? nil : Incarnation(rawValue: question.replaced),
+                for: question.source == 0 ? nil : move)
         case 6: return .move(from: NodeID(question.source), to: NodeID(question.target))
         case 7: return .end
-        case 8: return .bury
+        case 8: return .bury(generations)
         case 9: return .catchUp
         default: break
         }
@@ -171,12 +217,23 @@ enum HostCodec {
         report.founding = try configuration(answer.founding)
         report.configuration = try configuration(answer.configuration)
         (report.leader, report.isDone) = (answer.leader == 0 ? nil : NodeID(answer.leader), answer.is_done != 0)
+        report.ended = numbers(answer.ended, answer.n_ended)
+        if let memory = answer.memory?.pointee {
+            (report.claim.promised, report.claim.accepted) = (memory.promised, memory.accepted)
+            report.claim.founding = try configuration(memory.claimed)
+            report.isRecovering = memory.is_recovering != 0
+            report.met = numbers(memory.met, memory.n_met).map { Incarnation(rawValue: $0) }
+        }
         report.isStarting = answer.is_starting != 0
         report.generation = answer.generation == 0 ? nil : answer.generation
         report.last = LogID(term: Term(answer.last_term), index: LogIndex(answer.last_index))
         let reason = ProtobufCodec.string(answer.stop_reason)
         report.stopReason = reason.isEmpty ? nil : reason
         return .success(report)
+    }
+
+    private static func numbers(_ first: UnsafeMutablePointer<UInt64>?, _ count: Int) -> [UInt64] {
+        Array(UnsafeBufferPointer(start: first, count: count))
     }
 
     private static func configuration(_ field: ProtobufCBinaryData) throws(RPCStatus) -> ClusterConfiguration? {

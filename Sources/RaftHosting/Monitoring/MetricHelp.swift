@@ -26,6 +26,10 @@ enum MetricHelp {
         "raft_groups_resting": "On a host: the groups that rest.",
         "raft_groups_leaderless": "On a host: the groups for which it knows no leader.",
         "raft_groups_stopped": "On a host: the replicas that have stopped.",
+        "raft_groups_stalled": "On a host: the replicas that do not apply their committed entries.",
+        "raft_groups_moving": "On a host: the unfinished moves to it.",
+        "raft_host_is_stalled":
+            "1 while a host's log completes no write, or most of its links work in only one direction.",
         "raft_hosts_unreachable": "On a host: the other hosts that do not answer.",
         "raft_host_is_draining": "1 while a host hands its leaderships to others.",
         "raft_host_memory_bytes": "On a host: the memory in use for the entries of all groups.",

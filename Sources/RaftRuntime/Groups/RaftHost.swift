@@ -31,7 +31,8 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
                 .unknownNode, "host \(id) has no replica of group \(name); `raft group list` shows where the group is")
     }
 
-    /// Creates a group, unless it exists, and waits until it has a leader. All of `hosts` must answer for a new group.
+    /// Creates a group, unless it exists, and waits until it has a leader. For a new group, all of `hosts` must answer, and
+    /// a majority of all the hosts that this one has met.
     ///
     /// - Parameter name: 1 to 128 ASCII letters, digits and signs.
     /// - Throws: ``RaftError/Code/alreadyInitialized`` if the group was deleted, or created on other hosts.

@@ -1,3 +1,4 @@
+internal import Glibc
 public import Logging
 public import Raft
 internal import RaftApplication
@@ -65,6 +66,10 @@ public func withRaftHost<Machine: StateMachine, Value: Sendable>(
     try check(hosts, of: id)
     let context = try TLSContext(tls, ofNode: id)
     var template = Configuration(onHost: id, cluster: context.principal.cluster)
+    let hold = getenv("RAFT_HOLD_CLUSTER_VERSION").map {
+        String(cString: $0).lowercased().filter { $0.isLetter || $0.isNumber }
+    }
+    template.raisesClusterVersion = ["", "0", "false", "no", "off"].contains(hold ?? "")
     try template.change(by: configure, for: context.principal)
     guard template.skippedEntries.isEmpty else {
         throw RaftError(
@@ -102,7 +107,9 @@ private func check(_ hosts: [NodeID: String], of id: NodeID) throws(RaftError) {
         if let other = hosts.first(where: { $0.key < host && $0.value == address })?.key {
             fault = "\(address) is the address of host \(other), too"
         }
-        if host.rawValue == 0 || host == ClusterConfiguration.endMark { fault = "this id is reserved" }
+        if host.rawValue == 0 || host == ClusterConfiguration.endMark || host == ClusterConfiguration.ancestorMark {
+            fault = "this id is reserved"
+        }
         if let fault { throw RaftError(.invalidConfiguration, "host \(host): \(fault)") }
     }
 }

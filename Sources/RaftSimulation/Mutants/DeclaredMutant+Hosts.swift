@@ -13,6 +13,9 @@ extension DeclaredMutant {
             "61.4", "shared-log-never-cleaned", "The log grows for ever", from: "the shared log",
             in: "RaftStorage/Groups/SharedLog+Cleaning", profile: .hosts),
         .init(
+            "61.5", "missing-segment-unnoticed", "A host starts without its oldest segment", from: "the shared log",
+            in: "RaftStorage/Groups/LogBeginning", profile: .hosts),
+        .init(
             "62.1", "founds-after-lost-disk", "A founder's incarnation does not depend on its directory",
             from: "the life of a group", in: "RaftGroups/Rules/FoundingRules", profile: .hosts),
         .init(
@@ -24,6 +27,12 @@ extension DeclaredMutant {
         .init(
             "62.4", "move-ends-as-learner", "A move is done once the target is a learner", from: "the life of a group",
             in: "RaftGroups/Rules/MoveRules", profile: .hosts),
+        .init(
+            "62.5", "tombstone-goes-by-name", "A tombstone ends every group of its name", from: "the life of a group",
+            in: "RaftGroups/Rules/EndingRules", profile: .hosts),
+        .init(
+            "62.6", "founds-without-agreement", "A group is founded although another call has claimed its name",
+            from: "the life of a group", in: "RaftGroups/Rules/FoundingRules", profile: .hosts),
         .init(
             "63.1", "rests-beside-silent-host", "A host's silence wakes no group", from: "the rule for rest",
             in: "RaftGroups/Network/Switchboard", profile: .hosts),
@@ -45,5 +54,8 @@ extension DeclaredMutant {
         .init(
             "65.4", "recovery-overlooks-starting-host", "A replica that is starting counts as lost",
             from: "the recovery of a group", in: "RaftGroups/Host/GroupHost+Recovery", profile: .hosts),
+        .init(
+            "65.5", "recovery-overlooks-stopped-replica", "A stopped replica counts as lost",
+            from: "the recovery of a group", in: "RaftGroups/Rules/EndingRules", profile: .hosts),
     ]
 }

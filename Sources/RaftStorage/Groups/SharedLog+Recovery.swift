@@ -6,10 +6,10 @@ package import Raft
 extension SharedLog {
     /// Writes all that a stopped replica holds as the first snapshot of a new one. It blocks, and changes nothing else.
     ///
-    /// - Parameter makePlan: decides by what the replica holds.
+    /// - Parameter makePlan: decides by what the replica holds, and gets the generation id of its snapshots.
     package func prepareRecovery<Machine: StateMachine>(
         of replica: Incarnation, settings: Configuration, machine: () throws -> sending Machine,
-        makePlan: (Survivor) throws -> RecoveryPlan
+        makePlan: (Survivor, UInt64?) throws -> RecoveryPlan
     ) throws -> RecoveryPlan {
         let (store, old) = (ReplicaStore(self, replica), snapshots(of: replica))
         let (recovered, manifests) = (try store.open(), try old.open().manifests)
@@ -17,7 +17,8 @@ extension SharedLog {
         let plan = try makePlan(
             Survivor(
                 cluster: settings.cluster, node: settings.id, recovered: recovered, snapshots: manifests,
-                met: { peers[$0] }, isReadable: { (try? old.reader(of: $0.id).verify()) != nil }))
+                met: { peers[$0] }, isReadable: { (try? old.reader(of: $0.id).verify()) != nil }),
+            manifests.first?.bootstrap)
         let target = RecoveryStore(
             manifests, read: old.reader, into: snapshots(of: plan.incarnation), rewrite: plan.manifest,
             progress: { _ in })

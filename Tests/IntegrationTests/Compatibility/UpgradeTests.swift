@@ -13,11 +13,12 @@ struct UpgradeTests {
     @Test("Hosts lose no acknowledged write")
     func hosts() async throws {
         let (bank, old) = (try await Bank(), "\(folder)/BankExample")
-        bank.program = old
+        (bank.program, bank.environment) = (old, ["RAFT_HOLD_CLUSTER_VERSION": "1"])
         for id in 1...3 { try bank.start(id) }
         for id in 1...3 { try await bank.untilServing(id) }
         for (round, program) in ["ReleasedBank", old, "ReleasedBank"].enumerated() {
             bank.program = program
+            if round == 2 { bank.environment = [:] }
             for id in 1...3 {
                 try await bank.raft("group create spare-\(round)-\(id) --on 1,2,3")
                 try await bank.kill([id])

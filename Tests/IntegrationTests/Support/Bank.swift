@@ -10,6 +10,7 @@ final class Bank {
     let directory: TemporaryDirectory
     /// The program of the hosts that are started next.
     var program = "BankExample"
+    var environment: [String: String] = [:]
     private let addresses: [String]
     private let cutsPower: Bool
     private var hosts: [Int: RunningProgram] = [:]
@@ -66,7 +67,8 @@ final class Bank {
         ]
         started.append(
             try RaftProgram.start(
-                ["\(id)"] + addresses, program: program, environment: cutsPower ? shim : [:], in: directory.path))
+                ["\(id)"] + addresses, program: program, environment: cutsPower ? shim : environment, in: directory.path
+            ))
         hosts[id] = started.last
     }
 

@@ -11,17 +11,21 @@ struct HostCodecTests {
         let hello = Hello(
             cluster: "test/g", node: 1, incarnation: Incarnation(rawValue: 7), bootstrap: 3, configuration: .zero)
         var beat = HostBeat(address: "a:1", zone: "east")
+        (beat.isStalled, beat.unreachable, beat.outdatedRun) = (true, [2, 300], 5)
+        beat.disk = DiskState(id: 1, run: .max, openedAt: 3, position: 4)
         (beat.leaderCount, beat.isDraining) = (12, true)
         var report = GroupReport(.replica, Incarnation(rawValue: 9))
         (report.founding, report.configuration, report.leader, report.isDone) = (founding, founding, 2, true)
-        report.isStarting = true
+        (report.isStarting, report.ended, report.met) = (true, [.max, 1], [hello.incarnation])
+        (report.claim.promised, report.claim.accepted, report.claim.founding) = (5, 4, founding)
         var heartbeat = HeartbeatRequest(
             term: 3, leader: 1, stream: StreamID(rawValue: 4), round: 5, commit: 6, leaderCommit: 7)
         heartbeat.rests = true
         let requests: [GroupRequest] = [
             .inquire, .confirm, .found(founding), .campaign, .join(replacing: nil),
             .join(replacing: report.incarnation),
-            .move(from: 1, to: 2), .end, .bury, .catchUp,
+            .move(from: 1, to: 2), .end, .bury([]), .bury([.max, 2]), .supersede([3]), .claim(ballot: 4, nil),
+            .claim(ballot: .max, founding), .join(replacing: nil, for: Move(of: 7, from: 1, beside: [1, 2])), .catchUp,
         ]
         return requests.map { .ask(id: 1, group: "g", $0) } + [
             .beat(beat), .open(link: 2, hello), .opened(link: 3, hello), .request(link: 4, .heartbeat(heartbeat)),

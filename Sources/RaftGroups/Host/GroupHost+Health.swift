@@ -1,0 +1,64 @@
+internal import Logging
+internal import Raft
+internal import RaftStorage
+
+// Judges this host and the others by their progress. Time is counted in beats, so a paused process blames nobody.
+
+extension GroupHost {
+    /// How long a replica may be out of order before it is looked after.
+    var patience: Duration { template.electionTimeout.upperBound * 5 }
+
+    func hasLasted(_ beatCount: Int, _ duration: Duration) -> Bool {
+        template.heartbeatInterval * beatCount >= duration
+    }
+
+    /// Called once per heartbeat interval.
+    func watchLog() {
+        // Snapshots do not pass the log, which would then not notice that the disk hangs.
+        if board.hasReceivedSnapshot, isCensusDue, log.progress == nil {
+            board.hasReceivedSnapshot = false
+            memory.touch()
+        }
+        let progress = log.progress
+        logWait = (progress, progress != nil && progress == logWait.progress ? logWait.beatCount + 1 : 0)
+        let isStalled = hasLasted(logWait.beatCount, template.electionTimeout.upperBound * 2)
+        guard isStalled != board.beat.isStalled else { return }
+        board.beat.isStalled = isStalled
+        if isStalled {
+            logger.error("the log completes no write; handing all leaderships over")
+        } else {
+            logger.notice("the log takes writes again")
+        }
+    }
+
+    /// What is wrong with this host as a whole.
+    var problem: String? {
+        if board.beat.isStalled { return "its log completes no write; its disk hangs or is full" }
+        let present = board.sortedPeers.filter { $0.isReachable || board.isCalled(by: $0.id) }
+        let oneWay = present.filter { hasLasted($0.oneWayCount, patience) }
+        // Otherwise the fault is probably theirs, and one such host must not make all others look unhealthy.
+        guard oneWay.count * 2 > present.count else { return nil }
+        let faults = oneWay.map { $0.isReachable ? "host \($0.id) cannot call it" : "it cannot call host \($0.id)" }
+        return "\(faults.joined(separator: ", ")), although the other direction works; check addresses and firewalls"
+    }
+
+    func backOff(from host: NodeID) { board.peers[host]?.avoidedUntil = loop.now + patience * 3 }
+
+    /// Tells the groups which hosts must not get their leadership.
+    func avoidUnfitHosts(_ leading: [Replica]) {
+        for peer in board.sortedPeers where peer.isReachable && peer.beat?.isStalled == true { backOff(from: peer.id) }
+        let unfit = Set(
+            board.peers.values.filter { $0.beat?.isDraining == true || !board.isCalled(by: $0.id) }.map(\.id))
+        let recovered = avoided.ids.subtracting(unfit)
+        avoided.ids = unfit
+        guard !recovered.isEmpty else { return }
+        for node in leading.sorted(by: { $0.name < $1.name }).compactMap(\.node) {
+            let isAwaited = node.withStatus { status in
+                recovered.contains { status.configuration?.preference(of: $0) == .preferred }
+            }
+            if isAwaited { wake(node) }
+        }
+    }
+
+    func wake(_ node: RaftNode<Machine>) { node.look(.linearizable, timeout: nil, { _ in }, failure: { _ in }) }
+}

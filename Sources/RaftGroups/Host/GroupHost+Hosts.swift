@@ -1,0 +1,99 @@
+internal import Logging
+package import Raft
+internal import RaftStorage
+
+// Remembers the other hosts across restarts, and notices one that has started from an old copy of its directory.
+
+extension GroupHost {
+    /// How often the progress of a host that answers is written down.
+    private static var beatsPerNote: Int { 150 }
+    private static var formerDiskCount: Int { 63 }
+
+    func recallHosts() {
+        for host in memory.hosts {
+            guard let known = memory[host: host] else { continue }
+            // An operator has retired it.
+            if known.isListed, board.listed[host] == nil {
+                memory[host: host] = nil
+                continue
+            }
+            acquaintances[host] = known
+            board.learn(host, at: known.address)
+        }
+        board.beat.disk = DiskState(
+            id: directory.rawValue, run: max(random.next(), 1), openedAt: log.openedAt.rawValue,
+            position: log.position.rawValue)
+    }
+
+    func heard(_ beat: HostBeat, from host: NodeID) -> Bool {
+        if beat.outdatedRun == board.beat.disk?.run { fence(noticedBy: host) }
+        let known = acquaintances[host]?.disks ?? []
+        if let disk = beat.disk, known.contains(where: disk.isBehind) { return false }
+        let disks =
+            beat.disk.map { disk in [disk] + known.filter { $0.id != disk.id }.prefix(Self.formerDiskCount) } ?? known
+        let isNew = acquaintances[host] == nil || known.first?.run != disks.first?.run
+        acquaintances[host] = .init(address: beat.address, isListed: board.listed[host] != nil, disks: disks)
+        if isNew { memory[host: host] = acquaintances[host] }
+        return true
+    }
+
+    /// Called once per heartbeat interval.
+    func noteHosts() {
+        board.beat.disk?.position = log.position.rawValue
+        let isDue = isStopping || board.beatCount % Self.beatsPerNote == 0 && !board.beat.isStalled
+        for peer in board.sortedPeers where isDue || !peer.isReachable && !board.isCalled(by: peer.id) {
+            memory[host: peer.id] = acquaintances[peer.id]
+        }
+        guard !memory.isDurable, template.raisesClusterVersion, board.peers.values.allSatisfy({ $0.beat?.disk != nil })
+        else { return }
+        logger.notice("all hosts are upgraded; from now on, 0.3.0 cannot open this host's directory")
+        memory.makeDurable()
+    }
+
+    var outdated: RaftError {
+        RaftError(
+            .corrupt,
+            "host \(id) has started from an old copy of its directory, and has forgotten votes and entries; run `raft group replace-host \(id) \(id)`"
+        )
+    }
+
+    /// Stops all replicas for good; even a sole voter may have had others since.
+    /// The directory then takes a new id, with which the other
+    /// hosts admit it again.
+    private func fence(noticedBy host: NodeID) {
+        guard !isFenced, !isStopping else { return }
+        isFenced = true
+        logger.error("host \(host) has seen more of this host's log: \(outdated.message)")
+        memory.makeDurable()
+        for replica in replicas.values.sorted(by: { $0.name < $1.name }) {
+            memory[isOutdated: replica.incarnation] = true
+            stop(replica, LinkEnd(outdated.message)) {}
+            keepStopped(replica, outdated)
+        }
+        directory = Incarnation(rawValue: max(random.next(), 1))
+        memory.disk = directory.rawValue
+        memory.flush { [self] in board.beat.disk?.id = directory.rawValue }
+    }
+
+    /// Ends once this host neither calls another one, nor counts it for new groups.
+    package func forget(host: NodeID, within timeout: Duration, _ call: HostCall) {
+        run(call, "forgetting host \(host)", timeout) { [self] in
+            func refuse(_ text: String) { call.end(.failure(RaftError(.invalidConfiguration, text))) }
+            guard host != id, board.peers[host]?.isReachable != true, !board.isCalled(by: host) else {
+                return refuse("host \(host) is running; stop it first")
+            }
+            if let name = replicas.keys.sorted().first(where: { report($0).configuration?.contains(host) == true }) {
+                return refuse(
+                    "host \(host) is a member of group \(name); run `raft group replace-host \(host) NEW` first")
+            }
+            (acquaintances[host], memory[host: host]) = (nil, nil)
+            board.forget(host)
+            // A group whose founders are all gone can be founded again.
+            for name in memory.claimedNames
+            where memory[claim: name].founding?.voters.allSatisfy({ address(of: $0) == nil }) == true {
+                memory[claim: name] = Claim()
+            }
+            memory.flush { call.end(.success(())) }
+        }
+    }
+}

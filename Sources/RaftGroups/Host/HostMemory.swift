@@ -1,0 +1,144 @@
+internal import Raft
+internal import RaftStorage
+
+/// What a host remembers besides its replicas, as notes in its log. docs/reference/formats.md lists them.
+///
+/// 0.3.0 refuses a log with notes, so during an upgrade they are only in memory, until ``makeDurable()``.
+final class HostMemory {
+    /// Another host that this one has met.
+    struct Acquaintance: Equatable {
+        var address: String
+        /// Whether the program has named it.
+        var isListed: Bool
+        /// The directories that it has run on, the current one first. An earlier one may come back.
+        var disks: [DiskState]
+    }
+
+    private let log: SharedLog
+    private let loop: any Loop
+    private var notes: [String: [UInt8]] = [:]
+    private(set) var isDurable = false
+
+    init(_ log: SharedLog, on loop: any Loop) { (self.log, self.loop) = (log, loop) }
+
+    /// Call it once the log is open.
+    func load() {
+        notes = log.notes
+        isDurable = !notes.isEmpty
+    }
+
+    func makeDurable() {
+        guard !isDurable else { return }
+        (isDurable, notes["format"]) = (true, [4])
+        log.keep(notes: notes) { _ in }
+    }
+
+    /// Writes to the disk, and changes nothing.
+    func touch() { if let format = notes["format"] { log.keep(notes: ["format": format]) { _ in } } }
+
+    /// Calls `done` once all changes so far are durable; never, if the log has failed.
+    func flush(_ done: @escaping @Sendable () -> Void) {
+        guard isDurable else { return loop.post(Block(done)) }
+        log.keep(notes: [:]) { if case .success = $0 { done() } }
+    }
+
+    /// A note is a list of numbers, and then any bytes. One with neither is removed.
+    private func write(_ key: String, _ numbers: [UInt64], _ rest: [UInt8] = []) {
+        var bytes: [UInt8] = []
+        if !numbers.isEmpty { bytes.put(UInt32(numbers.count)) }
+        for number in numbers { bytes.put(number) }
+        bytes += rest
+        guard notes[key] ?? [] != bytes else { return }
+        notes[key] = bytes.isEmpty ? nil : bytes
+        if isDurable { log.keep(notes: [key: bytes]) { _ in } }
+    }
+
+    private func read(_ key: String, count least: Int = 1) -> (numbers: [UInt64], rest: ArraySlice<UInt8>)? {
+        guard let bytes = notes[key] else { return nil }
+        var reader = ByteReader(bytes[...], of: "note")
+        guard let count = try? reader.take(UInt32.self), count >= least, count <= bytes.count / 8,
+            let numbers = try? (0..<count).map({ _ in try reader.take(UInt64.self) })
+        else { return nil }
+        return (numbers, reader.rest)
+    }
+
+    private func keys(after prefix: String) -> [String] {
+        notes.keys.filter { $0.hasPrefix(prefix) }.map { String($0.dropFirst(prefix.count)) }.sorted()
+    }
+
+    // MARK: Groups
+
+    /// The lineage that belongs to the tombstone of a name.
+    subscript(ended name: String) -> [UInt64] {
+        get { read("ended \(name)")?.numbers ?? [] }
+        set { write("ended \(name)", newValue) }
+    }
+
+    subscript(claim name: String) -> Claim {
+        get {
+            var claim = Claim()
+            guard let (numbers, rest) = read("claim \(name)", count: 2) else { return claim }
+            (claim.promised, claim.accepted) = (numbers[0], numbers[1])
+            claim.founding = rest.isEmpty ? nil : try? ClusterConfiguration(decoding: Array(rest))
+            return claim
+        }
+        set {
+            write(
+                "claim \(name)", newValue == Claim() ? [] : [newValue.promised, newValue.accepted],
+                newValue.founding?.encoded ?? [])
+        }
+    }
+
+    subscript(move name: String) -> Move? {
+        get {
+            read("move \(name)", count: 2).map { note in
+                Move(
+                    of: note.numbers[0], from: NodeID(note.numbers[1]),
+                    beside: note.numbers.dropFirst(2).map { NodeID($0) })
+            }
+        }
+        set {
+            write("move \(name)", newValue.map { [$0.generation] + ([$0.source] + $0.others).map(\.rawValue) } ?? [])
+        }
+    }
+
+    var movingNames: [String] { keys(after: "move ") }
+    var claimedNames: [String] { keys(after: "claim ") }
+
+    /// For the case that the replica cannot start, and has its generation only in a snapshot.
+    subscript(generationOf replica: Incarnation) -> UInt64? {
+        get { read("generation \(replica)")?.numbers[0] }
+        set { write("generation \(replica)", newValue.map { [$0] } ?? []) }
+    }
+
+    /// Whether a replica comes from an old copy of the directory.
+    subscript(isOutdated replica: Incarnation) -> Bool {
+        get { read("outdated \(replica)") != nil }
+        set { write("outdated \(replica)", newValue ? [1] : []) }
+    }
+
+    // MARK: Hosts
+
+    /// Replaces the incarnation of the directory, once that was found to be an old copy.
+    var disk: UInt64? {
+        get { read("disk")?.numbers[0] }
+        set { write("disk", newValue.map { [$0] } ?? []) }
+    }
+
+    var hosts: [NodeID] { keys(after: "host ").compactMap { UInt64($0) }.map { NodeID($0) } }
+
+    subscript(host id: NodeID) -> Acquaintance? {
+        get {
+            guard let (numbers, rest) = read("host \(id)") else { return nil }
+            let disks = stride(from: 1, to: numbers.count - 3, by: 4).map { (at: Int) in
+                DiskState(id: numbers[at], run: numbers[at + 1], openedAt: numbers[at + 2], position: numbers[at + 3])
+            }
+            return Acquaintance(address: String(decoding: rest, as: UTF8.self), isListed: numbers[0] != 0, disks: disks)
+        }
+        set {
+            guard let host = newValue else { return write("host \(id)", []) }
+            let disks = host.disks.flatMap { [$0.id, $0.run, $0.openedAt, $0.position] }
+            write("host \(id)", [host.isListed ? 1 : 0] + disks, Array(host.address.utf8))
+        }
+    }
+}
