@@ -68,6 +68,7 @@ struct BankTests {
         #expect(try await bank.run("group move accounts-1 --from 2 --to 2").code != 0)
         #expect(try await bank.run("group delete accounts-0 --on 3").errors.contains("is needed"))
         try await bank.raft("group delete accounts-1 --on 3")
+        try await bank.until("group list", prints: /set aside on host 3 in \S+ group accounts-1 through/)
         try await bank.raft("group move accounts-1 --from 3 --to 3")
         try await bank.until("group list -o json", prints: /"accounts-1","leader":\d,"voters":\[1,3\]/)
     }
@@ -102,7 +103,16 @@ struct BankTests {
         try bank.start(3)
         try await bank.raft("group move accounts-0 --from 3 --to 3")
         try await bank.until("group list", prints: /STATE\naccounts-1 .*host 3 has no replica[\s\S]*in trouble: 63/)
-        try await bank.kill([1, 2, 3, 4])
+        #expect(try await bank.raft("group replace-host 3 3 --timeout 1m").contains("are moved"))
+        try await bank.until("group list", prints: /in trouble: 0/)
+
+        try await bank.kill([1])
+        #expect(try await bank.run("group forget-host 1").code == 1)
+        try await bank.raft("group replace-host 1 4 --timeout 1m")
+        try await bank.untilServing(4)
+        #expect(try await bank.raft("group replace-host 1 4").hasPrefix("0 groups"))
+        try await eventually("host 1 is forgotten") { try await bank.run("group forget-host 1").code == 0 }
+        try await bank.kill([2, 3, 4])
         bank.expectNoLoss()
     }
 }

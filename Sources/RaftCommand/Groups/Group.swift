@@ -12,7 +12,7 @@ struct Group: ParsableCommand {
             """,
         subcommands: [
             GroupListCommand.self, GroupCreate.self, GroupMove.self, GroupDelete.self, GroupDrain.self,
-            GroupRecover.self,
+            GroupRecover.self, ReplaceHost.self, ForgetHost.self,
         ])
 
     /// Makes a change, and says so.
@@ -33,6 +33,10 @@ struct Group: ParsableCommand {
                 throw Failure(.absent, error.message)
             }
         }
+        try say(done, options)
+    }
+
+    static func say(_ done: String, _ options: ClientOptions) throws {
         let text = options.output == .table ? done : JSON.object([.init("result", .string(done))]).text
         try Console.out(text + "\n", orExitWith: .unwritten)
     }
@@ -84,7 +88,7 @@ struct GroupMove: AsyncParsableCommand {
         commandName: "move", abstract: "Move a replica to another host.",
         discussion: """
             The old host need not run. With the same host twice, that host gets a replica if it has none, such as after the \
-            loss of its disk, or a new one if its replica has stopped. To give up an unfinished move, remove its learner with \
+            loss of its disk, or a new one if its replica has stopped. An interrupted move goes on by itself. To give it up, remove its learner with \
             `raft member remove ID --group NAME`.
 
             \(Failure.exitCodeHelp)
@@ -113,7 +117,9 @@ struct GroupDelete: AsyncParsableCommand {
     @Argument(help: "The group's name.") var name: String
     @Flag(help: "Delete it without a leader, if it has lost its majority.") var force = false
     @Option(
-        help: ArgumentHelp("Of two groups with one name, discard only the replica on this host.", valueName: "id"),
+        help: ArgumentHelp(
+            "Only set the replica on this host aside: one that has stopped, or is of a second group with this name.",
+            valueName: "id"),
         transform: { try NodeArgument(parsing: $0) })
     var on: NodeArgument?
     @OptionGroup var options: ClientOptions
@@ -142,6 +148,37 @@ struct GroupDrain: AsyncParsableCommand {
         try await Group.make(
             .drain(!end), at: host.id, options,
             "host \(host.id) \(end ? "may lead again" : "is drained, and keeps only groups without another voter")")
+    }
+}
+
+struct ForgetHost: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        abstract: "Make all hosts that answer forget one that is gone for good.",
+        discussion: """
+            They no longer call it, nor count it for the majority that a new group needs. It is refused while that host runs, or \
+            is a member of a group.
+
+            \(Failure.exitCodeHelp)
+            """)
+
+    @Argument(help: "The host's id.", transform: { try NodeArgument(parsing: $0) }) var host: NodeArgument
+    @OptionGroup var options: ClientOptions
+
+    func run() async throws {
+        let ids = try await options.withClient(.admin, awaited: "the hosts") { client, context in
+            let table = try await GroupTable(client, context)
+            if let name = table.rows.map(\.replica).first(where: { ($0.voters + $0.learners).contains(host.id) })?.group
+            {
+                throw Failure(
+                    .refused,
+                    "host \(host.id) is a member of group \(name); run `raft group replace-host \(host.id) NEW` first")
+            }
+            for (endpoint, result) in table.hosts where result.failure == nil {
+                try await client.change(.forget(host.id), at: endpoint, timeout: options.timeout.duration)
+            }
+            return table.lists.map(\.host)
+        }
+        try Group.say("the hosts \(ids) have forgotten host \(host.id)", options)
     }
 }
 

@@ -24,7 +24,10 @@ struct GroupTable {
             for replica in list.replicas { replicas[replica.group, default: []].append((list.host, replica)) }
         }
         let answering = Set(lists.map(\.host))
-        rows = replicas.values.compactMap { Self.row($0, answering) }.sorted {
+        let troubled = lists.compactMap { list in
+            list.problem.map { (host: list.host, text: "host \(list.host): \($0)") }
+        }
+        rows = replicas.values.compactMap { Self.row($0, answering, troubled) }.sorted {
             ($0.leader == nil ? 0 : $0.problem == nil ? 2 : 1, $0.replica.group)
                 < ($1.leader == nil ? 0 : $1.problem == nil ? 2 : 1, $1.replica.group)
         }
@@ -34,7 +37,10 @@ struct GroupTable {
         ((try? answer.result.get().host) ?? NodeID(.max), answer.endpoint)
     }
 
-    private static func row(_ all: [(host: NodeID, replica: GroupList.Replica)], _ answering: Set<NodeID>) -> Row? {
+    private static func row(
+        _ all: [(host: NodeID, replica: GroupList.Replica)], _ answering: Set<NodeID>,
+        _ troubled: [(host: NodeID, text: String)]
+    ) -> Row? {
         func rank(_ replica: GroupList.Replica) -> (UInt64, Int, UInt64) {
             (replica.term, replica.role == "leader" ? 1 : 0, replica.applied)
         }
@@ -52,28 +58,39 @@ struct GroupTable {
         let namesake = all.first { ![0, best.generation].contains($0.replica.generation) && best.generation != 0 }.map {
             "host \($0.host) has another group of this name, with the voters \($0.replica.voters)"
         }
-        let problem = namesake ?? stopped ?? lacking ?? best.problem ?? all.compactMap(\.replica.problem).first
+        let stalled = troubled.first { (best.voters + best.learners).contains($0.host) }?.text
+        let moves = all.map { host, replica in
+            replica.movingFrom.map { "the move from host \($0) to \(host) is not complete" }
+        }
+        let problems: [String?] =
+            [namesake, stopped, lacking, stalled, best.problem] + all.map(\.replica.problem) + moves
+        let problem = problems.compactMap { $0 }.first
         return Row(
             replica: best, leader: leader,
             problem: leader == nil ? "no leader" + (problem.map { "; \($0)" } ?? "") : problem)
     }
 
+    var lists: [GroupList] { hosts.compactMap { try? $0.result.get() } }
+
     // MARK: Asking
 
     /// Asks the endpoints, and then the hosts that they know.
-    init(_ client: KeyValueClient, _ context: ClusterContext) async throws {
-        var answers = await Self.ask(client, context.endpoints)
-        let known = answers.flatMap { (try? $0.result.get().addresses) ?? [] }
-        answers += await Self.ask(client, Set(known).subtracting(context.endpoints).sorted())
+    init(_ client: KeyValueClient, _ context: ClusterContext, onlyHosts: Bool = false) async throws {
+        var (answers, next): ([Answer], [String]) = ([], context.endpoints)
+        while !next.isEmpty {
+            answers += await Self.ask(client, next, onlyHosts: onlyHosts)
+            let known = answers.flatMap { (try? $0.result.get().addresses) ?? [] }
+            next = Set(known).subtracting(answers.map(\.endpoint)).sorted()
+        }
         var seen: Set<NodeID> = []
         answers.removeAll { (try? $0.result.get().host).map { !seen.insert($0).inserted } ?? false }
         guard !seen.isEmpty else { throw Self.failure(answers.compactMap(\.result.failure)) }
         self.init(answers)
     }
 
-    private static func ask(_ client: KeyValueClient, _ endpoints: [String]) async -> [Answer] {
+    private static func ask(_ client: KeyValueClient, _ endpoints: [String], onlyHosts: Bool) async -> [Answer] {
         await withTaskGroup { group in
-            for endpoint in endpoints { group.addTask { await ask(client, endpoint, onlyHost: false) } }
+            for endpoint in endpoints { group.addTask { await ask(client, endpoint, onlyHost: onlyHosts) } }
             return await group.reduce(into: []) { $0.append($1) }
         }
     }
@@ -129,9 +146,11 @@ struct GroupTable {
             case .success(let list):
                 let cells = [
                     "\(list.host)", endpoint, "\(list.replicas.count)", "\(list.leaderCount)",
-                    list.isDraining ? "drained" : "ok",
                 ]
-                top.add(cells.map { .init($0) })
+                top.add(
+                    cells.map { .init($0) } + [
+                        list.problem.map { .init($0, .red) } ?? .init(list.isDraining ? "drained" : "ok")
+                    ])
             }
         }
         var table = Table(["GROUP", "LEADER", "VOTERS", "TERM", "APPLIED", "STATE"])
@@ -149,7 +168,12 @@ struct GroupTable {
         }
         let more = rows.count > limit ? "; --limit 0 prints all" : ""
         let counts = "groups: \(rows.count), in trouble: \(rows.count { $0.problem != nil })\(more)"
-        return top.text(color: color) + "\n" + (rows.isEmpty ? "" : table.text(color: color)) + counts + "\n"
+        let aside = lists.flatMap { list in list.setAside.map { "set aside on host \(list.host) in \($0)\n" } }
+        let parts = [
+            top.text(color: color), aside.prefix(limit).joined(),
+            (rows.isEmpty ? "" : table.text(color: color)) + counts,
+        ]
+        return parts.filter { !$0.isEmpty }.joined(separator: "\n") + "\n"
     }
 
     func json(limit: Int) -> JSON {
@@ -160,7 +184,8 @@ struct GroupTable {
                 .init("groups", .number(list.map { UInt64($0.replicas.count) })),
                 .init("leads", .number(list.map { UInt64($0.leaderCount) })),
                 .init("drained", list.map { .bool($0.isDraining) } ?? .null),
-                .init("problem", .string(result.failure?.message)),
+                .init("problem", .string(result.failure?.message ?? list?.problem)),
+                .init("setAside", .array((list?.setAside ?? []).map { .string($0) })),
             ])
         }
         let groups = rows.prefix(limit).map { row in

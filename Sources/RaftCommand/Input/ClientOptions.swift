@@ -36,6 +36,18 @@ struct ClientOptions: ParsableArguments {
         return try ClusterContext.load(context.map(ByteText.plain) ?? variable ?? Self.defaultContext)
     }
 
+    /// Adds the hosts that those of the context file know, because a group may have moved there.
+    private func contextWithAllHosts(_ role: Role) async throws -> ClusterContext {
+        var context = try loadContext()
+        let client = try Self.client(context, role, timeout: min(timeout.duration / 2, .seconds(2)))
+        // If none answers, the command itself says why.
+        let hosts = (try? await GroupTable(client, context, onlyHosts: true))?.hosts ?? []
+        await client.close()
+        context.endpoints += hosts.filter { $0.result.failure == nil && !context.endpoints.contains($0.endpoint) }.map(
+            \.endpoint)
+        return context
+    }
+
     /// Runs `body` with a client, and closes the client afterwards. Prints a notice on standard error after one second.
     ///
     /// - Parameters:
@@ -47,7 +59,7 @@ struct ClientOptions: ParsableArguments {
         forwarding: ForwardOption? = nil, saysWaiting: Bool = true, awaited: String? = nil, inGroup: String? = nil,
         _ body: (KeyValueClient, ClusterContext) async throws -> Result
     ) async throws -> Result {
-        let context = try loadContext()
+        let context = inGroup == nil ? try loadContext() : try await contextWithAllHosts(role)
         let trace = write?.trace == true ? CommandTrace() : nil
         let client = try Self.client(
             context, role, timeout: timeout.duration, usesSessions: write?.session ?? usesSessions,
