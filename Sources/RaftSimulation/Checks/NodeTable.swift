@@ -8,7 +8,7 @@ struct NodeTable<Value> {
 
     subscript(_ id: NodeID) -> Value? {
         @inline(__always) get {
-            let place = Int(id.rawValue)
+            let place = Int(clamping: id.rawValue)
             return place < places.count ? places[place] : nil
         }
         @inline(__always) _modify {

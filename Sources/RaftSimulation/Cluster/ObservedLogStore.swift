@@ -30,13 +30,7 @@ final class ObservedLogStore: LogStore, @unchecked Sendable {
         let broken = countNames { $0.hasSuffix(".broken") }
         let segments = countNames { !$0.hasSuffix(".broken") }
         let log = try inner.open()
-        var entries: [Entry] = []
-        var next = log.purged.index.next
-        while next <= log.last.index {
-            let batch = try inner.read(from: next, through: log.last.index, maximumBytes: 1 << 16)
-            entries += (0..<batch.count).map { batch[$0] }
-            next = batch.lastIndex.next
-        }
+        let entries = try inner.entries(of: log)
         if countNames({ $0.hasSuffix(".broken") }) > broken { checker.reached(.tornTailPassed) }
         checker.reached(
             log.last == .zero ? .recoveredNothing : segments > 2 ? .recoveredManySegments : .recoveredOneSegment)
@@ -62,4 +56,17 @@ final class ObservedLogStore: LogStore, @unchecked Sendable {
     }
 
     func close() { inner.close() }
+}
+
+extension LogStore {
+    func entries(of log: RecoveredLog) throws -> [Entry] {
+        var entries: [Entry] = []
+        var next = log.purged.index.next
+        while next <= log.last.index {
+            let batch = try read(from: next, through: log.last.index, maximumBytes: 1 << 16)
+            entries += (0..<batch.count).map { batch[$0] }
+            next = batch.lastIndex.next
+        }
+        return entries
+    }
 }

@@ -53,7 +53,10 @@ final class GroupPlan: @unchecked Sendable {
 
     func add(_ host: NodeID) { begin(.move(from: host, to: host)) }
 
-    func recover(on host: NodeID) { begin(.recover(on: host)) }
+    func recover(on host: NodeID) {
+        world.safety.end(name)
+        begin(.recover(on: host))
+    }
 
     private func begin(_ change: Change) {
         self.change = change

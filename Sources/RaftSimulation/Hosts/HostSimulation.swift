@@ -8,6 +8,7 @@ package final class HostSimulation: @unchecked Sendable {
     let scheduler: Scheduler
     let wires: HostWires
     let checker = HostChecker()
+    private(set) lazy var safety = GroupSafety(self)
     let say: @Sendable (String) -> Void
     var random: RandomSource
     private(set) var template = Configuration(onHost: 1, cluster: "simulation")
@@ -20,10 +21,14 @@ package final class HostSimulation: @unchecked Sendable {
     var isStormy = true
     /// The host that has lost its disk. A second one could take a majority with it.
     var bereft: NodeID?
+    /// False where names are used again, or groups are recovered from stale replicas.
+    var hasOneHistoryPerName = true
+    private let onLine: (@Sendable (String) -> Void)?
 
     package init(seed: UInt64, onLine: (@Sendable (String) -> Void)? = nil) {
         let scheduler = Scheduler(seed: seed)
         (self.seed, self.scheduler, random) = (seed, scheduler, RandomSource(seed: seed))
+        self.onLine = onLine
         say = { onLine?("\(scheduler.nanoseconds / 1_000_000) ms: \($0)") }
         wires = HostWires(scheduler, seed: random.next())
         template.snapshotPolicy = SnapshotPolicy(entryCount: pick([10, 100, 10_000]), logBytes: nil)
@@ -55,11 +60,10 @@ package final class HostSimulation: @unchecked Sendable {
 
     /// - Throws: a ``Violation``.
     package func run() throws -> SimulationReport {
-        defer {
-            for host in hosts { host.crash(losingPower: true) }
-            for host in hosts { host.fileSystem.erase() }
-            scheduler.end()
-        }
+        defer { end() }
+        try OperatorRun(in: HostSimulation(seed: ~seed, onLine: onLine)).run()
+        for plan in plans { safety.begin(plan.name) }
+        wires.onSend = safety.sent
         for host in hosts { host.start() }
         for plan in plans { scheduler.schedule(after: time(upTo: 8000)) { plan.next() } }
         scheduler.schedule(after: time(upTo: 3000), disturb)
@@ -76,9 +80,16 @@ package final class HostSimulation: @unchecked Sendable {
             marks: MarkSet(), trace: random.next(), excuse: nil)
     }
 
+    func end() {
+        for host in hosts { host.crash(losingPower: true) }
+        for host in hosts { host.fileSystem.erase() }
+        scheduler.end()
+    }
+
     func run(for duration: Duration) throws {
         let end = scheduler.now + duration
         while scheduler.now < end, scheduler.step() {
+            if let id = scheduler.lastNode, hasOneHistoryPerName { safety.look(at: host(id)) }
             if let id = scheduler.lastNode, host(id).isExcused, host(id).fileSystem.hasStopped {
                 interrupt(host(id), losingPower: pick([true, true, false]))
             }

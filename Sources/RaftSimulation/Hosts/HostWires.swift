@@ -39,6 +39,7 @@ final class HostWires: @unchecked Sendable {
     final class End: HostChannel, @unchecked Sendable {
         // @unchecked: as above.
         let station: Station
+        let peer: NodeID
         var listener: (any HostListener)?
         var other: End?
         /// What this end has sent on each lane, and has not yet arrived.
@@ -46,16 +47,31 @@ final class HostWires: @unchecked Sendable {
         /// What the other end hears after that.
         var farewell: (reason: String, isBroken: Bool)?
         var silentSince: Int64?
+        /// The group of each link.
+        private var groups: [UInt64: String] = [:]
 
-        init(_ station: Station) { self.station = station }
+        init(_ station: Station, to peer: NodeID) { (self.station, self.peer) = (station, peer) }
 
         func send(_ messages: [HostMessage], isBulk: Bool) {
             guard listener != nil else { return }
+            for message in messages {
+                switch message {
+                case .open(let link, let hello), .opened(let link, let hello):
+                    groups[link] = hello.cluster.split(separator: "/").last.map(String.init)
+                case .request(let link, _), .reply(let link, _):
+                    if let name = groups[link] { station.wires.onSend(message, name, station.lifetime.node, peer) }
+                default: break
+                }
+            }
             lanes[isBulk ? 1 : 0].append(messages)
             station.wires.carry(from: self, isBulk: isBulk)
         }
 
-        func close(_ reason: String) { finish(reason, isBroken: false) }
+        /// The real transport does not wait for what it has not written yet.
+        func close(_ reason: String) {
+            if listener != nil { lanes = [[], []] }
+            finish(reason, isBroken: false)
+        }
 
         func finish(_ reason: String, isBroken: Bool) {
             guard listener.take() != nil else { return }
@@ -84,6 +100,10 @@ final class HostWires: @unchecked Sendable {
     /// The pairs of hosts that cannot reach each other, and the hosts without power.
     var cuts: Set<Set<NodeID>> = []
     var dark: Set<NodeID> = []
+    /// The hosts that can be called, but open no new connection.
+    var mute: Set<NodeID> = []
+    /// Sees each request and reply of a replica.
+    var onSend: (HostMessage, _ group: String, _ from: NodeID, _ to: NodeID) -> Void = { _, _, _, _ in }
 
     init(_ scheduler: Scheduler, seed: UInt64) {
         self.scheduler = scheduler
@@ -104,11 +124,11 @@ final class HostWires: @unchecked Sendable {
                 station.loop.post(Block { listener.ended(reason, isBroken: false) })
             }
         }
-        guard canReach(me, host), stations[host]?.lifetime.isPaused != true else {
+        guard canReach(me, host), !mute.contains(me), stations[host]?.lifetime.isPaused != true else {
             return fail("no answer", after: 1_000_000_000)
         }
         guard let target = stations[host] else { return fail("refused", after: delay()) }
-        let (near, far) = (End(station), End(target))
+        let (near, far) = (End(station, to: host), End(target, to: me))
         (near.other, far.other, near.listener) = (far, near, listener)
         station.ends.append(near)
         target.loop.post(

@@ -16,6 +16,8 @@ final class SimulatedHost: @unchecked Sendable {
     var isExcused = false
     /// The groups whose state machine fails at the next command, or has.
     var failingGroups: Set<String> = []
+    /// The hosts that its program does not name.
+    var strangers: Set<NodeID> = []
     private(set) var isStopping = false
     private unowned let world: HostSimulation
     private let clock: NodeClock
@@ -64,13 +66,15 @@ final class SimulatedHost: @unchecked Sendable {
                 fileSystem: fileSystem,
                 using: &world.random)
             host = try GroupHost(
-                settings, template: template, hosts: world.addresses, directory: directory, network: station,
+                settings, template: template, hosts: world.addresses.filter { !strangers.contains($0.key) },
+                directory: directory, network: station,
                 loops: .init(
                     loop: loop, disk: disk, preparation: world.seed % 2 == 0 ? other() : nil, apply: other,
                     reads: other, builds: other),
                 seed: world.random.next(),
                 logger: Logger(label: "simulation") { [id, say = world.say] _ in SimulatedLog(node: id, say) },
                 machine: { [unowned self] in machine(of: $0) }, failed: { [unowned self] in failed($0) })
+            if let host { world.safety.observe(host) }
             host?.start {}
         } catch {
             if !isExcused { world.fail("H4", "host \(id) did not start: \(error)") }
@@ -82,7 +86,7 @@ final class SimulatedHost: @unchecked Sendable {
         var chain = Chain()
         chain.report = { [unowned self] command, count, hash in
             if failingGroups.contains(group) { throw RaftError(.stateMachine, "a fault makes the state machine fail") }
-            world.checker.applied(command, count, hash, in: group, on: id)
+            if world.hasOneHistoryPerName { world.checker.applied(command, count, hash, in: group, on: id) }
         }
         return chain
     }
@@ -116,6 +120,13 @@ final class SimulatedHost: @unchecked Sendable {
         crash(losingPower: false)
         fileSystem.loseEverything()
         diskCount += 1
+    }
+
+    /// The files of its log, oldest first.
+    var segments: [String] {
+        ((try? fileSystem.list("/data/log")) ?? []).filter { $0.hasSuffix(".segment") }.sorted().map {
+            "/data/log/\($0)"
+        }
     }
 
     func hangDisk(nanoseconds: Int64) { disk?.hang(nanoseconds: nanoseconds) }
