@@ -8,16 +8,18 @@ import TestSupport
 final class HostLab {
     let world: HostSimulation
 
-    init() throws {
+    init(starting ids: [NodeID] = [1, 2, 3, 4, 5]) throws {
         var world = HostSimulation(seed: 0)
         while world.hosts.count < 5 || !world.settings.leaderZones.isEmpty {
             world = HostSimulation(seed: world.seed + 1)
         }
         self.world = world
-        try start(1, 2, 3, 4, 5)
+        world.hasOneHistoryPerName = false
+        for id in ids { world.host(id).start() }
+        try pass(seconds: 3)
     }
 
-    deinit { for host in world.hosts { host.crash(losingPower: false) } }
+    deinit { world.end() }
 
     func pass(seconds: Int) throws { try world.run(for: .seconds(seconds)) }
 
@@ -42,6 +44,30 @@ final class HostLab {
         try world.wait("H6") { result.withLock { $0 == nil } ? "the call does not end" : nil }
         try result.withLock { $0 }?.get()
     }
+
+    func node(_ name: String, on id: NodeID) throws -> RaftNode<Chain> {
+        guard let node = world.host(id).host?.group(name)?.node else {
+            throw Unexpected("host \(id) does not run \(name)")
+        }
+        return node
+    }
+
+    /// Returns how many commands the group has with this one.
+    @discardableResult func write(_ name: String, at id: NodeID, padding: Int = 0) throws -> Int {
+        let (node, count) = (try node(name, on: id), Locked(0))
+        try call(at: id) { _, timeout, call in
+            node.propose(.init(id: 1, padding: padding), options: .init(timeout: timeout, forwarding: .toLeader())) {
+                call.end($0.map { result in count.withLock { $0 = result } })
+            }
+        }
+        return count.withLock { $0 }
+    }
+
+    func move(_ name: String, from source: NodeID, to target: NodeID) throws {
+        try call(at: target) { $0.move(name, from: source, to: target, within: $1, $2) }
+    }
+
+    func recover(_ name: String, on id: NodeID) throws { try call(at: id) { $0.recover(name, within: $1, $2) } }
 
     func create(_ name: String, on ids: NodeID...) throws {
         try call(at: ids[0]) { $0.create(name, on: ids, within: $1, $2) }
