@@ -54,8 +54,12 @@ struct ReplaceHost: AsyncParsableCommand {
         let intact = Set(
             replicas.filter { old == new && ![NodeRole.stopped.rawValue, NodeRole.learner.rawValue].contains($0.role) }
                 .map(\.group))
+        // Replicas that do not run name no voters.
+        let held = Set(table.lists.first { $0.host == old }?.replicas.map(\.group) ?? [])
         return table.rows.map(\.replica).filter {
-            moving.contains($0.group) || $0.voters.contains(old) && !intact.contains($0.group)
+            moving.contains($0.group)
+                || ($0.voters.contains(old) || $0.voters.isEmpty && held.contains($0.group))
+                    && !intact.contains($0.group)
         }
         .map(\.group).sorted()
     }

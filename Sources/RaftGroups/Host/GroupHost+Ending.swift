@@ -44,8 +44,11 @@ extension GroupHost {
         let text = kind == .deleted ? "group \(name) was deleted" : "host \(id) has left group \(name)"
         stop(replica, LinkEnd(text, kind == .deleted && reason == nil ? .groupDeleted : .ordinary)) { [self] in
             let own = report(name)
+            // Of two copies of a directory, the one that is refused may have writes that the other lacked.
+            let isOutdated = kind == .left && memory[isOutdated: own.incarnation]
             guard let replica, own.last != .zero,
-                let reason = reason ?? (own.generation == nil ? "it could not start, and was replaced" : nil)
+                let reason = reason
+                    ?? (own.generation == nil || isOutdated ? "it could not start, and was replaced" : nil)
             else { return finish() }
             setAside(replica, "group \(name) through entry \(own.last): \(reason)") { [self] error in
                 guard let error else { return finish() }

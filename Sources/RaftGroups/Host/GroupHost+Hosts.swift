@@ -44,8 +44,11 @@ extension GroupHost {
         for peer in board.sortedPeers where isDue || !peer.isReachable && !board.isCalled(by: peer.id) {
             memory[host: peer.id] = acquaintances[peer.id]
         }
-        guard !memory.isDurable, template.raisesClusterVersion, board.peers.values.allSatisfy({ $0.beat?.disk != nil })
+        guard !memory.isDurable, isStarted, template.raisesClusterVersion,
+            board.peers.values.allSatisfy({ $0.beat?.disk != nil })
         else { return }
+        let known = Set(board.peers.keys).union([id])
+        guard !learnMembers(in: replicas.keys.sorted().map { (id, report($0)) }, besides: known) else { return }
         logger.notice("all hosts are upgraded; from now on, 0.3.0 cannot open this host's directory")
         memory.makeDurable()
     }

@@ -63,11 +63,9 @@ extension GroupHost {
         let all = Countdown(on: loop) { [self] in
             let results = results.withLock { $0 }
             let reports: Reports = hosts.compactMap { host in (try? results[host]?.get()).map { (host, $0) } }
-            let strangers = reports.flatMap { $0.report.configuration?.members ?? [] }.filter {
-                !hosts.contains($0.id) && $0.id != ClusterConfiguration.endMark
+            guard chosen == nil, learnMembers(in: reports, besides: Set(hosts)) else {
+                return done(reports, results.compactMapValues(\.failure))
             }
-            guard chosen == nil, !strangers.isEmpty else { return done(reports, results.compactMapValues(\.failure)) }
-            for member in strangers { board.learn(member.id, at: member.address) }
             askAll(request, name, done)
         }
         for host in hosts {
@@ -78,6 +76,15 @@ extension GroupHost {
             }
         }
         all.begin()
+    }
+
+    /// Adds the members that these replicas name to the hosts that are called, and returns whether there were any.
+    func learnMembers(in reports: Reports, besides known: Set<NodeID>) -> Bool {
+        let strangers = reports.flatMap { $0.report.configuration?.members ?? [] }.filter {
+            !known.contains($0.id) && $0.id != ClusterConfiguration.endMark
+        }
+        for member in strangers { board.learn(member.id, at: member.address) }
+        return !strangers.isEmpty
     }
 
     // MARK: Create

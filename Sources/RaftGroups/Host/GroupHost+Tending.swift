@@ -89,7 +89,6 @@ extension GroupHost {
                 status.configurationID.index <= status.commitIndex
             else { return false }
             return members.isVoter(id) && !members.isJoint && members.member(id)?.incarnation == replica.incarnation
-                && (status.role == .leader || move.source == id || !members.learners.contains(move.source))
         } ?? false
     }
 

@@ -60,7 +60,7 @@ enum MoveRules {
     static func resumes(_ move: Move, to target: NodeID, in configuration: ClusterConfiguration)
         -> Bool
     {
-        if configuration.contains(target) { return true }
+        if configuration.contains(target) { return move.source == target || !configuration.isVoter(target) }
         // A repair removes the old replica before it adds the new one.
         return move.source == target && configuration.voters == move.others
     }

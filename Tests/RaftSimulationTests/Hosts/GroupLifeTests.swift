@@ -146,6 +146,7 @@ struct GroupLifeTests {
         }
         try lab.move("a", from: 3, to: 3)
         #expect(try lab.write("a", at: 3) == 2)
+        #expect(try lab.world.host(3).host?.listAside().count == 1)
     }
 
     @Test("An old copy of a sole voter does not serve, until an operator recovers a group that has no other replica")
