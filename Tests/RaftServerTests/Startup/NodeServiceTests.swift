@@ -157,6 +157,7 @@ struct NodeServiceTests {
     }
 
     @Test("Only the first start of a bootstrapped directory logs a warning")
+    @_optimize(none)  // The optimizer of Swift 6.3.1 crashes on this loop.
     func firstStartWarning() async throws {
         let lines = Locked<[String]>([])
         let logger = Logger(label: "test") { _ in WarningLog(lines: lines) }
