@@ -117,7 +117,9 @@ extension SharedLog {
         let (spans, header, isHeaderOld) = index.withLock { index -> ([SharedIndex.Span], ReplicaHeader?, Bool) in
             guard let found = index.replicas[replica] else { return ([], nil, false) }
             var (spans, byteCount): ([SharedIndex.Span], Int) = ([], 0)
-            for span in found.spans[found.position(of: copied.next)...].drop(while: { $0.record > end }) {
+            // A truncation can leave a span whose entries are all purged.
+            let first = max(copied, found.header?.purged.index ?? 0).next
+            for span in found.spans[found.position(of: first)...].drop(while: { $0.record > end }) {
                 byteCount += Int(span.byteCount)
                 guard span.record <= end, spans.isEmpty || byteCount <= Self.maximumRecordBytes else { break }
                 spans.append(span)

@@ -242,6 +242,21 @@ struct SharedLogTests {
         #expect(disk.byteCount < full / 2)
     }
 
+    @Test("A record whose entries are partly purged and otherwise truncated does not stop the cleaning")
+    func purgedAndTruncated() throws {
+        let disk = SimulatedFileSystem()
+        let (open, replica, id) = (try OpenLog(disk), Incarnation(rawValue: 1), LogID(term: 1, index: 1))
+        open.log.begin(replica, of: "g1", founding: nil) { _ in }
+        open.settle()
+        var builder = EntryBatch.Builder(first: 1, term: 1)
+        for _ in 1...2 { builder.append(.command, [1] as [UInt8]) }
+        let appends = builder.finish().map { [LogOperation.append($0)] } ?? []
+        try ReplicaStore(open.log, replica).write(appends + [.purge(through: id), .truncate(through: id)])
+        open.fill(2, count: 60, size: 2500, purges: true)
+        disk.killProcess()
+        #expect(try OpenLog(disk).log.contents.replicas.map(\.1.last.index) == [1, 60])
+    }
+
     @Test("Entries can be read while their segment is removed")
     func readDuringCleaning() throws {
         let disk = WatchedRemovals()
