@@ -270,7 +270,10 @@ struct RaftHostTests {
                 let large = Counter.Add(amount: 1, padding: .init(repeating: 1, count: 200_000))
                 #expect(try await RuntimeLab.propose(large, second.group("a")) == 4)
                 try await first.delete("a", timeout: Self.patience)
-                #expect(first.groupNames + second.groupNames == [])
+                // On a busy machine, the second host may seem silent, and learn it a moment later.
+                try await eventually("both replicas end", limit: Self.patience) {
+                    first.groupNames + second.groupNames == []
+                }
             }
         }
     }
