@@ -26,6 +26,7 @@ final class HTTP2Lab {
     }
 
     /// Passes bytes in both directions until there are none.
+    @_optimize(none)  // Optimized, Swift 6.3.1 releases the unused result of `writeInbound` without filling it.
     func pump() throws {
         var isDone = false
         while !isDone {
