@@ -133,7 +133,7 @@ final class NodeHandle: PeerReceiver, Sendable {
     }
 
     /// Reports an event to the watchers that is not part of the status.
-    func notify(_ event: NodeEvent) { watchers.notify(event) }
+    func notify(_ event: NodeEvent) { watchers.notify(event) { published.withLock { $0.status } } }
 
     // MARK: Publishing
 

@@ -29,9 +29,14 @@ final class Watchers: Sendable {
     }
 
     /// Reports an event that is not a change of the status.
-    func notify(_ event: NodeEvent) {
+    ///
+    /// - Parameter look: Returns the current status. The caller may have seen it already, so its events come first.
+    func notify(_ event: NodeEvent, after look: () -> NodeStatus) {
         state.withLock { watchers in
-            for watcher in watchers where !watcher.isOver { watcher.notify(event) }
+            for case let watcher as EventSequence in watchers where !watcher.isOver {
+                watcher.notify(look(), hasEnded: false)
+                watcher.notify(event)
+            }
         }
     }
 }
@@ -47,9 +52,8 @@ class Watcher: @unchecked Sendable {
     /// Stops all notifications. The watcher is removed soon afterwards.
     final func end() { ended.withLock { $0 = true } }
 
-    /// Subclasses override these methods.
+    /// Subclasses override this method.
     func notify(_ status: NodeStatus, hasEnded: Bool) {}
-    func notify(_ event: NodeEvent) {}
 }
 
 /// Waits until the status fulfils a caller's condition.
@@ -125,7 +129,7 @@ final class EventSequence: Watcher, @unchecked Sendable {
         finish((missed > 0 ? [.missed(missed)] : []) + [.stopped(status.stopReason)])
     }
 
-    override func notify(_ event: NodeEvent) {
+    func notify(_ event: NodeEvent) {
         if missed > 0 {
             guard give(.missed(missed)) else {
                 missed += 1
