@@ -36,9 +36,8 @@ package enum HostConnection {
                         }
                     }
                     .connect(toAnyOf: addresses, of: target, on: eventLoop)
-            }.flatMap { channel in
-                // Not later: a failed handshake removes the handler, and the reason with it.
-                tls == nil ? eventLoop.makeSucceededFuture(channel) : established(channel, timeout)
+                    // Added on the event loop, so never late: a failed handshake removes the handler, and the reason with it.
+                    .flatMap { tls == nil ? eventLoop.makeSucceededFuture($0) : established($0, timeout) }
             }.get()
         } catch {
             let reason =
