@@ -3,37 +3,55 @@ internal import Glibc
 package import Raft
 internal import Synchronization
 
-/// A fixed number of threads for any number of loops. A loop whose work blocks holds up one thread, and no other loop.
+/// A few threads for any number of loops. A loop whose work blocks holds up one thread, and no other loop.
 ///
-/// One thread does all short work, because waking another one costs more. The next joins when work has waited.
+/// One thread does all short work, because waking another one costs more. The next joins when work has waited. A thread
+/// cannot be taken from its work, so if all are held beyond a deadline, the pool adds one for as long as that lasts.
 package final class WorkerPool: Sendable {
     private struct State {
         var ready: Deque<(loop: PooledLoop, check: Int)> = []
-        var idle: [ThreadLoop]
+        var threads, idle: [ThreadLoop]
         var isWatching = false
         var checkCount = 0
+        var hasDeadline = false
+        var isStopped = false
+        /// How often a thread has become free.
+        var turnCount = 0
     }
     private static let patience = Duration.milliseconds(1)
+    private static let maximumThreadCount = 64
 
-    private let threads: [ThreadLoop]
+    private let threadCount: Int
+    private let deadline: Duration
+    private let makeThread: @Sendable (_ number: Int) -> ThreadLoop
     fileprivate let timers: any Loop
     private let state: Locked<State>
 
-    /// - Parameter timers: keeps the time for the pool and its loops.
-    package init(name: String, threadCount: Int, isBackground: Bool = false, timers: any Loop) {
-        threads = (1...threadCount).map { ThreadLoop(name: "\(name)-\($0)", isBackground: isBackground) }
-        self.timers = timers
-        state = Locked(State(idle: threads))
+    /// - Parameters:
+    ///   - deadline: how long work waits while no thread becomes free.
+    ///   - timers: keeps the time for the pool and its loops.
+    package init(
+        name: String, threadCount: Int, isBackground: Bool = false, deadline: Duration = .seconds(1), timers: any Loop
+    ) {
+        makeThread = { ThreadLoop(name: "\(name)-\($0)", isBackground: isBackground) }
+        (self.threadCount, self.deadline, self.timers) = (threadCount, deadline, timers)
+        let threads = (1...threadCount).map(makeThread)
+        state = Locked(State(threads: threads, idle: threads))
     }
 
     package func makeLoop() -> any Loop { PooledLoop(self) }
 
-    package func stop() { for thread in threads { thread.stop() } }
+    package func stop() {
+        state.withLock { state in
+            state.isStopped = true
+            for thread in state.threads { thread.stop() }
+        }
+    }
 
     fileprivate func schedule(_ loop: PooledLoop) {
         let (thread, watches) = state.withLock { state -> (ThreadLoop?, Bool) in
             state.ready.append((loop, state.checkCount))
-            if state.idle.count == threads.count { return (state.idle.removeLast(), false) }
+            if state.idle.count == state.threads.count { return (state.idle.removeLast(), false) }
             defer { state.isWatching = true }
             return (nil, !state.isWatching)
         }
@@ -52,7 +70,29 @@ package final class WorkerPool: Sendable {
                     return (isLate ? state.idle.popLast() : nil, state.isWatching)
                 }
                 if let thread { begin(thread) }
-                if continues { watch() }
+                if continues { watch() } else { setDeadline() }
+            })
+    }
+
+    private func setDeadline() {
+        let turnCount = state.withLock { state -> Int? in
+            guard !state.ready.isEmpty, !state.hasDeadline, !state.isStopped else { return nil }
+            state.hasDeadline = true
+            return state.turnCount
+        }
+        guard let turnCount else { return }
+        timers.after(
+            deadline,
+            Block { [self] in
+                let added = state.withLock { state -> ThreadLoop? in
+                    state.hasDeadline = false
+                    guard state.turnCount == turnCount, !state.isStopped, state.threads.count < Self.maximumThreadCount
+                    else { return nil }
+                    state.threads.append(makeThread(state.threads.count + 1))
+                    return state.threads.last
+                }
+                if let added { begin(added) }
+                setDeadline()
             })
     }
 
@@ -65,8 +105,15 @@ package final class WorkerPool: Sendable {
 
     private func next(for thread: ThreadLoop) -> PooledLoop? {
         state.withLock { state in
-            if state.ready.isEmpty { state.idle.append(thread) }
-            return state.ready.popFirst()?.loop
+            state.turnCount += 1
+            if let next = state.ready.popFirst() { return next.loop }
+            if state.threads.count > threadCount, !state.idle.isEmpty {
+                state.threads.removeAll { $0 === thread }
+                thread.stop()
+            } else {
+                state.idle.append(thread)
+            }
+            return nil
         }
     }
 }

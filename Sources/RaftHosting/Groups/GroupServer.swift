@@ -30,7 +30,8 @@ package final class GroupServer<Machine: StateMachine>: Sendable {
         init(timers: any Loop) {
             apply = WorkerPool(name: "raft-apply", threadCount: 4, timers: timers)
             reads = WorkerPool(name: "raft-reads", threadCount: 2, timers: timers)
-            builds = WorkerPool(name: "raft-builds", threadCount: 2, isBackground: true, timers: timers)
+            builds = WorkerPool(
+                name: "raft-builds", threadCount: 2, isBackground: true, deadline: .seconds(30), timers: timers)
         }
 
         func stop() {
