@@ -424,7 +424,7 @@ const ProtobufCMessageDescriptor raft__host__v1__message__descriptor =
   (ProtobufCMessageInit) raft__host__v1__message__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__host__v1__beat__field_descriptors[11] =
+static const ProtobufCFieldDescriptor raft__host__v1__beat__field_descriptors[12] =
 {
   {
     "address",
@@ -558,10 +558,23 @@ static const ProtobufCFieldDescriptor raft__host__v1__beat__field_descriptors[11
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "has_stalled_group",
+    12,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__Beat, has_stalled_group),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__host__v1__beat__field_indices_by_name[] = {
   0,   /* field[0] = address */
   6,   /* field[6] = disk */
+  11,   /* field[11] = has_stalled_group */
   3,   /* field[3] = is_draining */
   4,   /* field[4] = is_stalled */
   2,   /* field[2] = leader_count */
@@ -575,7 +588,7 @@ static const unsigned raft__host__v1__beat__field_indices_by_name[] = {
 static const ProtobufCIntRange raft__host__v1__beat__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 11 }
+  { 0, 12 }
 };
 const ProtobufCMessageDescriptor raft__host__v1__beat__descriptor =
 {
@@ -585,7 +598,7 @@ const ProtobufCMessageDescriptor raft__host__v1__beat__descriptor =
   "Raft__Host__V1__Beat",
   "raft.host.v1",
   sizeof(Raft__Host__V1__Beat),
-  11,
+  12,
   raft__host__v1__beat__field_descriptors,
   raft__host__v1__beat__field_indices_by_name,
   1,  raft__host__v1__beat__number_ranges,

@@ -119,10 +119,14 @@ struct  Raft__Host__V1__Beat
    * The receiver's run, if that has begun on an old copy of its directory.
    */
   uint64_t outdated_run;
+  /*
+   * One of its state machines applies nothing.
+   */
+  protobuf_c_boolean has_stalled_group;
 };
 #define RAFT__HOST__V1__BEAT__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__host__v1__beat__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0, 0,NULL, 0, 0, 0, 0, 0 }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0, 0,NULL, 0, 0, 0, 0, 0, 0 }
 
 
 struct  Raft__Host__V1__Close

@@ -169,11 +169,11 @@ extension ClusterConfiguration {
     package var ancestors: [UInt64] {
         removed.reversed().filter { $0.id == Self.ancestorMark }.compactMap { $0.incarnation?.rawValue }
     }
-}
 
-extension LogID {
-    /// Whether the log has had a recovery or a restore before this entry.
-    package var followsRecovery: Bool { index.rawValue >= IndexGap.minimum }
+    /// Whether the cluster has had a recovery or a restore. Without a recorded ancestor, the gap before `last` shows it.
+    package func followsRecovery(at last: LogID) -> Bool {
+        last.index.rawValue >= IndexGap.minimum || removed.contains { $0.id == Self.ancestorMark }
+    }
 }
 
 extension SnapshotManifest {

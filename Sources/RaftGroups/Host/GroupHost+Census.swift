@@ -68,6 +68,7 @@ extension GroupHost {
             tend(replica)
         }
         avoidUnfitHosts(leading)
+        handOver(stalled: counted.stalledGroups)
         balance(&leading)
         sweepSessions()
         return leading
@@ -81,7 +82,8 @@ extension GroupHost {
         init() {}
         init(_ status: NodeStatus) {
             (role, isResting, isRemoved) = (status.role, status.isResting, status.isRemoved)
-            (isRecovered, applied) = (status.last.followsRecovery, status.lastApplied)
+            isRecovered = status.configuration?.followsRecovery(at: status.last) == true
+            applied = status.lastApplied
             hasBacklog = role != .stopped && applied < min(status.commitIndex, status.durableIndex)
             hasLeader = status.leader != nil
             hasEnded = status.configuration?.hasEnded == true && status.configurationID.index <= status.commitIndex

@@ -24,6 +24,7 @@ extension GroupHost {
         let isStalled = hasLasted(logWait.beatCount, template.electionTimeout.upperBound * 2)
         guard isStalled != board.beat.isStalled else { return }
         board.beat.isStalled = isStalled
+        published.withLock { [problem] in $0.problem = problem }
         if isStalled {
             logger.error("the log completes no write; handing all leaderships over")
         } else {
@@ -46,9 +47,13 @@ extension GroupHost {
 
     /// Tells the groups which hosts must not get their leadership.
     func avoidUnfitHosts(_ leading: [Replica]) {
-        for peer in board.sortedPeers where peer.isReachable && peer.beat?.isStalled == true { backOff(from: peer.id) }
+        for peer in board.sortedPeers where peer.isReachable {
+            if let beat = peer.beat, beat.isStalled || beat.hasStalledGroup { backOff(from: peer.id) }
+        }
         let unfit = Set(
-            board.peers.values.filter { $0.beat?.isDraining == true || !board.isCalled(by: $0.id) }.map(\.id))
+            board.peers.values.filter {
+                $0.beat?.isDraining == true || $0.beat?.hasStalledGroup == true || !board.isCalled(by: $0.id)
+            }.map(\.id))
         let recovered = avoided.ids.subtracting(unfit)
         avoided.ids = unfit
         guard !recovered.isEmpty else { return }
@@ -57,6 +62,24 @@ extension GroupHost {
                 recovered.contains { status.configuration?.preference(of: $0) == .preferred }
             }
             if isAwaited { wake(node) }
+        }
+    }
+
+    /// Finds other leaders for the groups whose state machine applies nothing here.
+    func handOver(stalled names: Set<String>) {
+        board.beat.hasStalledGroup = !names.isEmpty
+        guard !names.isEmpty else { return }
+        var leaving = board.beat
+        leaving.isDraining = true
+        let others = board.sortedPeers.filter { $0.isReachable && !avoided.ids.contains($0.id) }.compactMap { peer in
+            peer.beat.map { BalanceRules.Host(peer.id, $0, leaderZones: settings.leaderZones) }
+        }
+        var rules = BalanceRules(own: .init(id, leaving, leaderZones: []), others: others, balances: false)
+        for node in names.sorted().compactMap({ replicas[$0]?.node }) {
+            guard let successor = node.withStatus({ $0.role == .leader ? rules.successor(in: $0) : nil }) else {
+                continue
+            }
+            node.leadership.transfer(to: successor) { _ in }
         }
     }
 

@@ -60,9 +60,8 @@ extension GroupHost {
         )
     }
 
-    /// Stops all replicas for good; even a sole voter may have had others since.
-    /// The directory then takes a new id, with which the other
-    /// hosts admit it again.
+    /// Stops all replicas for good; even a sole voter may have had others since. The directory then takes a new id, with
+    /// which the other hosts admit it again.
     private func fence(noticedBy host: NodeID) {
         guard !isFenced, !isStopping else { return }
         isFenced = true

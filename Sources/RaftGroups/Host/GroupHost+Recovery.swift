@@ -92,9 +92,11 @@ extension GroupHost {
                     of: old.incarnation, settings: configuration(of: name), machine: { try makeMachine(name) },
                     makePlan: {
                         try RecoveryPlan(
-                            of: $0, comparing: others, address: address, incarnation: incarnation, mark: mark, gap: nil,
+                            of: $0, comparing: others, address: address, incarnation: incarnation, mark: mark,
+                            gap: recoveries?.gap,
                             parent: generation ?? $1, canStart: isRunning)
                     })
+                recoveries?.observe(plan)
                 begin(plan, replacing: old, call)
             } catch {
                 let (same, failure) = (old.incarnation, RaftError(error, or: .stateMachine))

@@ -2,7 +2,7 @@ package import Logging
 package import Raft
 package import RaftStorage
 
-/// Runs the replicas of many groups on one log, one network and a fixed set of threads. It has no tasks, so the simulator
+/// Runs the replicas of many groups on one log, one network and a few threads. It has no tasks, so the simulator
 /// runs it unchanged.
 package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @unchecked Sendable {
     // @unchecked: belongs to its loop. What other threads may use has a lock, or moves to the loop first.
@@ -79,6 +79,8 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
     package let log: SharedLog
     /// For the simulator: sees the stores of each replica that starts, and may wrap that of its snapshots.
     package var observer: ((_ name: String, ReplicaStore, SnapshotDirectory) throws -> any SnapshotStore)?
+    /// For the simulator, which tracks every index: how many a recovery skips, and who sees its plan.
+    package var recoveries: (gap: UInt64, observe: (RecoveryPlan) -> Void)?
     let memory: HostMemory
     /// Decides with which incarnations this host founds groups.
     var directory: Incarnation
@@ -201,17 +203,27 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
             done()
         }
         let waiting = Locked(replicas[...])
-        for _ in replicas.prefix(Self.maximumStartingCount) { startNext(of: waiting, all.add()) }
+        for _ in replicas.prefix(Self.maximumStartingCount) { startNext(of: waiting, all) }
         all.begin()
     }
 
-    /// Each start that ends begins the next one, so none waits for a replica with a large snapshot.
-    private func startNext(of waiting: Locked<ArraySlice<Replica>>, _ done: @escaping @Sendable () -> Void) {
+    /// Each start that ends or is overdue begins the next one, so none waits for replicas that are large or hang.
+    private func startNext(of waiting: Locked<ArraySlice<Replica>>, _ all: Countdown) {
         while !isStopping, let replica = waiting.withLock({ $0.popFirst() }) {
             guard !replica.port.isStopped else { continue }
-            return start(replica) { [self] in loop.post(Block { [self] in startNext(of: waiting, done) }) }
+            let (done, slot) = (all.add(), Locked<Countdown?>(all))
+            let pass = Block { [self] in
+                if let all = slot.withLock({ $0.take() }) { startNext(of: waiting, all) }
+            }
+            if waiting.withLock({ !$0.isEmpty }) { loop.after(patience, pass) }
+            return start(replica) { [loop] in
+                loop.post(
+                    Block {
+                        pass.activate()
+                        done()
+                    })
+            }
         }
-        done()
     }
 
     func configuration(of name: String) -> Configuration {

@@ -37,6 +37,8 @@ package struct HostBeat: Hashable, Sendable {
     package var isDraining = false
     /// Whether its log completes no write.
     package var isStalled = false
+    /// Whether one of its state machines applies nothing.
+    package var hasStalledGroup = false
     /// The hosts that it cannot call.
     package var unreachable: [NodeID] = []
     /// Nil from 0.3.0.
@@ -178,7 +180,7 @@ package struct GroupReport: Hashable, Sendable {
     /// Whether this replica's group was recovered without the other replica. Founding a group with the same name is not that.
     func supersedes(_ host: NodeID, _ replica: Incarnation, of generation: UInt64?) -> Bool {
         guard let own = self.generation, let generation, own != generation else { return false }
-        guard let configuration, last.followsRecovery else { return false }
+        guard let configuration, configuration.followsRecovery(at: last) else { return false }
         // 0.3.0 has recorded only the old members.
         return configuration.ancestors.contains(generation)
             || configuration.removed.contains(.init(id: host, incarnation: replica))

@@ -51,6 +51,7 @@ enum HostCodec {
                 body.put(plain: 10, disk.position)
             }
             body.put(plain: 11, beat.outdatedRun)
+            body.put(plain: 12, beat.hasStalledGroup ? 1 : 0)
             return (RAFT__HOST__V1__KIND__BEAT, 0, body)
         case .close(let link, let end):
             body.put(plain: 1, UInt64(end.kind.rawValue))
@@ -155,6 +156,7 @@ enum HostCodec {
                 (beat.leaderCount, beat.isDraining) = (Int($0.pointee.leader_count), $0.pointee.is_draining != 0)
                 let field = $0.pointee
                 (beat.isStalled, beat.outdatedRun) = (field.is_stalled != 0, field.outdated_run)
+                beat.hasStalledGroup = field.has_stalled_group != 0
                 beat.unreachable = numbers(field.unreachable, field.n_unreachable).map { NodeID($0) }
                 if field.disk != 0 {
                     beat.disk = DiskState(
