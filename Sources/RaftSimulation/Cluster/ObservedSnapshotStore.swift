@@ -5,16 +5,21 @@ final class ObservedSnapshotStore: SnapshotStore, @unchecked Sendable {
     // @unchecked: used only by the thread that runs the scheduler.
     private let inner: any SnapshotStore
     private let node: NodeID
-    private let checker: SafetyChecker
+    private let report: (@escaping (SafetyChecker) -> Void) -> Void
     /// Whether the node is crashing in the middle of an operation. Its result is then not reported.
     var isFailing = false
     /// Whether a received snapshot has become durable.
     private(set) var hasReceived = false
 
-    init(_ inner: any SnapshotStore, node: NodeID, checker: SafetyChecker) {
+    /// - Parameter report: Runs a function with the node's checker, now or once that is known.
+    init(_ inner: any SnapshotStore, node: NodeID, report: @escaping (@escaping (SafetyChecker) -> Void) -> Void) {
         self.inner = inner
         self.node = node
-        self.checker = checker
+        self.report = report
+    }
+
+    convenience init(_ inner: any SnapshotStore, node: NodeID, checker: SafetyChecker) {
+        self.init(inner, node: node) { $0(checker) }
     }
 
     func takeReceived() -> Bool {
@@ -24,22 +29,22 @@ final class ObservedSnapshotStore: SnapshotStore, @unchecked Sendable {
 
     func open() throws -> RecoveredSnapshots {
         let found = try inner.open()
-        checker.recoveredSnapshots(found, on: node)
+        report { [node] in $0.recoveredSnapshots(found, on: node) }
         return found
     }
 
     func begin(_ origin: SnapshotOrigin) throws -> any SnapshotWriter {
         ObservedSnapshotWriter(try inner.begin(origin)) { [self] manifest in
             guard !isFailing else { return }
-            if origin == .own { checker.snapshotBuilt(manifest, on: node) } else { hasReceived = true }
-            checker.snapshotDurable(manifest, on: node)
+            if origin == .own { report { [node] in $0.snapshotBuilt(manifest, on: node) } } else { hasReceived = true }
+            report { [node] in $0.snapshotDurable(manifest, on: node) }
         }
     }
 
     func reader(of id: SnapshotID) throws -> any SnapshotReader { try inner.reader(of: id) }
     func setAside(_ id: SnapshotID) throws {
         try inner.setAside(id)
-        checker.snapshotSetAside(id, on: node)
+        report { [node] in $0.snapshotSetAside(id, on: node) }
     }
     func prune(endingBefore index: LogIndex) throws { try inner.prune(endingBefore: index) }
     func close() { inner.close() }

@@ -44,7 +44,7 @@ final class GenerationLedger {
                 let parent = configuration.ancestors.first
                 generations[id] = Generation(
                     name: name, isRecovered: parent != nil, voterCount: configuration.voters.count,
-                    needed: parent == nil ? 0 : LogIndex(1 << 40))
+                    needed: parent == nil ? 0 : LogIndex(GroupSafety.gap))
                 guard let parent else { continue }
                 let survivors = sightings.values.filter { $0.host == host.id && $0.generation == parent }
                 inherited[parent] = (survivors.map(\.last) + [inherited[parent] ?? 0]).max()

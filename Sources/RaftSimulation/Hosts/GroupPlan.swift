@@ -54,7 +54,6 @@ final class GroupPlan: @unchecked Sendable {
     func add(_ host: NodeID) { begin(.move(from: host, to: host)) }
 
     func recover(on host: NodeID) {
-        world.safety.end(name)
         begin(.recover(on: host))
     }
 

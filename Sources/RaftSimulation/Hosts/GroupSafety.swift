@@ -2,14 +2,25 @@ internal import Raft
 internal import RaftGroups
 internal import RaftStorage
 
-/// Runs a ``SafetyChecker`` for each group, on the writes, snapshots, messages and status of its replicas.
+/// Runs a ``SafetyChecker`` for each generation of each group, on the writes, snapshots, messages and status of its replicas.
 ///
-/// It leaves out the checks of timers, because groups rest. A group is checked until it is recovered: the checker keeps a
-/// place for every index, and a recovery skips 2^40 of them.
+/// It leaves out the checks of timers, because groups rest.
 final class GroupSafety {
+    private final class Generation {
+        let checker: SafetyChecker
+        /// The newest replica on each host.
+        var replicas: [NodeID: Incarnation] = [:]
+
+        init(_ checker: SafetyChecker) { self.checker = checker }
+    }
+
     private final class Replica {
         let name: String
         let host: NodeID
+        /// Nil while it is empty, and may yet join any group of its name.
+        var checker: SafetyChecker?
+        /// What has happened to it until then.
+        var unreported: [(SafetyChecker) -> Void] = []
         /// Given to the log, and not yet durable.
         var underWay: [LogOperation] = []
         var statusVersion: UInt64 = 0
@@ -17,57 +28,90 @@ final class GroupSafety {
         init(_ name: String, on host: NodeID) { (self.name, self.host) = (name, host) }
     }
 
+    /// The indexes that a recovery skips: more than a group writes in a run.
+    static let gap: UInt64 = 3000
+
     private unowned let world: HostSimulation
-    private var checkers: [String: SafetyChecker] = [:]
-    /// The newest replica of each group on each host.
+    private var generations: [UInt64: Generation] = [:]
     private var replicas: [Incarnation: Replica] = [:]
 
     init(_ world: HostSimulation) { self.world = world }
 
-    func begin(_ name: String) {
-        checkers[name] = SafetyChecker(
-            voters: world.hosts.map(\.id), limits: world.template, tally: MarkTally(seed: world.seed, isArmed: false))
-    }
-
-    func end(_ name: String) { checkers[name] = nil }
-
     /// Call it before the host starts.
     func observe(_ host: GroupHost<Chain>) {
         host.observer = { [unowned self, id = host.id] in try starting($0, on: id, $1, $2) }
-        host.log.observer = { [unowned self] incarnation, operation, isDurable in
+        host.recoveries = (Self.gap, { [unowned self] in recovering($0) })
+        host.log.observer = { [unowned self, id = host.id] incarnation, operation, isDurable in
             guard let replica = replicas[incarnation] else { return }
             guard isDurable else { return replica.underWay.append(operation) }
             replica.underWay = []
-            checkers[replica.name]?.wrote([operation], on: replica.host)
+            report(of: incarnation) { $0.wrote([operation], on: id) }
         }
+    }
+
+    private func report(of incarnation: Incarnation, _ event: @escaping (SafetyChecker) -> Void) {
+        if let checker = checker(of: incarnation) {
+            event(checker)
+        } else {
+            replicas[incarnation]?.unreported.append(event)
+        }
+    }
+
+    private func checker(of incarnation: Incarnation) -> SafetyChecker? {
+        guard let replica = replicas[incarnation] else { return nil }
+        if let checker = replica.checker { return checker }
+        guard let group = world.host(replica.host).host?.group(replica.name), group.incarnation == incarnation,
+            let id = group.node.clusterGenerationID
+        else { return nil }
+        let tally = MarkTally(seed: world.seed, isArmed: false)
+        let generation =
+            generations[id]
+            ?? Generation(SafetyChecker(voters: world.hosts.map(\.id), limits: world.template, tally: tally))
+        generations[id] = generation
+        if let replaced = generation.replicas.updateValue(incarnation, forKey: replica.host) {
+            replicas[replaced] = nil
+            generation.checker.beganAnew(replica.host)
+        }
+        for event in replica.unreported { event(generation.checker) }
+        (replica.checker, replica.unreported) = (generation.checker, [])
+        return generation.checker
     }
 
     private func starting(_ name: String, on host: NodeID, _ store: ReplicaStore, _ snapshots: SnapshotDirectory) throws
         -> any SnapshotStore
     {
-        guard let checker = checkers[name] else { return snapshots }
         let log = try store.open()
-        if let earlier = replicas[log.incarnation] {
-            checker.crashed(host, during: earlier.underWay)
-        } else if let replaced = replicas.first(where: { $0.value.name == name && $0.value.host == host }) {
-            replicas[replaced.key] = nil
-            checker.beganAnew(host)
+        let (replica, entries) = (replicas[log.incarnation] ?? Replica(name, on: host), try store.entries(of: log))
+        replicas[log.incarnation] = replica
+        report(of: log.incarnation) { [torn = replica.underWay] in
+            $0.crashed(host, during: torn)
+            $0.recovered(log, entries, on: host)
         }
-        replicas[log.incarnation] = Replica(name, on: host)
-        checker.recovered(log, try store.entries(of: log), on: host)
-        return ObservedSnapshotStore(snapshots, node: host, checker: checker)
+        (replica.underWay, replica.statusVersion) = ([], 0)
+        return ObservedSnapshotStore(snapshots, node: host) { [unowned self] in report(of: log.incarnation, $0) }
     }
 
-    func sent(_ message: HostMessage, in name: String, from sender: NodeID, to receiver: NodeID) {
-        if case .request(_, let request) = message { checkers[name]?.sending(request) }
-        if case .reply(_, let reply) = message { checkers[name]?.replying(reply, from: sender, to: receiver) }
+    private func recovering(_ plan: RecoveryPlan) {
+        guard let old = checker(of: plan.survivor.incarnation) else {
+            return world.fail("H8", "host \(plan.survivor.node) recovers from a replica that has never run")
+        }
+        let spares = world.hosts.map(\.id).filter { $0 != plan.survivor.node }
+        generations[plan.mark] = Generation(SafetyChecker(after: old, plan, spares: spares))
+    }
+
+    func sent(_ message: HostMessage, by hello: Hello, to receiver: NodeID) {
+        guard let checker = checker(of: hello.incarnation) else { return }
+        if case .request(_, let request) = message { checker.sending(request) }
+        if case .reply(_, let reply) = message { checker.replying(reply, from: hello.node, to: receiver) }
     }
 
     /// Call it after each event of a host.
     func look(at host: SimulatedHost) {
         var failures: [(name: String, violation: Violation)] = []
         for group in (host.host?.allGroups ?? [:]).values {
-            guard let replica = replicas[group.incarnation], let checker = checkers[replica.name] else { continue }
+            guard let replica = replicas[group.incarnation],
+                let checker = replica.checker ?? checker(of: group.incarnation)
+            else { continue }
             _ = group.node.withStatus(after: &replica.statusVersion) { status in
                 // H4 judges a replica that stops. Writes may wait in the host's queue, unseen.
                 if status.role != .stopped { checker.look(at: status, isWriting: true, pausedUntil: 0) }

@@ -68,8 +68,7 @@ final class HostChecker {
                 if let reason, !host.isExcused, !host.failingGroups.contains(name) {
                     fail("H4", "group \(name) has stopped on host \(host.id): \(reason)")
                 }
-                // Only the gap of a recovery leads to such an index.
-                let isRecovered = group.node.withStatus { $0.last.index.rawValue > 1 << 40 }
+                let isRecovered = group.node.withStatus { $0.configuration?.ancestors.isEmpty == false }
                 if role == .leader,
                     let other = groups[name, default: Truth()].leaders[isRecovered, default: [:]].updateValue(
                         host.id, forKey: term),

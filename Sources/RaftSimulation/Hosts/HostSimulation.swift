@@ -8,10 +8,11 @@ package final class HostSimulation: @unchecked Sendable {
     let scheduler: Scheduler
     let wires: HostWires
     let checker = HostChecker()
-    private(set) lazy var safety = GroupSafety(self)
+    /// Nil in tests that drive the hosts by hand. Those skip the real number of indexes in a recovery.
+    var safety: GroupSafety?
     let say: @Sendable (String) -> Void
     var random: RandomSource
-    private(set) var template = Configuration(onHost: 1, cluster: "simulation")
+    var template = Configuration(onHost: 1, cluster: "simulation")
     private(set) var settings = HostConfiguration()
     private(set) var hosts: [SimulatedHost] = []
     private(set) var plans: [GroupPlan] = []
@@ -41,6 +42,8 @@ package final class HostSimulation: @unchecked Sendable {
         settings.leaderZones = pick([[], [], ["zone-0"]])
         hosts = (1...pick([4, 5]) as ClosedRange<UInt64>).map { SimulatedHost(NodeID($0), in: self) }
         plans = (1...pick([2, 6, 12])).map { GroupPlan("g\($0)", in: self) }
+        safety = GroupSafety(self)
+        wires.onSend = { [unowned self] in safety?.sent($0, by: $1, to: $2) }
     }
 
     func pick<Value>(_ values: [Value]) -> Value { values[Int(random.next() % UInt64(values.count))] }
@@ -62,8 +65,6 @@ package final class HostSimulation: @unchecked Sendable {
     package func run() throws -> SimulationReport {
         defer { end() }
         try OperatorRun(in: HostSimulation(seed: ~seed, onLine: onLine)).run()
-        for plan in plans { safety.begin(plan.name) }
-        wires.onSend = safety.sent
         for host in hosts { host.start() }
         for plan in plans { scheduler.schedule(after: time(upTo: 8000)) { plan.next() } }
         scheduler.schedule(after: time(upTo: 3000), disturb)
@@ -89,7 +90,7 @@ package final class HostSimulation: @unchecked Sendable {
     func run(for duration: Duration) throws {
         let end = scheduler.now + duration
         while scheduler.now < end, scheduler.step() {
-            if let id = scheduler.lastNode, hasOneHistoryPerName { safety.look(at: host(id)) }
+            if let id = scheduler.lastNode { safety?.look(at: host(id)) }
             if let id = scheduler.lastNode, host(id).isExcused, host(id).fileSystem.hasStopped {
                 interrupt(host(id), losingPower: pick([true, true, false]))
             }

@@ -47,8 +47,8 @@ final class HostWires: @unchecked Sendable {
         /// What the other end hears after that.
         var farewell: (reason: String, isBroken: Bool)?
         var silentSince: Int64?
-        /// The group of each link.
-        private var groups: [UInt64: String] = [:]
+        /// The replica at this end of each link.
+        private var senders: [UInt64: Hello] = [:]
 
         init(_ station: Station, to peer: NodeID) { (self.station, self.peer) = (station, peer) }
 
@@ -57,9 +57,9 @@ final class HostWires: @unchecked Sendable {
             for message in messages {
                 switch message {
                 case .open(let link, let hello), .opened(let link, let hello):
-                    groups[link] = hello.cluster.split(separator: "/").last.map(String.init)
+                    senders[link] = hello
                 case .request(let link, _), .reply(let link, _):
-                    if let name = groups[link] { station.wires.onSend(message, name, station.lifetime.node, peer) }
+                    if let sender = senders[link] { station.wires.onSend(message, sender, peer) }
                 default: break
                 }
             }
@@ -103,7 +103,7 @@ final class HostWires: @unchecked Sendable {
     /// The hosts that can be called, but open no new connection.
     var mute: Set<NodeID> = []
     /// Sees each request and reply of a replica.
-    var onSend: (HostMessage, _ group: String, _ from: NodeID, _ to: NodeID) -> Void = { _, _, _, _ in }
+    var onSend: (HostMessage, _ sender: Hello, _ to: NodeID) -> Void = { _, _, _ in }
 
     init(_ scheduler: Scheduler, seed: UInt64) {
         self.scheduler = scheduler

@@ -24,6 +24,10 @@ final class SimulatedHost: @unchecked Sendable {
     private var station: HostWires.Station?
     private var loops: [SimulatedLoop] = []
     private var disk: SimulatedLoop?
+    /// The loop of each state machine, in the order of their starts.
+    private(set) var applyLoops: [SimulatedLoop] = []
+    /// How many state machines hang from their start, in each run.
+    var hangingStartCount = 0
 
     init(_ id: NodeID, in world: HostSimulation) {
         (self.id, self.world) = (id, world)
@@ -44,6 +48,13 @@ final class SimulatedHost: @unchecked Sendable {
                 scheduler: world.scheduler, lifetime: lifetime, clock: clock, latency: latency,
                 seed: world.random.next()))
         return loops[loops.count - 1]
+    }
+
+    private func makeApplyLoop(_ lifetime: ProcessLifetime) -> SimulatedLoop {
+        let loop = makeLoop(10_000...1_000_000, lifetime)
+        applyLoops.append(loop)
+        if applyLoops.count <= hangingStartCount { loop.hang(nanoseconds: 1_000_000_000_000) }
+        return loop
     }
 
     func start() {
@@ -69,12 +80,13 @@ final class SimulatedHost: @unchecked Sendable {
                 settings, template: template, hosts: world.addresses.filter { !strangers.contains($0.key) },
                 directory: directory, network: station,
                 loops: .init(
-                    loop: loop, disk: disk, preparation: world.seed % 2 == 0 ? other() : nil, apply: other,
+                    loop: loop, disk: disk, preparation: world.seed % 2 == 0 ? other() : nil,
+                    apply: { [unowned self] in makeApplyLoop(lifetime) },
                     reads: other, builds: other),
                 seed: world.random.next(),
                 logger: Logger(label: "simulation") { [id, say = world.say] _ in SimulatedLog(node: id, say) },
                 machine: { [unowned self] in machine(of: $0) }, failed: { [unowned self] in failed($0) })
-            if let host { world.safety.observe(host) }
+            if let host { world.safety?.observe(host) }
             host?.start {}
         } catch {
             if !isExcused { world.fail("H4", "host \(id) did not start: \(error)") }
@@ -112,7 +124,7 @@ final class SimulatedHost: @unchecked Sendable {
         if let station = station.take() { world.wires.remove(station, hasPower: !losingPower) }
         host.take()?.abandon()
         for loop in loops { loop.end() }
-        (loops, disk, isStopping) = ([], nil, false)
+        (loops, applyLoops, disk, isStopping) = ([], [], nil, false)
         if losingPower { fileSystem.crash(using: &world.random) } else { fileSystem.killProcess() }
     }
 
@@ -128,6 +140,9 @@ final class SimulatedHost: @unchecked Sendable {
             "/data/log/\($0)"
         }
     }
+
+    /// Holds up the work that its replicas do beside the log: snapshots, reads and commands.
+    func hangReplicas(nanoseconds: Int64) { for loop in loops.dropFirst(2) { loop.hang(nanoseconds: nanoseconds) } }
 
     func hangDisk(nanoseconds: Int64) { disk?.hang(nanoseconds: nanoseconds) }
 }

@@ -14,7 +14,7 @@ final class HostLab {
             world = HostSimulation(seed: world.seed + 1)
         }
         self.world = world
-        world.hasOneHistoryPerName = false
+        (world.hasOneHistoryPerName, world.safety) = (false, nil)
         for id in ids { world.host(id).start() }
         try pass(seconds: 3)
     }
