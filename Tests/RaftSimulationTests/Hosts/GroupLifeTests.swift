@@ -1,9 +1,9 @@
 import Raft
-import RaftGroups
 import RaftStorage
 import TestSupport
 import Testing
 
+@testable import RaftGroups
 @testable import RaftSimulation
 
 @Suite("Creating, recovering and deleting groups", .heavy)
@@ -107,6 +107,52 @@ struct GroupLifeTests {
         }
         try lab.pass(seconds: 40)
         #expect([[2, 3, 4], [2, 3, 5]].contains(lab.places(of: "a")))
+    }
+
+    @Test("A move that an operator has given up does not go on when its target returns")
+    func abandonedMove() throws {
+        let lab = try HostLab(starting: [1, 2])
+        try lab.create("a", on: 1)
+        let leader = try lab.node("a", on: 1)
+        lab.world.host(2).host?.move("a", from: 1, to: 2, within: .seconds(10), HostCall { _ in })
+        for _ in 1...100_000 where leader.status.configuration?.contains(2) == false {
+            try lab.world.run(for: .microseconds(1))
+        }
+        try lab.kill(2)
+        try lab.pass(seconds: 20)
+        #expect(leader.status.configuration?.learners == [2])
+        leader.membership.perform(.remove(2), timeout: nil) { _ in }
+        try lab.start(2)
+        try lab.pass(seconds: 40)
+        #expect(lab.places(of: "a") == [1])
+    }
+
+    @Test("A finished move does not remove its source when that is added as a learner")
+    func finishedMove() throws {
+        let lab = try HostLab(starting: [1, 2])
+        try lab.create("a", on: 1)
+        try lab.move("a", from: 1, to: 2)
+        try lab.kill(1)
+        let leader = try lab.node("a", on: 2)
+        leader.membership.perform(.add(1, address: "simulated:1", promotedWhenReady: false), timeout: nil) { _ in }
+        try lab.pass(seconds: 40)
+        #expect(leader.status.configuration?.learners == [1])
+        #expect(lab.world.host(2).host?.status.moves == [:])
+    }
+
+    @Test("A host keeps the old format while a member of one of its groups has not answered")
+    func silentMember() throws {
+        let lab = try HostLab(starting: [])
+        lab.world.template.raisesClusterVersion = false
+        (lab.world.host(1).strangers, lab.world.host(2).strangers) = ([2, 3, 4, 5], [3, 4, 5])
+        try lab.start(1, 2)
+        try lab.create("a", on: 2, 1)
+        try lab.kill(1, 2)
+        lab.world.template.raisesClusterVersion = true
+        try lab.start(1)
+        #expect(lab.world.host(1).host?.memory.isDurable == false)
+        try lab.start(2)
+        #expect(lab.world.host(1).host?.memory.isDurable == true)
     }
 
     @Test("A repair completes although its caller and all hosts end after the old voter is removed")

@@ -33,6 +33,19 @@ struct HostHealthTests {
         try expectNoElection()
     }
 
+    @Test("A group whose leader applies nothing gets another leader, and keeps it")
+    func hungMachine() throws {
+        try lab.pass(seconds: 10)
+        let leader = try #require(try lab.node("g1", on: 1).status.leader?.id)
+        let other: NodeID = leader == 1 ? 2 : 1
+        lab.world.host(leader).applyLoops[0].hang(nanoseconds: 1_000_000_000_000)
+        _ = try? lab.write("g1", at: other)
+        try lab.pass(seconds: 20)
+        #expect(lab.world.host(leader).host?.status.stalledGroups == ["g1"])
+        try expectNoElection()
+        #expect(try lab.write("g1", at: other) == 2)
+    }
+
     @Test("A host that cannot call says so, and gets no leadership")
     func oneWay() throws {
         try lab.kill(3)
