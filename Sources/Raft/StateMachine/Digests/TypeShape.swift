@@ -1,0 +1,81 @@
+/// What a type and the types in it say about all its values.
+package final class TypeShape: Sendable {
+    /// A digest of the names of all properties and cases. It changes when a program gains one.
+    let signature: UInt64
+    /// Whether a copy of a value may change together with the original.
+    let holdsObjects: Bool
+    /// Whether it is a collection whose order may differ from process to process.
+    let isUnordered: Bool
+    /// If a property is such a collection: the names of the others.
+    let orderedProperties: Set<String>?
+
+    private static let known = Locked<[ObjectIdentifier: TypeShape]>([:])
+    /// A generic type can contain ever new ones.
+    private static let maximumTypeCount = 2000
+    /// The structs of these modules are values, although they keep their contents in objects.
+    private static let valueModules: Set<Substring> = [
+        "Foundation", "FoundationEssentials", "FoundationInternationalization", "DequeModule", "OrderedCollections",
+        "HashTreeCollections", "NIOCore", "Logging",
+    ]
+
+    static func of(_ type: Any.Type) -> TypeShape {
+        if let shape = known.withLock({ $0[ObjectIdentifier(type)] }) { return shape }
+        let shape = TypeShape(type)
+        known.withLock { $0[ObjectIdentifier(type)] = shape }
+        return shape
+    }
+
+    /// Whether a copy of a state can be encoded on another thread while the original changes.
+    ///
+    /// An object that is not coded, such as a listener, does no harm. That is known only for the state's own properties,
+    /// and only if each coded field is one of them.
+    package static func isIndependentCopy<State: Encodable>(_ state: State) -> Bool {
+        guard of(State.self).holdsObjects else { return true }
+        guard TypeField.Kind(of: State.self) == .structure, let coded = DigestEncoder.fieldNames(of: state) else {
+            return false
+        }
+        let (objects, values) = (
+            TypeField.all(of: State.self).filter { of($0.type).holdsObjects },
+            TypeField.all(of: State.self).filter { !of($0.type).holdsObjects }
+        )
+        return coded.isSubset(of: values.map(\.name)) && !objects.contains { $0.type is any Encodable.Type }
+    }
+
+    private init(_ root: Any.Type) {
+        var (waiting, seen) = ([root], Set<ObjectIdentifier>())
+        var (signature, holdsObjects) = (UInt64(0), false)
+        while seen.count < Self.maximumTypeCount, let type = waiting.popLast() {
+            guard seen.insert(ObjectIdentifier(type)).inserted else { continue }
+            if [.object, .existential, .constrainedExistential].contains(TypeField.Kind(of: type)) {
+                holdsObjects = true
+                guard type is any Encodable.Type else { continue }
+            }
+            for field in Self.contents(of: type) {
+                signature = StableHash.mix(signature, StableHash.of(field.name))
+                waiting.append(field.type)
+            }
+        }
+        self.signature = signature
+        self.holdsObjects = holdsObjects || !waiting.isEmpty
+        isUnordered = Self.isUnordered(root)
+        let properties = [.structure, .object].contains(TypeField.Kind(of: root)) ? TypeField.all(of: root) : []
+        let ordered = properties.filter { !Self.isUnordered($0.type) }
+        orderedProperties = ordered.count == properties.count ? nil : Set(ordered.map(\.name))
+    }
+
+    private static func contents(of type: Any.Type) -> [TypeField] {
+        func element<Elements: Sequence>(_: Elements.Type) -> Any.Type { Elements.Element.self }
+        guard TypeField.Kind(of: type) == .structure else { return TypeField.all(of: type) }
+        if type == String.self || type == Character.self { return [] }
+        let module = _typeName(type).prefix { $0 != "." }
+        if module == "Swift" || valueModules.contains(module), let sequence = type as? any Sequence.Type {
+            return [TypeField(name: "", type: element(sequence))]
+        }
+        return valueModules.contains(module) ? [] : TypeField.all(of: type)
+    }
+
+    private static func isUnordered(_ type: Any.Type) -> Bool {
+        if TypeField.Kind(of: type) == .optional { return TypeField.all(of: type).contains { isUnordered($0.type) } }
+        return type is any Collection.Type && !(type is any BidirectionalCollection.Type)
+    }
+}
