@@ -5,7 +5,7 @@ public import Raft
 /// How a value that cannot be encoded is written: this byte begins no CBOR value. The reason follows, as text.
 private let unencodable: UInt8 = 0xFF
 
-private func write(_ value: some Encodable, as kind: Item.Kind, into bytes: inout [UInt8]) {
+func write(_ value: some Encodable, as kind: Item.Kind, into bytes: inout [UInt8]) {
     do { bytes += try encoded(value, as: kind) } catch {
         bytes.append(unencodable)
         bytes += text(of: error).utf8
@@ -98,6 +98,8 @@ extension ReplicatedOutput where Self: Codable & FixedWidthInteger {
 /// over. A larger one writes its own, with ``snapshot()`` and ``restore(_:through:)``. As with commands, add only optional
 /// properties.
 ///
+/// A state that is or holds an object is encoded between two commands, which wait for it.
+///
 /// Each snapshot is decoded once before it is stored. If that fails, or the state has more than 20,000 levels, there is no
 /// snapshot: the log is kept, and the node logs why.
 ///
@@ -105,11 +107,18 @@ extension ReplicatedOutput where Self: Codable & FixedWidthInteger {
 extension StateMachine where Self: Codable & Sendable {
     public static var makesSnapshots: Bool { true }
     public mutating func snapshot() throws -> StateSnapshot {
-        let state = self
+        let encode: @Sendable () throws -> [UInt8]
+        if TypeShape.isIndependentCopy(self) {
+            encode = { [self] in try encoded(self, as: .state) }
+        } else {
+            // Later commands would change the objects while another thread reads them.
+            let result = Result { try encoded(self, as: .state) }
+            encode = { try result.get() }
+        }
         return StateSnapshot { sink in
             let bytes: [UInt8]
             do {
-                bytes = try encoded(state, as: .state)
+                bytes = try encode()
                 _ = try read(Self.self, as: .state, from: bytes[...])
             } catch {
                 throw RaftError(

@@ -12,6 +12,11 @@ package enum CodedValue {
         try read(Value.self, as: isStrict ? .command : .output, from: bytes[...])
     }
 
+    /// Encodes a value like a `Codable` ``ReplicatedOutput``.
+    package static func output(_ value: some Encodable, into bytes: inout [UInt8]) {
+        write(value, as: .output, into: &bytes)
+    }
+
     /// Encodes a part of a snapshot, and checks that it can be decoded.
     package static func state<Value: Codable>(_ value: Value) throws -> [UInt8] {
         let bytes = try encoded(value, as: .state)
