@@ -1784,7 +1784,7 @@ const ProtobufCMessageDescriptor raft__peer__v1__heartbeat_request__descriptor =
   (ProtobufCMessageInit) raft__peer__v1__heartbeat_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_reply__field_descriptors[12] =
+static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_reply__field_descriptors[14] =
 {
   {
     "term",
@@ -1930,10 +1930,36 @@ static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_reply__field_des
     0 | PROTOBUF_C_FIELD_FLAG_PACKED,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "coded_digest_index",
+    80,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__HeartbeatReply, coded_digest_index),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "digest_scope",
+    81,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_FIXED32,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__HeartbeatReply, digest_scope),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__peer__v1__heartbeat_reply__field_indices_by_name[] = {
+  12,   /* field[12] = coded_digest_index */
   7,   /* field[7] = digest */
   6,   /* field[6] = digest_index */
+  13,   /* field[13] = digest_scope */
   5,   /* field[5] = is_full */
   3,   /* field[3] = is_rejected */
   10,   /* field[10] = is_witness */
@@ -1945,10 +1971,11 @@ static const unsigned raft__peer__v1__heartbeat_reply__field_indices_by_name[] =
   0,   /* field[0] = term */
   8,   /* field[8] = zone */
 };
-static const ProtobufCIntRange raft__peer__v1__heartbeat_reply__number_ranges[1 + 1] =
+static const ProtobufCIntRange raft__peer__v1__heartbeat_reply__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 0, 12 }
+  { 80, 12 },
+  { 0, 14 }
 };
 const ProtobufCMessageDescriptor raft__peer__v1__heartbeat_reply__descriptor =
 {
@@ -1958,10 +1985,10 @@ const ProtobufCMessageDescriptor raft__peer__v1__heartbeat_reply__descriptor =
   "Raft__Peer__V1__HeartbeatReply",
   "raft.peer.v1",
   sizeof(Raft__Peer__V1__HeartbeatReply),
-  12,
+  14,
   raft__peer__v1__heartbeat_reply__field_descriptors,
   raft__peer__v1__heartbeat_reply__field_indices_by_name,
-  1,  raft__peer__v1__heartbeat_reply__number_ranges,
+  2,  raft__peer__v1__heartbeat_reply__number_ranges,
   (ProtobufCMessageInit) raft__peer__v1__heartbeat_reply__init,
   NULL,NULL,NULL    /* reserved[123] */
 };

@@ -289,6 +289,14 @@ struct  Raft__Peer__V1__HeartbeatReply
   uint64_t digest_index;
   uint64_t digest;
   /*
+   * In the place of digest_index if the node has taken the digest from a Codable state, so that earlier releases ignore it.
+   */
+  uint64_t coded_digest_index;
+  /*
+   * Not 0 for such a digest. Only digests of one scope are compared.
+   */
+  uint32_t digest_scope;
+  /*
    * The node's zone, as long as the configuration has none for it.
    */
   char *zone;
@@ -308,7 +316,7 @@ struct  Raft__Peer__V1__HeartbeatReply
 };
 #define RAFT__PEER__V1__HEARTBEAT_REPLY__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__peer__v1__heartbeat_reply__descriptor) \
-    , 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0, 0, 0,NULL }
+    , 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0, 0, 0,NULL }
 
 
 struct  Raft__Peer__V1__TimeoutNowRequest

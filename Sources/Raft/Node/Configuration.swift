@@ -43,6 +43,10 @@ public struct Configuration: Sendable {
     /// a field to one. Such a command says so (``ReplicatedCommand/requiredVersion``), and is refused until every member can
     /// apply it. `docs/operations/upgrades.md` has the steps.
     public var applicationVersion: UInt32 = 0
+    /// Whether the node takes digests of a `Codable` state machine that has no ``StateMachine/stateDigest``. The leader
+    /// reports members that differ, and does nothing else about them. Turn it off if members encode different values on
+    /// purpose.
+    public var comparesCodableStates = true
     /// The newest cluster version that this node reads and writes. A simulation lowers it to play an older release.
     package var supportedVersion = ClusterVersion.newest
     /// Whether tasks that wait for ``RaftNode/propose(_:options:)`` are continued in batches. That is several times faster with
@@ -139,6 +143,8 @@ public struct Configuration: Sendable {
     package var share: HostShare?
     /// Hooks for simulations. Nil in production.
     package var hooks: (any SimulationHooks)?
+    /// Nil in production.
+    package var applyObserver: (any ApplyObserver)?
 
     /// When the node builds snapshots on its own, if its state machine supports them. ``RaftNode/triggerSnapshot()``
     /// works with any policy.

@@ -58,7 +58,7 @@ public struct NodeStatus: Sendable {
     /// On a leader: the leadership transfer in progress, or nil. At most one heartbeat interval old.
     public var transfer: TransferStatus?
     /// On a leader: the members whose state differs from the majority's although they have applied the same entries. If
-    /// no state has a majority, all compared members. Only for state machines with a ``StateMachine/stateDigest``. At
+    /// no state has a majority, all compared members. Needs a `Codable` state or a ``StateMachine/stateDigest``. At
     /// most one heartbeat interval old; empty on every other node.
     public var differingMembers: [NodeID] = []
     /// On a leader: the last entry at which it compared the states of at least two members; 0 if it has compared none.

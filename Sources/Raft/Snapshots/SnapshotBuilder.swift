@@ -102,6 +102,11 @@ final class SnapshotBuilder: Sendable {
         if state.withLock({ $0.hasStopped || number <= $0.aborted }) { throw Aborted() }
     }
 
+    /// Runs other long work on a copy of the state. It should end early once ``hasStopped``.
+    func betweenBuilds(_ work: @escaping @Sendable () -> Void) { builds.post(Block(work)) }
+
+    var hasStopped: Bool { state.withLock { $0.hasStopped } }
+
     func abort() { state.withLock { $0.aborted = $0.newest } }
 
     /// Ends the current build early, and drops those that have not begun.

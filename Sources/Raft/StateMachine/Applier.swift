@@ -51,6 +51,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
     @exclusivity(unchecked) var traced: [TracedEntry] = []
 
     let settings: Configuration
+    private let digester: CodedDigester?
     let codec: OutputCodec<Machine.Output>?
     var sessions = SessionTable()
     /// The last entry of the snapshot that the sessions came from, and whether it was restored when the node started.
@@ -66,6 +67,8 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
         self.settings = settings
         codec = Machine.sessions == .none ? nil : OutputCodec<Machine.Output>.found
         self.builder = Machine.makesSnapshots ? builder : nil
+        let isCoded = Machine.self is any Codable.Type || Machine.self is any CodedStateHost.Type
+        digester = isCoded && settings.comparesCodableStates ? CodedDigester(settings, builder: builder) : nil
         self.machine = machine
         self.loop = loop
         self.node = node
@@ -159,6 +162,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
             configuration = start.configurations.last { $0.id.index <= lastApplied }
             clusterGenerationID = start.clusterGenerationID
             digest()
+            settings.applyObserver?.began(machine, at: lastApplied, settings)
             done(.success(applied))
         } catch {
             failure = error
@@ -178,9 +182,11 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
             // A recorded witness gets no commands, so what it has applied before is out of date.
             let isEmpty = settings.isWitness && configuration.configuration.isWitness(settings.id)
             let version = configuration.configuration.policy.applicationVersion
-            let state = isEmpty ? StateSnapshot { _ in } : try machine.snapshot(for: version)
-            let view = StateSnapshot {
-                [form = settings.dataForm, known = configuration.configuration.policy.version] sink in
+            let (form, known) = (settings.dataForm, configuration.configuration.policy.version)
+            // A state with objects is encoded at once.
+            func take() throws -> StateSnapshot { try machine.snapshot(for: version) }
+            let state = isEmpty ? StateSnapshot { _ in } : try form?.using({ known }, take) ?? take()
+            let view = StateSnapshot { sink in
                 guard let form else { return try state.write(to: sink) }
                 try form.using({ known }, { try state.write(to: sink) })
             }
@@ -226,6 +232,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
         configuration = (manifest.configurationID, manifest.configuration)
         clusterGenerationID = manifest.bootstrap ?? clusterGenerationID
         digest()
+        settings.applyObserver?.began(machine, at: lastApplied, settings)
         node.post(.snapshotInstalled(manifest))
     }
 
@@ -255,6 +262,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
     /// The last entry of a run that begins at `first`. Limited by the apply pace, and by the next entry after which
     /// members compare their states.
     private func runEnd(from first: LogIndex) -> LogIndex {
+        if settings.applyObserver != nil { return first }
         let spacing = StateDigest.spacing
         let next = (first.previous.rawValue / spacing + 1).multipliedReportingOverflow(by: spacing)
         return min(first.advanced(by: pace.limit - 1), next.overflow ? LogIndex(.max) : LogIndex(next.partialValue))
@@ -267,7 +275,10 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
     }
 
     private func digest() {
-        guard let value = machine.stateDigest else { return }
+        guard let value = machine.stateDigest else {
+            digester?.digest(machine, after: lastApplied, now: loop.now) { [node] in node.post(.digested($0)) }
+            return
+        }
         node.post(.digested(StateDigest(index: lastApplied, value: value)))
     }
 
@@ -335,6 +346,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
         lastAppliedID = through
         if through.index.rawValue % StateDigest.spacing == 0 { digest() }
         noteConfigurations(entries)
+        if settings.applyObserver != nil { showToObserver(entries) }
         guard !calls.isEmpty || run != nil else { return }
         WakeupBatch.begin()
         if let run { resume(calls, entries, run) } else { resume(calls, entries) }

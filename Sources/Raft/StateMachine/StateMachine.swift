@@ -65,7 +65,8 @@ public protocol StateMachine: SendableMetatype {
     /// calls ``apply(_:at:)`` for each command. A state machine with transactions can apply the whole run in one.
     mutating func apply(_ batch: CommandBatch<Command>, into outputs: inout [Output]) throws
 
-    /// A digest of the whole current state, or nil (the default) if there is none.
+    /// A digest of the whole current state, or nil (the default) if there is none. The node then hashes a `Codable`
+    /// state by itself: see ``Configuration/comparesCodableStates``.
     ///
     /// Members that have applied the same entries must return the same value; members whose states differ should almost
     /// certainly return different ones. The members compare their digests regularly, and the leader reports the members

@@ -51,7 +51,11 @@ extension PeerCodec {
             body.is_rejected = heartbeat.isRejected ? 1 : 0
             body.mark = heartbeat.mark
             body.is_full = heartbeat.isFull ? 1 : 0
-            body.digest_index = heartbeat.digest?.index.rawValue ?? 0
+            if let digest = heartbeat.digest, digest.scope != 0 {
+                (body.coded_digest_index, body.digest_scope) = (digest.index.rawValue, digest.scope)
+            } else {
+                body.digest_index = heartbeat.digest?.index.rawValue ?? 0
+            }
             body.digest = heartbeat.digest?.value ?? 0
             body.is_witness = heartbeat.isWitness ? 1 : 0
             body.takes_passed_on = heartbeat.takesPassedOn ? 1 : 0
@@ -148,6 +152,10 @@ extension PeerCodec {
                     digest: body.digest_index == 0
                         ? nil : StateDigest(index: LogIndex(body.digest_index), value: body.digest),
                     zone: zone.isEmpty ? nil : zone, takesPassedOn: body.takes_passed_on != 0)
+                if body.digest_scope != 0, body.coded_digest_index != 0 {
+                    reply.digest = StateDigest(index: LogIndex(body.coded_digest_index), value: body.digest)
+                    reply.digest?.scope = body.digest_scope
+                }
                 reply.isWitness = body.is_witness != 0
                 guard body.n_reached <= ClusterConfiguration.maximumMemberCount else { throw refuse("reached") }
                 reply.reached = UnsafeBufferPointer(start: body.reached, count: body.n_reached).map { NodeID($0) }

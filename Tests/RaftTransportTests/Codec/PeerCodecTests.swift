@@ -143,6 +143,8 @@ struct PeerCodecTests {
                     term: 3, stream: StreamID(rawValue: 4), round: 5, isRejected: false, zone: zone,
                     takesPassedOn: flag)
                 reply.isWitness = !flag
+                reply.digest = StateDigest(index: 6, value: 7)
+                reply.digest?.scope = flag ? 8 : 0
                 reply.reached = flag ? [1, 300, NodeID(.max)] : []
                 #expect(try PeerCodec.decodeReply(PeerCodec.encode(.heartbeat(reply))) == .heartbeat(reply))
             }

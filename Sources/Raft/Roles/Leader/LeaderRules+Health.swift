@@ -85,7 +85,8 @@ extension LeaderRules {
 
     /// Compares the state digests that this node and its peers report for the same entry.
     mutating func compare(_ digest: StateDigest, of member: NodeID, _ effects: inout Effects) {
-        if let difference = states.note(digest, of: member) { effects.alarm(difference) }
+        let difference = digest.scope == 0 ? states.note(digest, of: member) : codedStates.note(digest, of: member)
+        if let difference { effects.alarm(difference) }
     }
 
     /// Whether a member's state differs from the one that most members have. It must not spread, so such a member neither
@@ -123,9 +124,10 @@ extension LeaderRules {
             for at in progress.indices { status.peers[at].stall = stall(of: progress[at], copies, state) }
             status.failureTolerance = failureTolerance(configuration, copies, status.copies, state)
         }
-        status.comparedIndex = states.comparedIndex
-        if !states.differing.isEmpty || !status.differingMembers.isEmpty {
-            status.differingMembers = states.differing.filter { state.membership.current?.contains($0) == true }
+        status.comparedIndex = max(states.comparedIndex, codedStates.comparedIndex)
+        if !states.differing.isEmpty || !codedStates.differing.isEmpty || !status.differingMembers.isEmpty {
+            status.differingMembers = Set(states.differing + codedStates.differing).sorted()
+                .filter { state.membership.current?.contains($0) == true }
         }
     }
 

@@ -17,6 +17,7 @@ struct LeaderRules: RoleRules {
     var leadership = LeadershipWork()
     var pushes: [SnapshotPush] = []
     var states = StateComparison()
+    var codedStates = CodedStateComparison()
     var survey = ReachSurvey()
     /// Nil if this leader never rests.
     var rest: Rest?

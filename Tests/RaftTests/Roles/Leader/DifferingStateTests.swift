@@ -45,6 +45,20 @@ struct DifferingStateTests {
         #expect(desk.rules.transfer?.cause == .differs)
     }
 
+    @Test("A digest that the program has not written only reports a member", arguments: [1, 2] as [NodeID])
+    func coded(differing: NodeID) throws {
+        let desk = try leader([:])
+        for member in [1, 2, 3] as [NodeID] {
+            var digest = StateDigest(index: 3, value: member == differing ? 9 : 7)
+            digest.scope = 5
+            desk.step([member == 1 ? .digested(digest) : Places.beats(member, desk, saying: { $0.digest = digest })])
+        }
+        Places.stall(.ms(500), desk, beating: [2, 3])
+        #expect(desk.rules.transfer == nil && Places.status(desk).differingMembers == [differing])
+        desk.step([.transfer(to: 2, Caller().completion)])
+        #expect(desk.rules.transfer?.target == 2)
+    }
+
     @Test("Without a largest group the leader stays, and the operator may choose any successor")
     func tie() throws {
         let desk = try leader([1: 9, 2: 7, 3: 8])

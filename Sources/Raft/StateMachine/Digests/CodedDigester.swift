@@ -1,0 +1,54 @@
+/// Takes the digests of a `Codable` state machine that has no ``StateMachine/stateDigest``.
+final class CodedDigester: Sendable {
+    /// A state up to this ``CodedDigest/cost`` is hashed between two commands, which saves copying it.
+    static let smallCost = 2000
+    /// A state with objects can only be hashed between two commands. Above this cost it has no digest.
+    static let maximumBlockingCost = 100_000
+
+    private let progress: Locked<(pace: DigestPace, isBusy: Bool)>
+    private let applicationVersion: UInt32
+    private let builder: SnapshotBuilder?
+
+    init(_ settings: Configuration, builder: SnapshotBuilder?) {
+        progress = Locked((DigestPace(isShared: settings.share != nil), false))
+        applicationVersion = settings.applicationVersion
+        self.builder = builder
+    }
+
+    /// Calls `report`, at once or on another thread, if a digest is due and can be taken.
+    func digest(
+        _ machine: some StateMachine, after index: LogIndex, now: Instant,
+        report: @escaping @Sendable (StateDigest) -> Void
+    ) {
+        let lastCost = progress.withLock {
+            $0.pace.takesDigest(after: index, now: now) && !$0.isBusy ? $0.pace.cost : nil
+        }
+        guard let lastCost, let state = CodedState.of(machine) else { return }
+        guard state.isIndependentCopy, let builder else {
+            hash(state, index, report) { $0 <= Self.maximumBlockingCost }
+            return
+        }
+        if lastCost <= Self.smallCost, hash(state, index, report, while: { $0 <= Self.smallCost }) { return }
+        progress.withLock { $0.isBusy = true }
+        builder.betweenBuilds { [self] in hash(state, index, report) { _ in !builder.hasStopped } }
+    }
+
+    @discardableResult
+    private func hash(
+        _ state: CodedState, _ index: LogIndex, _ report: (StateDigest) -> Void, while allows: @escaping (Int) -> Bool
+    ) -> Bool {
+        var spent = 0
+        // A state that cannot be encoded has no snapshots either, and the node logs that.
+        let coded = try? CodedDigest(of: state.value) {
+            spent = $0
+            return allows($0)
+        }
+        if let coded {
+            var digest = StateDigest(index: index, value: coded.value)
+            digest.scope = state.scope(applicationVersion: applicationVersion)
+            report(digest)
+        }
+        progress.withLock { [cost = coded?.cost ?? spent] in ($0.pace.cost, $0.isBusy) = (cost, false) }
+        return coded != nil
+    }
+}

@@ -1,0 +1,28 @@
+/// A leader's comparison of the digests that nodes take by themselves, among the members of each ``StateDigest/scope``.
+///
+/// It outvotes nobody. The program has not promised that all it encodes is replicated, and if `apply` depends on chance,
+/// the state that most members have is no better than the others.
+struct CodedStateComparison: Sendable {
+    private var newest: [NodeID: StateDigest] = [:]
+    private var scopes: [UInt32: StateComparison] = [:]
+    private(set) var differing: [NodeID] = []
+    private(set) var comparedIndex: LogIndex = 0
+
+    /// - Returns: A message for the operator if another member is found to differ.
+    mutating func note(_ digest: StateDigest, of member: NodeID) -> String? {
+        let earlier = newest.updateValue(digest, forKey: member)
+        guard earlier != digest else { return nil }
+        if let old = earlier?.scope, old != digest.scope {
+            scopes[old] = nil
+            for (other, digest) in newest.sorted(by: { $0.key < $1.key }) where digest.scope == old {
+                _ = scopes[old, default: StateComparison()].note(digest, of: other)
+            }
+        }
+        let message = scopes[digest.scope, default: StateComparison()].note(digest, of: member)
+        differing = scopes.values.flatMap(\.differing).sorted()
+        comparedIndex = scopes.values.reduce(comparedIndex) { max($0, $1.comparedIndex) }
+        return message.map {
+            "\($0). If they do, `apply` may use a clock, random numbers or the order of a dictionary; TestCluster names the command and the field"
+        }
+    }
+}
