@@ -19,7 +19,9 @@ public import Raft
 /// are part of its snapshots. So their types must stay decodable, like the commands.
 public protocol Application: StateMachine where Output: ReplicatedOutput {
     override associatedtype Command
-    override associatedtype Output
+    override associatedtype Output = CodedOutput<PlainOutput>
+    /// What `apply` returns: a ``ReplicatedOutput``, any `Codable` value, or nothing. The compiler infers it.
+    associatedtype PlainOutput: Sendable = Output
     /// What a timer is for. Equal values are the same timer.
     associatedtype Timer: Codable & Hashable & Sendable = Never
     /// Work outside the cluster, such as a mail to send.
@@ -31,6 +33,10 @@ public protocol Application: StateMachine where Output: ReplicatedOutput {
     ///
     /// - Throws: Only if the application cannot continue, as for ``StateMachine/apply(_:at:)``.
     mutating func apply(_ command: Command, in context: inout ApplicationContext<Self>) throws -> Output
+
+    /// The same method, for a result that is no ``ReplicatedOutput``. An application has only one `apply`.
+    @_disfavoredOverload
+    mutating func apply(_ command: Command, in context: inout ApplicationContext<Self>) throws -> PlainOutput
 
     /// Called once for a timer that is due, on every member at the same entry. Timers fire in the order of their times.
     mutating func fire(_ timer: Timer, in context: inout ApplicationContext<Self>) throws

@@ -9,6 +9,10 @@ public struct ApplicationContext<Machine: Application>: Sendable {
     /// The identity of the client that has sent the command, such as `raft://prod/client/shop`. Nil for a timer, and for a
     /// command of the program itself.
     public private(set) var caller: String?
+    /// Random numbers that are the same on every member and in every replay: `Int.random(in: 1...6, using: &context.random)`.
+    ///
+    /// They follow from the entry's index and time, so they can be guessed. Put a secret into the command instead.
+    public var random = RandomSource(seed: 0)
 
     var timers = TimerTable<Machine.Timer>()
     var effects = PendingEffects<Machine.Effect>()
@@ -47,5 +51,7 @@ public struct ApplicationContext<Machine: Application>: Sendable {
         self.caller = caller
         now = max(now, time)
         requestCount = 0
+        // Replays depend on this seed, so it must never change.
+        random = RandomSource(seed: StableHash.mix(entry.index.rawValue, UInt64(bitPattern: time.nanoseconds)))
     }
 }

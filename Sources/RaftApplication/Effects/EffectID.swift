@@ -14,3 +14,21 @@ public struct EffectID: Hashable, Comparable, Sendable, CustomStringConvertible 
 
     public var description: String { "\(index).\(number)" }
 }
+
+extension EffectID: Codable {
+    private enum CodingKeys: CodingKey { case index, number }
+
+    /// Reads the two numbers `index` and `number`.
+    public init(from decoder: any Decoder) throws {
+        let container = try decoder.container(keyedBy: CodingKeys.self)
+        index = LogIndex(try container.decode(UInt64.self, forKey: .index))
+        number = try container.decode(UInt32.self, forKey: .number)
+    }
+
+    /// Writes the two numbers `index` and `number`.
+    public func encode(to encoder: any Encoder) throws {
+        var container = encoder.container(keyedBy: CodingKeys.self)
+        try container.encode(index.rawValue, forKey: .index)
+        try container.encode(number, forKey: .number)
+    }
+}

@@ -21,6 +21,15 @@ public struct LeaderTime: InstantProtocol, Codable, CustomStringConvertible {
     /// Returns the moment that is `duration` later.
     public static func + (time: LeaderTime, duration: Swift.Duration) -> LeaderTime { time.advanced(by: duration) }
 
+    /// Returns the moment that is `duration` earlier.
+    public static func - (time: LeaderTime, duration: Swift.Duration) -> LeaderTime { time + (.zero - duration) }
+
+    /// Makes a moment later.
+    public static func += (time: inout LeaderTime, duration: Swift.Duration) { time = time + duration }
+
+    /// Makes a moment earlier.
+    public static func -= (time: inout LeaderTime, duration: Swift.Duration) { time = time - duration }
+
     /// Returns the time between two moments.
     public static func - (a: LeaderTime, b: LeaderTime) -> Swift.Duration { b.duration(to: a) }
 

@@ -1,0 +1,64 @@
+import Foundation
+import NIOCore
+import NIOPosix
+import RaftRuntime
+import TestSupport
+import Testing
+
+/// Goes wrong on one member.
+private struct Tickets: Application, Codable {
+    struct Buy: ReplicatedCommand, Codable { var goesWrong = false }
+    private enum CodingKeys: CodingKey { case sold }
+    var sold: Set<UUID> = []
+    var isFaulty = false
+
+    mutating func apply(_ buy: Buy, in context: inout Context) -> UUID? {
+        if buy.goesWrong, isFaulty { context.setTimer(1, after: .seconds(86_400)) }
+        return sold.insert(UUID(uuid: context.random.uuid())).memberAfterInsert
+    }
+    mutating func fire(_ timer: Int, in context: inout Context) {}
+}
+
+@Suite("Embedded nodes compare a Codable state", .live, .timeLimit(.minutes(10)))
+struct DivergenceTests {
+    @Test("A member with another timer is reported, and keeps serving")
+    func reported() async throws {
+        let lab = try RuntimeLab(nodes: 1...3)
+        var (members, channels): ([NodeID: String], [any Channel]) = ([:], [])
+        for id in [1, 2, 3] as [NodeID] {
+            let bootstrap = ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
+            channels.append(try await bootstrap.bind(host: "127.0.0.1", port: 0).get())
+            members[id] = "127.0.0.1:\(channels.last?.localAddress?.port ?? 0)"
+        }
+        var options = NodeOptions<Tickets>()
+        options.clients.allowCommands()
+        try lab.authority.issue(Principal(cluster: "test", role: .client, name: "ann"))
+            .write(certificate: lab.files(9).certificate, key: lab.files(9).key)
+        try await withThrowingTaskGroup { group in
+            var nodes: [ApplicationNode<Tickets>] = []
+            for (id, channel) in zip([1, 2, 3] as [NodeID], channels) {
+                try await channel.close()
+                let service = try await ApplicationService(
+                    id: id, directory: lab.data(id), application: Tickets(isFaulty: id == 3), listen: members[id]!,
+                    tls: lab.files(id), members: members, options: options, logger: lab.logger)
+                nodes.append(service.node)
+                group.addTask { try await service.run() }
+            }
+            defer { group.cancelAll() }
+            func until(_ condition: (NodeStatus) -> Bool) async throws {
+                while !nodes.contains(where: { condition($0.status) }) { try await Task.sleep(for: .milliseconds(20)) }
+            }
+            let client = try ClusterClient<Tickets>(endpoints: Array(members.values), tls: lab.files(9))
+            let ticket = try #require(try await client.propose(.init(), timeout: .seconds(300)))
+            let index = try await nodes[2].until(.local) { $0.sold.contains(ticket) }
+            try await until { $0.comparedIndex >= index }
+            #expect(nodes.allSatisfy { $0.status.differingMembers.isEmpty })
+
+            try await client.propose(.init(goesWrong: true), timeout: .seconds(300))
+            try await until { $0.differingMembers == [3] }
+            try await until { _ in lab.warnings.withLock { $0.contains { $0.contains("TestCluster names") } } }
+            #expect(try await nodes[2].read(.local) { $0.sold.count } == 2)
+            await client.close()
+        }
+    }
+}
