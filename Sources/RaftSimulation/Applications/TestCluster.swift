@@ -14,12 +14,22 @@ public import RaftApplication
 ///
 /// Time passes only within its methods. They throw if a node stops, such as for an error of `apply`, or if Raft's own
 /// invariants are broken. Nodes make a snapshot every ten entries, so a restart also tests restoring.
+///
+/// They also throw, with ``RaftError/Code/stateMachine``, once two nodes have different states or outputs after an entry.
+/// The error names the command and the field. ``Configuration/comparesCodableStates`` turns this off.
 public final class TestCluster<Machine: StateMachine> {
     private let simulation: Simulation
     private let guest: TestGuest<Machine>
     private var faults: FaultPlan
     private var random: RandomSource
     private var isolated: Set<NodeID> = []
+    private let determinism = DeterminismChecker()
+
+    /// Whether even a large state is compared after every entry. By default it is compared less often, to save time.
+    public var comparesEveryEntry: Bool {
+        get { determinism.comparesEveryEntry }
+        set { determinism.comparesEveryEntry = newValue }
+    }
 
     /// - Parameters:
     ///   - nodeCount: 1 to 7. The nodes have the ids from 1 on.
@@ -71,6 +81,7 @@ public final class TestCluster<Machine: StateMachine> {
         profile.configuration.maximumKeptEntries = 5
         configure(&profile.configuration)
         try profile.configuration.validate()
+        if profile.configuration.comparesCodableStates { profile.configuration.applyObserver = determinism }
         (profile.layout, profile.network, profile.leaseWindow) = (ClusterLayout(), NetworkProfile(), nil)
         (profile.makesSnapshots, profile.segmentBytes) = (Machine.makesSnapshots, 64 << 10)
         profile.faults = [.crashes, .powerFailures, .partitions, .clogs, .transfers, .pauses]
@@ -115,7 +126,7 @@ public final class TestCluster<Machine: StateMachine> {
     public func read<Value: Sendable>(
         on node: NodeID? = nil, _ body: @escaping @Sendable (borrowing Machine) -> Value
     ) throws -> Value {
-        try call(node) { member, done in
+        let value: Value = try call(node) { member, done in
             let wait = StateWait(node == nil ? .linearizable : .local, timeout: nil, waitsForLeader: false) {
                 done(.failure($0))
             }
@@ -124,6 +135,13 @@ public final class TestCluster<Machine: StateMachine> {
                 return true
             }
         }
+        // A test often ends with a read, and its last command is compared only when the followers apply it.
+        if node == nil {
+            try run(within: .milliseconds(10)) {
+                guest.members.keys.allSatisfy { isolated.contains($0) || determinism.hasSeenLastCommand(on: $0) }
+            }
+        }
+        return value
     }
 
     /// Reads every node that runs and is not isolated, at a moment when all have applied the same entries. Different values
@@ -185,7 +203,8 @@ public final class TestCluster<Machine: StateMachine> {
     private func run(within duration: Duration, until isDone: () -> Bool) throws {
         var isOver = false
         simulation.scheduler.schedule(after: min(max(duration, .zero), .seconds(1 << 30)).nanoseconds) { isOver = true }
-        while !isOver, !isDone() { try simulation.step() }
+        while !isOver, determinism.failure == nil, !isDone() { try simulation.step() }
+        if let failure = determinism.failure { throw failure }
     }
 
     // MARK: Faults
