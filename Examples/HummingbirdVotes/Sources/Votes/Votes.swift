@@ -1,6 +1,9 @@
 import Hummingbird
 import RaftRuntime
 
+// Both modules have an `Application`. With this line it is Hummingbird's; the other is `RaftApplication.Application`.
+import struct Hummingbird.Application
+
 /// A state machine that counts votes.
 struct Votes: StateMachine, Codable {
     struct Vote: ReplicatedCommand, Codable { var name: String }
