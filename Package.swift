@@ -181,13 +181,14 @@ let package = Package(
             swiftSettings: settings),
         // MARK: The key-value service
         .systemLibrary(name: "CLMDB", pkgConfig: "lmdb", providers: [.apt(["liblmdb-dev"])]),
+        .target(name: "CIndexPages", dependencies: ["CChecksum"]),
         // What the machine and its clients both speak of.
         .target(name: "RaftKeyValueModel", dependencies: ["Raft"], swiftSettings: settings),
         .target(
             name: "RaftKeyValue",
             dependencies: [
                 "CChecksum", "CThreads", "Raft", "RaftKeyValueModel", "CFileSteps", "CLMDB", "CRaftProtos",
-                "CProtobufC",
+                "CProtobufC", "CIndexPages",
                 .product(name: "DequeModule", package: "swift-collections"),
             ],
             swiftSettings: settings),

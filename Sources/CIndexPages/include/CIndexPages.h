@@ -1,0 +1,91 @@
+#ifndef SWIFT_RAFT_CINDEXPAGES_H
+#define SWIFT_RAFT_CINDEXPAGES_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+// Checksums for the pages of an LMDB file: see docs/decisions/state-store.md. A function that returns false has found
+// damage, and has set `damaged_page`.
+
+/// What is recorded about one page. Those of the two meta pages have the transaction's id in `rows`.
+typedef struct {
+    uint32_t checksum, state;
+    /// The number of rows in and below the page.
+    uint64_t rows;
+} raft_seal;
+
+enum { raft_meta_bytes = 152, raft_maximum_tables = 32, raft_recent_pages = 64 };
+
+/// One committed version of the file. A copy stays valid during a read transaction of that version.
+typedef struct {
+    const uint8_t *map;
+    raft_seal *seals;
+    /// The number of pages that both mappings cover.
+    uint64_t capacity;
+    uint64_t page_bytes, transaction, damaged_page;
+    _Alignas(8) uint8_t metas[2][raft_meta_bytes];
+    /// By LMDB's handle: the row in the list of tables; and, once `opened` has its bit, what that row says.
+    uint8_t rows[raft_maximum_tables];
+    uint64_t roots[raft_maximum_tables];
+    uint32_t opened, overflowing;
+    /// A write verifies a page at its first use, and again when it leaves this cache unchanged.
+    bool is_writing;
+    uint64_t recent[raft_recent_pages];
+} raft_pages;
+
+// Sealing
+
+/// Whether the seals describe any version.
+bool raft_pages_are_sealed(const raft_pages *pages);
+/// Checks the structure of a file whose seals are all zero, and seals it. The next process ignores these seals unless
+/// `raft_pages_confirm` follows.
+bool raft_pages_adopt(raft_pages *pages);
+void raft_pages_confirm(raft_pages *pages);
+/// Takes the version that the seals describe. Completes them if a process has ended within a commit.
+bool raft_pages_resume(raft_pages *pages);
+/// Call this after each commit. Verifies what the transaction has used, and seals what it has written.
+bool raft_pages_commit(raft_pages *pages);
+
+// Verifying, before LMDB reads
+
+bool raft_pages_name_table(raft_pages *pages, unsigned table, const char *name);
+bool raft_pages_begin(raft_pages *pages, bool writes);
+bool raft_pages_open_table(raft_pages *pages, unsigned table);
+
+typedef enum __attribute__((enum_extensibility(closed))) {
+    /// The path to the key.
+    raft_reach_key,
+    /// Also that to the next row, if the key is absent.
+    raft_reach_bound,
+    /// Also those to the leaves on both sides, which a step reaches and a deletion may merge.
+    raft_reach_neighbours,
+    /// The path to the last row.
+    raft_reach_last,
+} raft_reach;
+
+bool raft_pages_check_path(raft_pages *pages, unsigned table, const void *key, size_t size, raft_reach reach);
+/// Verifies what a cursor needs to leave a row. `key` is the pointer that LMDB has returned.
+bool raft_pages_check_step(raft_pages *pages, unsigned table, const void *key, size_t size, bool forward);
+/// Verifies a value that LMDB has returned, if it has pages of its own.
+bool raft_pages_check_value(raft_pages *pages, const void *value, size_t size);
+/// Verifies a key's sorted list (MDB_DUPSORT) around a member, or all of it if `member` is null.
+bool raft_pages_check_list(
+    raft_pages *pages, unsigned table, const void *key, size_t size, const void *member, size_t member_size);
+bool raft_pages_check_all(raft_pages *pages);
+
+/// Counts the rows before a key, or all rows if it is null. Reads only the path to the key.
+bool raft_pages_rank(raft_pages *pages, unsigned table, const void *key, size_t size, uint64_t *rank);
+
+// Faults
+
+typedef struct raft_fault_region raft_fault_region;
+
+/// From now on, a fault at these addresses creates the file `flag` unless that is null, prints `message`, and ends the
+/// process with exit code 1. Other faults go to the handlers that were installed before. Null if memory is exhausted.
+raft_fault_region *raft_fault_watch(const void *start, size_t size, const char *message, const char *flag);
+void raft_fault_forget(raft_fault_region *region);
+/// Attributes every fault and abort of this thread to a region, or to none.
+void raft_fault_blame(raft_fault_region *region);
+
+#endif

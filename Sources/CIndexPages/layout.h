@@ -1,0 +1,93 @@
+// Version 1 of LMDB's file format, which all its 0.9 releases write, on a little-endian machine with 64 bits.
+
+#include <string.h>
+
+#include "CChecksum.h"
+#include "CIndexPages.h"
+
+_Static_assert(sizeof(size_t) == 8 && __BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "LMDB's pages have another layout");
+
+#define INLINE static inline __attribute__((always_inline))
+#define NO_PAGE UINT64_MAX
+
+typedef struct {
+    uint64_t number;
+    uint16_t pad, flags, lower, upper, offsets[];
+} page_t;
+enum { page_branch = 1, page_leaf = 2, page_overflow = 4, page_kinds = 0x67, maximum_depth = 64 };
+
+/// In a branch, the first three fields are the number of a child. In a leaf, the first two are the size of the value.
+typedef struct {
+    uint16_t low, high, flags, key_size;
+    uint8_t key[];
+} node_t;
+enum { node_overflows = 1, node_has_tree = 2 };
+
+typedef struct __attribute__((packed)) {
+    uint32_t pad;
+    uint16_t flags, depth;
+    uint64_t branch_pages, leaf_pages, overflow_pages, rows, root;
+} tree_t;
+enum { tree_has_lists = 4, tree_has_numbers = 8 };
+
+typedef struct __attribute__((packed, may_alias)) {
+    uint8_t header[sizeof(page_t)];
+    uint32_t magic, version;
+    uint64_t address, map_bytes;
+    tree_t free, tables;
+    uint64_t last_page, transaction;
+} meta_t;
+_Static_assert(sizeof(meta_t) == raft_meta_bytes, "");
+
+/// The state of a seal: the kind of the page, and whether the newest version uses it. A freed page keeps its checksum for
+/// older readers. No single bit turns one state into another.
+enum { seal_tree = 0x0F, seal_overflow = 0xF0, seal_kinds = 0xFF, seal_used = 0xFF00 };
+
+INLINE const meta_t *meta_of(const raft_pages *p) { return (const meta_t *)p->metas[p->transaction & 1]; }
+INLINE const page_t *page_at(const raft_pages *p, uint64_t n) { return (const page_t *)(p->map + n * p->page_bytes); }
+INLINE bool exists(const raft_pages *p, uint64_t n) { return n >= 2 && n < p->capacity; }
+INLINE unsigned count_of(const page_t *page) { return (page->lower - (unsigned)sizeof(page_t)) / 2; }
+INLINE const node_t *node_at(const page_t *page, unsigned i) { return (const void *)((const char *)page + page->offsets[i]); }
+INLINE uint64_t size_of(const node_t *node) { return node->low | (uint64_t)node->high << 16; }
+INLINE uint64_t child_of(const node_t *node) { return size_of(node) | (uint64_t)node->flags << 32; }
+INLINE const void *value_of(const node_t *node) { return node->key + node->key_size; }
+
+INLINE uint64_t number_at(const void *bytes) {
+    uint64_t number;
+    memcpy(&number, bytes, sizeof number);
+    return number;
+}
+
+/// The number of pages of a large value, which its first page says.
+INLINE uint64_t span_of(const page_t *page) { return page->lower | (uint64_t)page->upper << 16; }
+
+// Atomic, because the writer frees pages that other threads read.
+INLINE uint32_t state_of(const raft_pages *p, uint64_t n) { return __atomic_load_n(&p->seals[n].state, __ATOMIC_RELAXED); }
+INLINE void set_state(raft_pages *p, uint64_t n, uint32_t s) { __atomic_store_n(&p->seals[n].state, s, __ATOMIC_RELEASE); }
+
+INLINE bool damaged(raft_pages *p, uint64_t n) {
+    p->damaged_page = n;
+    return false;
+}
+
+INLINE int compare(const node_t *node, const void *key, size_t size) {
+    size_t common = node->key_size < size ? node->key_size : size;
+    int order = common ? memcmp(node->key, key, common) : 0;
+    return order ? order : (node->key_size > size) - (node->key_size < size);
+}
+
+/// Leaves out the unused middle of a page of a tree. False if the page has no such layout.
+INLINE bool checksum_of(const raft_pages *p, uint64_t n, uint32_t kind, uint32_t *checksum) {
+    const page_t *page = page_at(p, n);
+    if (kind == seal_overflow) {
+        *checksum = raft_crc32c(0, page, p->page_bytes);
+        return true;
+    }
+    size_t lower = page->lower, upper = page->upper;
+    if (kind != seal_tree || lower <= sizeof(page_t) || lower > upper || upper > p->page_bytes) return false;
+    *checksum = raft_crc32c(raft_crc32c(0, page, lower), (const char *)page + upper, p->page_bytes - upper);
+    return true;
+}
+
+/// Compares a page with its seal.
+bool raft_pages_verify(raft_pages *p, uint64_t n);

@@ -1,0 +1,226 @@
+// Records the checksums of the pages that LMDB has written.
+//
+// LMDB never changes a page that is in use. So the pages of a commit are those that its roots reach and whose seals say
+// that they were free. Children are sealed before their parents and the meta page last, so that the next process can
+// repeat an interrupted run.
+
+#include "layout.h"
+
+typedef struct {
+    raft_pages *pages;
+    /// Whether no page has a seal yet.
+    bool adopts;
+    bool has_sorted_bytes;
+} walk_t;
+
+static bool seal_tree_of(walk_t walk, const tree_t *tree, unsigned depth);
+
+static bool record(raft_pages *p, uint64_t n, uint32_t kind, uint64_t rows) {
+    if (!checksum_of(p, n, kind, &p->seals[n].checksum)) return damaged(p, n);
+    p->seals[n].rows = rows;
+    set_state(p, n, kind | seal_used);
+    return true;
+}
+
+static bool seal_value(walk_t walk, uint64_t n, uint64_t size) {
+    raft_pages *p = walk.pages;
+    if (!exists(p, n)) return damaged(p, n);
+    if (state_of(p, n) & seal_used) return !walk.adopts || damaged(p, n);
+    const page_t *page = page_at(p, n);
+    uint64_t span = span_of(page);
+    if (page->number != n || (page->flags & page_kinds) != page_overflow || n + span - 1 > meta_of(p)->last_page ||
+        span * p->page_bytes < size + sizeof(page_t))
+        return damaged(p, n);
+    while (span--)
+        if ((walk.adopts && state_of(p, n + span)) || !record(p, n + span, seal_overflow, 0)) return damaged(p, n);
+    return true;
+}
+
+/// The first or last row below a sealed page.
+static const node_t *edge(const raft_pages *p, uint64_t n, bool last) {
+    for (;;) {
+        const page_t *page = page_at(p, n);
+        const node_t *node = node_at(page, last ? count_of(page) - 1 : 0);
+        if (!(page->flags & page_branch)) return node;
+        n = child_of(node);
+    }
+}
+
+static bool is_sorted(const raft_pages *p, const page_t *page) {
+    bool is_branch = page->flags & page_branch;
+    for (unsigned i = 1; i < count_of(page); i++) {
+        const node_t *before = node_at(page, i - 1), *node = node_at(page, i);
+        if (compare(is_branch ? edge(p, child_of(before), true) : before, node->key, node->key_size) >= 0) return false;
+        if (is_branch && compare(edge(p, child_of(node), false), node->key, node->key_size) < 0) return false;
+    }
+    return true;
+}
+
+/// Whether a leaf has only nodes that refer to no other page, and these fill it. Most leaves are such, so this loop is tight.
+INLINE bool is_plain_leaf(const page_t *page, uint64_t end) {
+    uint64_t filled = 0, others = 0;
+#pragma clang loop unroll_count(4) vectorize(disable)
+    for (size_t i = 0, count = count_of(page); i < count; i++) {
+        if (page->offsets[i] > end - sizeof(node_t)) return false;
+        const node_t *node = (const void *)((const char *)page + page->offsets[i]);
+        others |= number_at(node);
+        filled += ((uint64_t)node->low + node->key_size + sizeof(node_t) + 1) & ~1ull;
+    }
+    // The middle of a node's header is `high` and `flags`.
+    return !(uint32_t)(others >> 16) && filled == end - page->upper;
+}
+
+static bool seal_new_page(walk_t walk, uint64_t n, unsigned depth);
+
+INLINE bool seal_page(walk_t walk, uint64_t n, unsigned depth) {
+    if (!exists(walk.pages, n)) return damaged(walk.pages, n);
+    if (state_of(walk.pages, n) == (seal_tree | seal_used)) return !walk.adopts || damaged(walk.pages, n);
+    return seal_new_page(walk, n, depth);
+}
+
+static bool seal_new_page(walk_t walk, uint64_t n, unsigned depth) {
+    raft_pages *p = walk.pages;
+    const page_t *page = page_at(p, n);
+    const uint64_t end = p->page_bytes, upper = page->upper, kind = page->flags & page_kinds, count = count_of(page);
+    if (depth > maximum_depth || n > meta_of(p)->last_page || (state_of(p, n) & seal_used) || page->number != n ||
+        (kind != page_branch && kind != page_leaf) || !count || sizeof(page_t) + 2 * count > upper || upper > end ||
+        page->lower & 1)
+        return damaged(p, n);
+    if (kind == page_leaf && !walk.adopts && is_plain_leaf(page, end)) return record(p, n, seal_tree, count);
+    uint64_t rows = kind == page_leaf ? count : 0, filled = 0;
+    for (unsigned i = 0; i < count; i++) {
+        uint64_t offset = page->offsets[i];
+        if (offset + sizeof(node_t) > end) return damaged(p, n);
+        const node_t *node = (const void *)((const char *)page + offset);
+        uint64_t size = sizeof(node_t) + node->key_size;
+        if (kind == page_branch) {
+            uint64_t child = child_of(node);
+            if (!seal_page(walk, child, depth + 1)) return false;
+            rows += p->seals[child].rows;
+        } else if (!node->flags) {
+            size += size_of(node);
+        } else if (node->flags == node_overflows) {
+            size += sizeof(uint64_t);
+            if (offset + size > end) return damaged(p, n);
+            if (!seal_value(walk, number_at(value_of(node)), size_of(node))) return false;
+        } else {
+            size += size_of(node);
+            bool has_tree = node->flags & node_has_tree;
+            if (offset + size > end || node->flags & node_overflows || (has_tree && size_of(node) != sizeof(tree_t)))
+                return damaged(p, n);
+            if (has_tree && !seal_tree_of(walk, value_of(node), depth + 1)) return false;
+        }
+        filled += (size + 1) & ~1ull;
+    }
+    // The nodes fill the end of the page without a gap, so none is missing.
+    if (filled != end - upper || (walk.adopts && walk.has_sorted_bytes && !is_sorted(p, page))) return damaged(p, n);
+    return record(p, n, seal_tree, rows);
+}
+
+static bool seal_tree_of(walk_t walk, const tree_t *tree, unsigned depth) {
+    uint64_t root = tree->root;
+    // LMDB counts the members of lists as rows.
+    bool has_lists = tree->flags & tree_has_lists;
+    if (root == NO_PAGE) return has_lists || !tree->rows || damaged(walk.pages, 0);
+    walk.has_sorted_bytes = !(tree->flags & tree_has_numbers);
+    if (!seal_page(walk, root, depth)) return false;
+    return has_lists || walk.pages->seals[root].rows == tree->rows || damaged(walk.pages, root);
+}
+
+/// Takes the meta page that LMDB would take.
+static bool read_metas(raft_pages *p) {
+    if (p->capacity < 2) return damaged(p, 0);
+    for (unsigned n = 0; n < 2; n++) memcpy(p->metas[n], page_at(p, n), raft_meta_bytes);
+    unsigned n = ((const meta_t *)p->metas[0])->transaction < ((const meta_t *)p->metas[1])->transaction;
+    const meta_t *meta = (const meta_t *)p->metas[n];
+    p->transaction = meta->transaction;
+    // LMDB finds the second meta page with the page size of the first.
+    bool is_valid = meta->magic == 0xBEEFC0DE && meta->version == 1 && meta->free.pad == p->page_bytes &&
+                    ((const meta_t *)p->metas[0])->free.pad == p->page_bytes && !meta->tables.flags;
+    return (is_valid && (meta->transaction & 1) == n && meta->last_page < p->capacity) || damaged(p, n);
+}
+
+static bool seal_roots(raft_pages *p, bool adopts) {
+    walk_t walk = {.pages = p, .adopts = adopts};
+    return seal_tree_of(walk, &meta_of(p)->free, 0) && seal_tree_of(walk, &meta_of(p)->tables, 0);
+}
+
+/// Calls `body` with each page that a row of the free list names.
+static bool for_each_free(raft_pages *p, const node_t *node, bool body(raft_pages *, uint64_t)) {
+    const uint8_t *list = value_of(node);
+    if (node->flags & node_overflows) list = (const uint8_t *)page_at(p, number_at(list))->offsets;
+    if (size_of(node) < 8 || number_at(list) >= size_of(node) / 8) return damaged(p, meta_of(p)->free.root);
+    for (uint64_t i = number_at(list); i > 0; i--)
+        if (!body(p, number_at(list + 8 * i))) return false;
+    return true;
+}
+
+static bool release(raft_pages *p, uint64_t n) {
+    if (!exists(p, n)) return damaged(p, n);
+    // The transaction may free pages that it has written itself.
+    if (!(state_of(p, n) & seal_used)) return true;
+    // LMDB has copied from this page. If no path has led through it, damage in it would now have a valid seal.
+    uint64_t *recent = &p->recent[n % raft_recent_pages];
+    if (*recent == n) *recent = 0;
+    else if (!raft_pages_verify(p, n)) return false;
+    set_state(p, n, state_of(p, n) & seal_kinds);
+    return true;
+}
+
+static bool seal_commit(raft_pages *p) {
+    if (!seal_roots(p, false)) return false;
+    // Every commit frees a page, and the last row of the free list has its id.
+    uint64_t root = meta_of(p)->free.root;
+    const node_t *freed = root == NO_PAGE ? NULL : edge(p, root, true);
+    if (!freed || number_at(freed->key) != p->transaction) return damaged(p, p->transaction & 1);
+    if (!for_each_free(p, freed, release)) return false;
+    for (unsigned i = 0; i < raft_recent_pages; i++)
+        if (p->recent[i] && !raft_pages_verify(p, p->recent[i])) return false;
+    raft_pages_confirm(p);
+    return true;
+}
+
+static bool claim_free(raft_pages *p, uint64_t n) {
+    if (n < 2 || n > meta_of(p)->last_page || state_of(p, n)) return damaged(p, n);
+    set_state(p, n, seal_tree);
+    return true;
+}
+
+/// Checks that no page is both free and in use, as it is if a pointer leads to an older copy.
+static bool adopt_free(raft_pages *p, uint64_t n) {
+    if (n == NO_PAGE) return true;
+    const page_t *page = page_at(p, n);
+    for (unsigned i = 0; i < count_of(page); i++) {
+        const node_t *node = node_at(page, i);
+        if (!(page->flags & page_branch ? adopt_free(p, child_of(node)) : for_each_free(p, node, claim_free))) return false;
+    }
+    return true;
+}
+
+bool raft_pages_are_sealed(const raft_pages *p) { return p->seals[0].rows || p->seals[1].rows; }
+
+bool raft_pages_adopt(raft_pages *p) { return read_metas(p) && seal_roots(p, true) && adopt_free(p, meta_of(p)->free.root); }
+
+void raft_pages_confirm(raft_pages *p) {
+    raft_seal *seal = &p->seals[p->transaction & 1];
+    seal->checksum = raft_crc32c(0, meta_of(p), raft_meta_bytes);
+    __atomic_store_n(&seal->rows, p->transaction, __ATOMIC_RELEASE);
+}
+
+bool raft_pages_resume(raft_pages *p) {
+    if (!read_metas(p)) return false;
+    unsigned n = p->seals[0].rows < p->seals[1].rows;
+    uint64_t sealed = p->seals[n].rows;
+    if (p->seals[n].checksum != raft_crc32c(0, p->metas[n], raft_meta_bytes)) return damaged(p, n);
+    if (p->transaction == sealed + 1 && !seal_commit(p)) return false;
+    return p->transaction - sealed <= 1 ? raft_pages_verify(p, meta_of(p)->tables.root) : damaged(p, !n);
+}
+
+bool raft_pages_commit(raft_pages *p) {
+    uint64_t before = p->transaction;
+    p->is_writing = false;
+    if (read_metas(p) && (p->transaction == before + 1 ? seal_commit(p) : raft_pages_resume(p))) return true;
+    // No transaction may begin with this version.
+    memset(p->metas, 0xFF, sizeof p->metas);
+    return false;
+}

@@ -1,0 +1,185 @@
+// Verifies the pages that LMDB is about to read.
+//
+// A write is checked against the last committed version. Each page that it reads is either its own or a page of that
+// version: on the path to a key that it has asked for, or beside a leaf from which it has deleted.
+
+#include "layout.h"
+
+bool raft_pages_verify(raft_pages *p, uint64_t n) {
+    uint32_t checksum;
+    if (!exists(p, n) || !checksum_of(p, n, state_of(p, n) & seal_kinds, &checksum)) return damaged(p, n);
+    return checksum == p->seals[n].checksum || damaged(p, n);
+}
+
+INLINE bool check(raft_pages *p, uint64_t n) {
+    if (!p->is_writing) return raft_pages_verify(p, n);
+    uint64_t *recent = &p->recent[n % raft_recent_pages];
+    if (*recent == n && n) return true;
+    if ((*recent && !raft_pages_verify(p, *recent)) || !raft_pages_verify(p, n)) return false;
+    *recent = n;
+    return true;
+}
+
+static bool check_overflow(raft_pages *p, uint64_t first) {
+    if (!raft_pages_verify(p, first)) return false;
+    for (uint64_t i = 1, span = span_of(page_at(p, first)); i < span; i++)
+        if (!raft_pages_verify(p, first + i)) return false;
+    return true;
+}
+
+static bool check_tree(raft_pages *p, uint64_t n, unsigned depth) {
+    if (n == NO_PAGE) return true;
+    if (depth > maximum_depth || !raft_pages_verify(p, n)) return damaged(p, n);
+    const page_t *page = page_at(p, n);
+    for (unsigned i = 0, count = count_of(page); i < count; i++) {
+        const node_t *node = node_at(page, i);
+        if (page->flags & page_branch) {
+            if (!check_tree(p, child_of(node), depth + 1)) return false;
+        } else if (node->flags & node_overflows) {
+            if (!check_overflow(p, number_at(value_of(node)))) return false;
+        } else if (node->flags & node_has_tree) {
+            if (!check_tree(p, ((const tree_t *)value_of(node))->root, depth + 1)) return false;
+        }
+    }
+    return true;
+}
+
+/// The first node from `low` on whose key is after `key`, or also equal to it.
+static unsigned search(const page_t *page, unsigned low, const void *key, size_t size, bool or_equal) {
+    for (unsigned high = count_of(page); low < high;) {
+        unsigned middle = (low + high) / 2;
+        if (compare(node_at(page, middle), key, size) >= (or_equal ? 0 : 1)) high = middle;
+        else low = middle + 1;
+    }
+    return low;
+}
+
+static const node_t *find(const page_t *leaf, const void *key, size_t size) {
+    unsigned i = search(leaf, 0, key, size, true);
+    return i < count_of(leaf) && compare(node_at(leaf, i), key, size) == 0 ? node_at(leaf, i) : NULL;
+}
+
+/// Returns the leaf of a key; null after damage.
+static const page_t *descend(raft_pages *p, uint64_t n, const void *key, size_t size, raft_reach reach) {
+    // The nearest subtrees on both sides of the path.
+    uint64_t left = NO_PAGE, right = NO_PAGE;
+    const page_t *page;
+    for (unsigned depth = 0;; depth++) {
+        if (depth > maximum_depth || !check(p, n)) return NULL;
+        page = page_at(p, n);
+        if (!(page->flags & page_branch)) break;
+        unsigned count = count_of(page);
+        unsigned i = (reach == raft_reach_last ? count : size ? search(page, 1, key, size, false) : 1) - 1;
+        if (i > 0) left = child_of(node_at(page, i - 1));
+        if (i + 1 < count) right = child_of(node_at(page, i + 1));
+        // A deletion may merge branches, too.
+        if (reach == raft_reach_neighbours && p->is_writing)
+            if ((i > 0 && !check(p, left)) || (i + 1 < count && !check(p, right))) return NULL;
+        n = child_of(node_at(page, i));
+    }
+    if (reach == raft_reach_neighbours && left != NO_PAGE && !descend(p, left, NULL, 0, raft_reach_last)) return NULL;
+    if (right == NO_PAGE) return page;
+    bool passes = reach == raft_reach_bound && compare(node_at(page, count_of(page) - 1), key, size) < 0;
+    return (passes || reach == raft_reach_neighbours) && !descend(p, right, NULL, 0, raft_reach_key) ? NULL : page;
+}
+
+bool raft_pages_name_table(raft_pages *p, unsigned table, const char *name) {
+    uint64_t n = meta_of(p)->tables.root;
+    if (!check(p, n)) return false;
+    // The list of tables fits into one page.
+    const page_t *page = page_at(p, n);
+    if (table >= raft_maximum_tables || !(page->flags & page_leaf) || !find(page, name, strlen(name))) return damaged(p, n);
+    p->rows[table] = (uint8_t)search(page, 0, name, strlen(name), true);
+    return true;
+}
+
+bool raft_pages_begin(raft_pages *p, bool writes) {
+    p->opened = p->overflowing = 0;
+    p->is_writing = writes;
+    for (unsigned n = 0; n < 2; n++)
+        if (memcmp(page_at(p, n), p->metas[n], raft_meta_bytes)) return damaged(p, n);
+    if (!writes) return true;
+    memset(p->recent, 0, sizeof p->recent);
+    // With a wrong list of free pages, LMDB would overwrite pages that are in use.
+    return check_tree(p, meta_of(p)->free.root, 0);
+}
+
+bool raft_pages_open_table(raft_pages *p, unsigned table) {
+    if (p->opened >> table & 1) return true;
+    uint64_t n = meta_of(p)->tables.root;
+    if (!check(p, n)) return false;
+    const tree_t *tree = value_of(node_at(page_at(p, n), p->rows[table]));
+    p->roots[table] = tree->root;
+    p->opened |= 1u << table;
+    if (tree->overflow_pages) p->overflowing |= 1u << table;
+    return true;
+}
+
+bool raft_pages_check_path(raft_pages *p, unsigned table, const void *key, size_t size, raft_reach reach) {
+    if (!raft_pages_open_table(p, table)) return false;
+    if (p->roots[table] == NO_PAGE) return true;
+    const page_t *leaf = descend(p, p->roots[table], key, size, reach);
+    if (!leaf) return false;
+    if (!p->is_writing || !(p->overflowing >> table & 1)) return true;
+    // To replace a large value, LMDB frees as many pages as the first one says.
+    const node_t *node = find(leaf, key, size);
+    return !node || !(node->flags & node_overflows) || check(p, number_at(value_of(node)));
+}
+
+bool raft_pages_check_step(raft_pages *p, unsigned table, const void *key, size_t size, bool forward) {
+    const page_t *page = (const page_t *)((uintptr_t)key & ~(p->page_bytes - 1));
+    unsigned last = count_of(page) - 1;
+    bool stays = last < (p->page_bytes - sizeof(page_t)) / 2 && node_at(page, forward ? last : 0)->key != key;
+    return stays || raft_pages_check_path(p, table, key, size, raft_reach_neighbours);
+}
+
+bool raft_pages_check_value(raft_pages *p, const void *value, size_t size) {
+    // In a leaf, the offsets of the nodes are at this place.
+    if (((uintptr_t)value & (p->page_bytes - 1)) != sizeof(page_t) || !size) return true;
+    uint64_t n = (uint64_t)((const uint8_t *)value - p->map) / p->page_bytes;
+    bool is_new = p->is_writing && exists(p, n) && !(state_of(p, n) & seal_used);
+    return is_new || check_overflow(p, n);
+}
+
+bool raft_pages_check_list(
+    raft_pages *p, unsigned table, const void *key, size_t size, const void *member, size_t member_size) {
+    if (!raft_pages_open_table(p, table)) return false;
+    if (p->roots[table] == NO_PAGE) return true;
+    const page_t *leaf = descend(p, p->roots[table], key, size, raft_reach_neighbours);
+    if (!leaf) return false;
+    const node_t *node = find(leaf, key, size);
+    if (!node || !(node->flags & node_has_tree)) return true;
+    uint64_t root = ((const tree_t *)value_of(node))->root;
+    return member ? descend(p, root, member, member_size, raft_reach_neighbours) != NULL : check_tree(p, root, 0);
+}
+
+bool raft_pages_check_all(raft_pages *p) {
+    return check_tree(p, meta_of(p)->free.root, 0) && check_tree(p, meta_of(p)->tables.root, 0);
+}
+
+bool raft_pages_rank(raft_pages *p, unsigned table, const void *key, size_t size, uint64_t *rank) {
+    *rank = 0;
+    if (!raft_pages_open_table(p, table)) return false;
+    uint64_t n = p->roots[table];
+    if (n == NO_PAGE) return true;
+    for (unsigned depth = 0; depth <= maximum_depth && check(p, n); depth++) {
+        const page_t *page = page_at(p, n);
+        unsigned count = count_of(page);
+        if (!(page->flags & page_branch)) {
+            *rank += key ? search(page, 0, key, size, true) : count;
+            return p->seals[n].rows == count || damaged(p, n);
+        }
+        unsigned place = (key ? search(page, 1, key, size, false) : count) - 1;
+        uint64_t rows = 0;
+        for (unsigned i = 0; i < count; i++) {
+            uint64_t child = child_of(node_at(page, i));
+            if (!exists(p, child)) return damaged(p, n);
+            if (i == place) *rank += rows;
+            rows += p->seals[child].rows;
+        }
+        // The counts have no checksum, but they must add up.
+        if (rows != p->seals[n].rows) break;
+        n = child_of(node_at(page, place));
+    }
+    return damaged(p, n);
+}
