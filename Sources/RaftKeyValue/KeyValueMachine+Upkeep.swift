@@ -73,8 +73,7 @@ extension KeyValueMachine {
     ///
     /// - Throws: ``DamagedState``.
     package func verify() throws {
-        var check = StateCheck()
-        while try !check.step(reader()) {}
+        try StateCheck.verifyAll(opened().reader(), opened().head)
         try snapshot().write { _ in }
     }
 

@@ -20,7 +20,9 @@ struct ReadViewTests {
         try machine.run(from: 1001, (0..<1000).map { _ in .grant(milliseconds: 5000) })
         let puts = (0..<100).map { NestedTransaction.Step.put([0, $0], [1], lease: 1001) }
         try machine.run(from: 2001, [.transaction(KeyValueTransaction(NestedTransaction(then: puts)))])
-        let count = KeyQuery(KeyRange(), limit: 0, includesCount: true)
+        // Without a filter, a count visits no keys.
+        var count = KeyQuery(KeyRange(), limit: 0, includesCount: true)
+        count.revisions = 5000...5000
         let reads: [(StateReader) throws -> Any] = [
             { try $0.range(KeyRange(), limit: 1000) }, { try $0.read(count, maximumBytes: 0) },
             { try $0.read(KeyQuery(KeyRange(), revision: 500), maximumBytes: .max) },

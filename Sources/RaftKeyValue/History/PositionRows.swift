@@ -59,6 +59,10 @@ struct PositionRows {
             if next?.key.elementsEqual(key) != true {
                 next = try cursor.move(next == nil ? MDB_LAST : MDB_PREV) ?? cursor.move(MDB_FIRST)
             }
+            // Verifying a row reads all its values.
+            if let row = next, ChangePosition(revision: row.value.number(at: Location.size)) <= position {
+                next = try cursor.move(MDB_NEXT)
+            }
             while let row = next {
                 guard try body(transaction.source.row(at: Location(row.value))) else { return false }
                 next = try cursor.move(MDB_NEXT)

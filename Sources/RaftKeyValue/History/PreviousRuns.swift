@@ -93,7 +93,7 @@ struct PreviousRuns {
     }
 
     /// The last revision in the index; 0 if it is empty.
-    private func lastEnd() throws -> UInt64 {
+    func lastEnd() throws -> UInt64 {
         try table.withCursor { try $0.move(MDB_LAST).map { Self.end($0.key) } } ?? 0
     }
 

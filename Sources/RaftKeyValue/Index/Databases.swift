@@ -34,6 +34,8 @@ struct Databases {
     /// The quota of each member that has announced one.
     let quotas: MDB_dbi
 
+    let names: [MDB_dbi: String]
+
     static let count: UInt32 = 16
 
     var tables: [MDB_dbi] {
@@ -45,11 +47,13 @@ struct Databases {
 
     /// Opens all databases, or creates them.
     init(_ transaction: OpaquePointer?, isNew: Bool, _ alarm: DamageAlarm) throws {
+        var names: [MDB_dbi: String] = [:]
         func open(_ name: String, _ flags: Int32 = 0) throws -> MDB_dbi {
             var database = MDB_dbi()
             let code = mdb_dbi_open(transaction, name, UInt32((isNew ? MDB_CREATE : 0) | flags), &database)
             if code == MDB_NOTFOUND { throw alarm.raise("the index lacks its database \"\(name)\"") }
             try Table.check(code, "open the database \"\(name)\"", alarm)
+            names[database] = name
             return database
         }
         values = try open("values")
@@ -68,5 +72,6 @@ struct Databases {
         longLeaseKeys = try open("long lease keys", MDB_DUPSORT)
         files = try open("files")
         quotas = try open("quotas")
+        self.names = names
     }
 }

@@ -7,10 +7,18 @@ final class IndexFile {
     static let name = "index.mdb"
     /// The file of a smaller copy, until that replaces the index.
     static let copyName = "copy.mdb"
-    static let allNames = [name, name + "-lock", copyName]
+    static let allNames = [name, name + "-lock", copyName, PageSeals.name, FaultRegion.flagName]
 
     let databases: Databases
     private(set) var mapBytes: Int
+    let seals: PageSeals
+    /// Verifies the newest version.
+    let pages: PageGuard
+    /// Whether the index had seals. Otherwise only its structure was checked.
+    let wasSealed: Bool
+    private let path: String
+    private let isInspection: Bool
+    private var region: FaultRegion?
     private let environment: OpaquePointer
     private let alarm: DamageAlarm
     private let writeBack: WriteBack?
@@ -21,15 +29,27 @@ final class IndexFile {
     /// Whether the memory map is gone, so that the index can no longer be accessed.
     private var isLost = false
 
-    init(marker: CleanShutdownMarker, initialMapBytes: Int, _ alarm: DamageAlarm, background: (any Loop)?) throws {
+    /// - Parameter isInspection: whether to open an existing index without changing any file.
+    init(
+        marker: CleanShutdownMarker, initialMapBytes: Int, _ alarm: DamageAlarm, background: (any Loop)?,
+        isInspection: Bool = false
+    ) throws {
         let path = marker.directory + "/" + Self.name
         func check(_ code: Int32, _ action: String) throws { try Table.check(code, action, alarm) }
+        guard access(marker.directory + "/" + FaultRegion.flagName, F_OK) != 0 else {
+            throw alarm.raise("the last process has ended because it could not read one of the files")
+        }
+        var information = stat()
+        let storedBytes = stat(path, &information) == 0 ? Int(information.st_size) : 0
+        let mapBytes = Self.wholePages(max(storedBytes, initialMapBytes))
+        let seals = try PageSeals(directory: marker.directory, mapBytes: mapBytes, isInspection: isInspection, alarm)
+        if storedBytes == 0, isInspection || raft_pages_are_sealed(seals.pages.state) {
+            throw alarm.raise("\(Self.name) is missing or empty")
+        }
+        wasSealed = try storedBytes > 0 && seals.load(index: path, byteCount: storedBytes)
         var created: OpaquePointer?
         try check(mdb_env_create(&created), "create the environment")
         let environment = created!
-        var information = stat()
-        let storedBytes = stat(path, &information) == 0 ? Int(information.st_size) : 0
-        let mapBytes = max(storedBytes, Self.wholePages(initialMapBytes))
         let databases: Databases
         let writeBack: WriteBack?
         do {
@@ -44,16 +64,22 @@ final class IndexFile {
             // NOTLS: the read transaction belongs to this object, not to the thread that began it. NORDAHEAD:
             // read-ahead caches many pages as one large folio, and Linux writes back the whole folio if one of its
             // pages changes.
-            let flags = UInt32(MDB_WRITEMAP | MDB_NOSYNC | MDB_NOTLS | MDB_NORDAHEAD | MDB_NOSUBDIR)
+            let mode = isInspection ? MDB_RDONLY | MDB_NOLOCK : MDB_WRITEMAP | MDB_NOSYNC
+            let flags = UInt32(mode | MDB_NOTLS | MDB_NORDAHEAD | MDB_NOSUBDIR)
             try check(mdb_env_open(environment, path, flags, 0o600), "open \(path)")
-            try Self.allocate(environment, mapBytes)
+            if !isInspection {
+                // LMDB's locks and list of readers cannot be verified, and no other process needs them.
+                unlink(path + "-lock")
+                try Self.allocate(Self.file(of: environment), mapBytes)
+            }
             var transaction: OpaquePointer?
-            try check(mdb_txn_begin(environment, nil, 0, &transaction), "begin a transaction")
+            try check(mdb_txn_begin(environment, nil, UInt32(mode & MDB_RDONLY), &transaction), "begin a transaction")
             do { databases = try Databases(transaction, isNew: storedBytes == 0, alarm) } catch {
                 mdb_txn_abort(transaction)
                 throw error
             }
             try check(mdb_txn_commit(transaction), "commit")
+            if storedBytes == 0 { _ = try seals.load(index: path, byteCount: mapBytes) }
             writeBack = try background.map { try WriteBack(path, on: $0, whenLost: marker.remove) }
         } catch {
             mdb_env_close(environment)
@@ -64,9 +90,34 @@ final class IndexFile {
         self.writeBack = writeBack
         self.mapBytes = mapBytes
         self.alarm = alarm
+        self.seals = seals
+        self.path = path
+        self.isInspection = isInspection
+        pages = seals.pages
+        try locateMap()
+        for (database, name) in databases.names { try pages.require { raft_pages_name_table($0, database, name) } }
+    }
+
+    /// LMDB does not say where it has mapped the file, but a key points into a page, which begins with its number.
+    private func locateMap() throws {
+        var (transaction, cursor): (OpaquePointer?, OpaquePointer?)
+        var (tables, key) = (MDB_dbi(), MDB_val())
+        let start = try pages.following {
+            try check(mdb_txn_begin(environment, nil, UInt32(MDB_RDONLY), &transaction), "begin a read transaction")
+            defer { mdb_txn_abort(transaction) }
+            try check(mdb_dbi_open(transaction, nil, 0, &tables), "open the list of databases")
+            try check(mdb_cursor_open(transaction, tables, &cursor), "open a cursor")
+            defer { mdb_cursor_close(cursor) }
+            try check(mdb_cursor_get(cursor, &key, nil, MDB_FIRST), "read the list of databases")
+            let page = key.mv_data - Int(bitPattern: key.mv_data) % PageSeals.pageBytes
+            return page - page.load(as: Int.self) &* PageSeals.pageBytes
+        }
+        region = FaultRegion(start, byteCount: mapBytes, path: path, isInspection: isInspection)
+        seals.use(Bytes(start: start, count: mapBytes))
     }
 
     deinit {
+        region = nil
         if let sharedReader { mdb_txn_abort(sharedReader) }
         mdb_env_close(environment)
     }
@@ -77,6 +128,7 @@ final class IndexFile {
 
     func sync() throws {
         releaseReader()
+        try seals.sync()
         try check(mdb_env_sync(environment, 1), "sync")
         guard fsync(Self.file(of: environment)) == 0 else {
             throw CleanShutdownMarker.failure("sync", "the key-value state")
@@ -90,6 +142,7 @@ final class IndexFile {
         try checkMap()
         releaseReader()
         changeStart = writeBack?.beginChange()
+        try pages.require { raft_pages_begin($0, true) }
         var transaction: OpaquePointer?
         try check(mdb_txn_begin(environment, nil, 0, &transaction), "begin a transaction")
         let result: Result
@@ -97,7 +150,8 @@ final class IndexFile {
             mdb_txn_abort(transaction)
             throw error
         }
-        try check(mdb_txn_commit(transaction), "commit")
+        try check(pages.following { mdb_txn_commit(transaction) }, "commit")
+        try pages.require(raft_pages_commit)
         return result
     }
 
@@ -107,6 +161,7 @@ final class IndexFile {
     /// Begins a read transaction, which the caller ends.
     func beginReading() throws -> OpaquePointer {
         try checkMap()
+        try pages.require { raft_pages_begin($0, false) }
         var transaction: OpaquePointer?
         try check(mdb_txn_begin(environment, nil, UInt32(MDB_RDONLY), &transaction), "begin a read transaction")
         return transaction!
@@ -115,7 +170,10 @@ final class IndexFile {
     /// A read transaction that is valid until the next write begins.
     func reader() throws -> OpaquePointer {
         if let sharedReader {
-            if !isReaderLive { try check(mdb_txn_renew(sharedReader), "renew the read transaction") }
+            if !isReaderLive {
+                try pages.require { raft_pages_begin($0, false) }
+                try check(mdb_txn_renew(sharedReader), "renew the read transaction")
+            }
         } else {
             sharedReader = try beginReading()
         }
@@ -143,7 +201,8 @@ final class IndexFile {
         (sharedReader, isReaderLive) = (nil, false)
         while true {
             do {
-                try Self.allocate(environment, larger)
+                try seals.reserve(forMapBytes: larger)
+                try Self.allocate(Self.file(of: environment), larger)
                 break
             } catch {
                 guard error.code == .outOfSpace else { throw error }
@@ -153,10 +212,11 @@ final class IndexFile {
             }
         }
         // The old map is released even if the new one fails.
-        isLost = true
+        (isLost, region) = (true, nil)
         try check(mdb_env_set_mapsize(environment, larger), "grow the map to \(larger) bytes")
-        isLost = false
         mapBytes = larger
+        try locateMap()
+        isLost = false
     }
 
     private func checkMap() throws {
@@ -168,8 +228,7 @@ final class IndexFile {
 
     /// Allocates disk space for the whole map. If the file were sparse, the first write to a page on a full disk would
     /// kill the process. This way a full disk is an error, and the allocated space is released again.
-    private static func allocate(_ environment: OpaquePointer, _ byteCount: Int) throws(RaftError) {
-        let file = file(of: environment)
+    static func allocate(_ file: Int32, _ byteCount: Int) throws(RaftError) {
         var before = stat()
         guard fstat(file, &before) == 0 else { throw CleanShutdownMarker.failure("measure", "the key-value state") }
         var code: Int32
@@ -199,12 +258,12 @@ final class IndexFile {
     func neededBytes() throws -> Int {
         let transaction = try reader()
         return try (databases.tables + [databases.values]).reduce(0) { sum, database in
-            let found = try Table(transaction: transaction, database: database, alarm: alarm).statistics()
+            let found = try Table(transaction: transaction, database: database, pages: pages).statistics()
             return sum + (found.ms_branch_pages + found.ms_leaf_pages + found.ms_overflow_pages) * Int(found.ms_psize)
         }
     }
 
-    /// Writes a copy without the free pages.
+    /// Writes a copy without the free pages, and removes the file of the seals, which do not fit it.
     ///
     /// - Returns: false if that has failed, for example on a full disk. There is no copy then.
     func writeCopy(to path: String) -> Bool {
@@ -213,10 +272,16 @@ final class IndexFile {
         let file = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
         guard file >= 0 else { return false }
         defer { close(file) }
-        guard mdb_env_copyfd2(environment, file, UInt32(MDB_CP_COMPACT)) == 0 else {
+        func isWhole() -> Bool {
+            (try? pages.require { raft_pages_begin($0, false) && raft_pages_check_all($0) }) != nil
+        }
+        // Damage in the copy would get valid seals.
+        guard isWhole(), pages.following({ mdb_env_copyfd2(environment, file, UInt32(MDB_CP_COMPACT)) }) == 0, isWhole()
+        else {
             unlink(path)
             return false
         }
+        seals.remove()
         return true
     }
 

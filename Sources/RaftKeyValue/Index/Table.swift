@@ -8,15 +8,18 @@ typealias Bytes = UnsafeRawBufferPointer
 
 /// One database of the index in one transaction.
 ///
-/// LMDB has no checksums. So each value here ends with a CRC-32C of the key and the value, which every read verifies. A key
-/// counts as absent only if its two neighbours are intact, because a changed key would hide itself or mislead the search.
+/// LMDB has no checksums. So the ``PageGuard`` verifies each page before LMDB reads it. Pages of a write get their seals only
+/// at its commit; therefore each value also ends with a CRC-32C of the key and the value, and a key counts as absent only if
+/// its two neighbours are intact.
 struct Table {
     typealias Row = (key: Bytes, value: Bytes)
 
     let transaction: OpaquePointer
     let database: MDB_dbi
-    /// The environment of the transaction keeps it.
-    unowned(unsafe) let alarm: DamageAlarm
+    /// The source of the transaction keeps it.
+    unowned(unsafe) let pages: PageGuard
+
+    var alarm: DamageAlarm { pages.alarm }
 
     /// Thrown inside a write when the map is full. The write is then repeated with a larger map.
     struct MapFull: Error {}
@@ -25,7 +28,8 @@ struct Table {
 
     func get(_ key: Bytes) throws -> Bytes? {
         var (name, data) = (MDB_val(key), MDB_val())
-        let code = mdb_get(transaction, database, &name, &data)
+        try verifyPath(to: key, .key)
+        let code = pages.following { mdb_get(transaction, database, &name, &data) }
         if code == MDB_NOTFOUND { return try withCursor { try $0.find(key) } }
         try check(code, "read a key")
         return try verified(key, data)
@@ -38,7 +42,8 @@ struct Table {
         try key.withUnsafeBytes { key in
             var (name, data) = (MDB_val(key), MDB_val(mv_size: value.count + Self.checksumBytes, mv_data: nil))
             let flags = UInt32(MDB_RESERVE | (isLast ? MDB_APPEND : 0))
-            try check(mdb_put(transaction, database, &name, &data, flags), "write a key")
+            try verifyPath(to: key, isLast ? .last : .key)
+            try check(pages.following { mdb_put(transaction, database, &name, &data, flags) }, "write a key")
             value.withUnsafeBytes { Self.fill(data, key, $0) }
         }
     }
@@ -55,8 +60,19 @@ struct Table {
 
     func statistics() throws -> MDB_stat {
         var statistics = MDB_stat()
+        try pages.require { raft_pages_open_table($0, database) }
         try check(mdb_stat(transaction, database, &statistics), "measure the index")
         return statistics
+    }
+
+    /// Counts the rows of a range from the paths to its two ends. Not within a write, whose pages have no counts yet.
+    func count(from: [UInt8], upTo: [UInt8]?) throws -> Int {
+        func rank(_ key: [UInt8]?) throws -> Int {
+            var rank: UInt64 = 0
+            if key != [] { try pages.require { raft_pages_rank($0, database, key, key?.count ?? 0, &rank) } }
+            return Int(clamping: rank)
+        }
+        return max(0, try rank(upTo) - rank(from))
     }
 
     /// Calls `body` with each row from a key on, in order, until it returns false.
@@ -75,6 +91,7 @@ struct Table {
 
     func openCursor() throws -> Cursor {
         var handle: OpaquePointer?
+        try pages.require { raft_pages_open_table($0, database) }
         try check(mdb_cursor_open(transaction, database, &handle), "open a cursor")
         return Cursor(table: self, handle: handle)
     }
@@ -87,10 +104,26 @@ struct Table {
 
         func move(_ operation: MDB_cursor_op, _ bound: Bytes = Bytes(start: nil, count: 0)) throws -> Row? {
             var (key, data) = (MDB_val(bound), MDB_val())
-            let code = mdb_cursor_get(handle, &key, &data, operation)
+            if operation == MDB_NEXT || operation == MDB_PREV {
+                try verifyAtRow {
+                    raft_pages_check_step($0, table.database, $1.mv_data, $1.mv_size, operation == MDB_NEXT)
+                }
+            } else {
+                try table.verifyPath(to: bound, operation == MDB_LAST ? .last : .bound)
+            }
+            let code = table.pages.following { mdb_cursor_get(handle, &key, &data, operation) }
             if code == MDB_NOTFOUND { return nil }
             try table.check(code, "read the index")
             return (Bytes(key), try table.verified(Bytes(key), data))
+        }
+
+        /// Runs a check with the current key. A cursor without one has lost its row to damage, or may go anywhere.
+        @inline(__always)
+        private func verifyAtRow(_ check: (UnsafeMutablePointer<raft_pages>, MDB_val) -> Bool) throws {
+            var key = MDB_val()
+            try table.pages.require {
+                mdb_cursor_get(handle, &key, nil, MDB_GET_CURRENT) == 0 ? check($0, key) : raft_pages_check_all($0)
+            }
         }
 
         /// Moves to a key, and returns its value. If it is absent, the cursor is somewhere else.
@@ -121,20 +154,40 @@ struct Table {
             return before
         }
 
+        /// Writes the key that ``find(_:)`` has just looked for, which has verified its path.
+        ///
         /// - Parameter isCurrent: whether the cursor is at this key, and its value has the same size. That saves the search.
         func put(_ key: Bytes, _ value: Bytes, isCurrent: Bool) throws {
             try withUnsafeTemporaryAllocation(byteCount: value.count + Table.checksumBytes, alignment: 1) { room in
                 var (name, data) = (MDB_val(key), MDB_val(Bytes(room)))
                 Table.fill(data, key, value)
                 try table.check(
-                    mdb_cursor_put(handle, &name, &data, UInt32(isCurrent ? MDB_CURRENT : 0)), "write a key")
+                    table.pages.following { mdb_cursor_put(handle, &name, &data, UInt32(isCurrent ? MDB_CURRENT : 0)) },
+                    "write a key")
             }
         }
 
-        func delete() throws { try table.check(mdb_cursor_del(handle, 0), "delete a key") }
+        func delete() throws {
+            try verifyAtRow { raft_pages_check_path($0, table.database, $1.mv_data, $1.mv_size, .neighbours) }
+            try table.check(table.pages.following { mdb_cursor_del(handle, 0) }, "delete a key")
+        }
     }
 
     // MARK: Checksums and errors
+
+    @inline(__always)
+    private func verifyPath(to key: Bytes, _ reach: raft_reach) throws {
+        try pages.require { raft_pages_check_path($0, database, key.baseAddress, key.count, reach) }
+    }
+
+    /// Verifies the keys of a lease, and then runs `body`, which calls LMDB directly.
+    ///
+    /// - Parameter member: the key near which `body` stays; nil for all.
+    func withList<Result>(of id: UInt64, around member: [UInt8]?, _ body: () throws -> Result) throws -> Result {
+        var key = id.bigEndian
+        try pages.require { raft_pages_check_list($0, database, &key, 8, member, member?.count ?? 0) }
+        return try pages.following(body)
+    }
 
     private static func fill(_ data: MDB_val, _ key: Bytes, _ value: Bytes) {
         if let start = value.baseAddress { data.mv_data.copyMemory(from: start, byteCount: value.count) }
@@ -144,8 +197,12 @@ struct Table {
 
     private func verified(_ key: Bytes, _ data: MDB_val) throws -> Bytes {
         let value = Bytes(start: data.mv_data, count: max(0, data.mv_size - Self.checksumBytes))
+        // A value stays in pages of its own even if it shrinks, and follows their header of 16 bytes.
+        if Int(bitPattern: data.mv_data) & 4095 == 16 {
+            try pages.require { raft_pages_check_value($0, data.mv_data, data.mv_size) }
+        }
         guard data.mv_size >= Self.checksumBytes,
-            Bytes(data).number(at: value.count) == value.checksum(after: key.checksum())
+            pages.following({ Bytes(data).number(at: value.count) == value.checksum(after: key.checksum()) })
         else { throw alarm.raise("an entry of the index has a wrong checksum") }
         return value
     }
@@ -158,7 +215,10 @@ struct Table {
         if code == 0 { return }
         if code == MDB_MAP_FULL { throw MapFull() }
         let reason = "cannot \(action()): \(String(cString: mdb_strerror(code)))"
-        let damages = [MDB_INVALID, MDB_CORRUPTED, MDB_VERSION_MISMATCH, MDB_PAGE_NOTFOUND, MDB_INCOMPATIBLE]
+        let damages = [
+            MDB_INVALID, MDB_CORRUPTED, MDB_VERSION_MISMATCH, MDB_PAGE_NOTFOUND, MDB_INCOMPATIBLE, MDB_CURSOR_FULL,
+            MDB_PAGE_FULL, EIO,
+        ]
         if damages.contains(code) { throw alarm.raise(reason) }
         throw RaftError(code == ENOSPC || code == EDQUOT ? .outOfSpace : .storage, "key-value state: \(reason)")
     }

@@ -79,10 +79,7 @@ package struct StateReader {
         guard revision < current else { throw FutureRevision(revision: revision, current: current) }
         let first = max(compacted + 1, remembered)
         guard revision >= first else { throw HistoryCompacted(revision: first - 1) }
-        return try PastReader(
-            transaction: transaction, revision: revision,
-            isRecent: current - revision <= recentCount, budget: budget
-        ).forEach(in: range, countsRest: countsRest, body)
+        return try PastReader(state: self, revision: revision).forEach(in: range, countsRest: countsRest, body)
     }
 
     // MARK: Transactions that only read

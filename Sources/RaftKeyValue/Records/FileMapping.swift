@@ -9,8 +9,11 @@ final class FileMapping: @unchecked Sendable {
     let byteCount: Int
     /// A shorter mapping of the same file, which a reader may still refer to.
     private let earlier: FileMapping?
+    private var region: FaultRegion?
 
-    init(_ descriptor: Int32, path: String, byteCount: Int, after earlier: FileMapping? = nil) throws(RaftError) {
+    init(
+        _ descriptor: Int32, path: String, byteCount: Int, after earlier: FileMapping? = nil, isInspection: Bool = false
+    ) throws(RaftError) {
         guard let start = mmap(nil, byteCount, PROT_READ, MAP_SHARED, descriptor, 0), start != MAP_FAILED else {
             throw CleanShutdownMarker.failure("map", path)
         }
@@ -19,9 +22,13 @@ final class FileMapping: @unchecked Sendable {
         self.start = start
         self.byteCount = byteCount
         self.earlier = earlier
+        region = FaultRegion(start, byteCount: byteCount, path: path, isInspection: isInspection)
     }
 
-    deinit { munmap(start, byteCount) }
+    deinit {
+        region = nil
+        munmap(start, byteCount)
+    }
 
     /// Nil if the bytes are outside the mapping.
     func bytes(_ offset: Int, count: Int) -> Bytes? {

@@ -114,7 +114,7 @@ final class RecordFiles {
         while let entry = readdir(stream) {
             let name = String(
                 cString: entry.pointer(to: \.d_name).map(UnsafeRawPointer.init)!.assumingMemoryBound(to: CChar.self))
-            if name.hasSuffix(suffix) { names.append(name) }
+            if name.hasSuffix(suffix), !IndexFile.allNames.contains(name) { names.append(name) }
         }
         return names
     }

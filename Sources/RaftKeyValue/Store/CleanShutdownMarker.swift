@@ -42,7 +42,9 @@ struct CleanShutdownMarker {
     private var path: String { directory + "/" + Self.name }
 
     /// The reason why the state must not be used; nil if it can be: it is clean, or was left open on this same mount.
-    func refusal() -> String? {
+    ///
+    /// - Parameter asksKernel: whether to ask for failed writes, which the kernel reports only once.
+    func refusal(asksKernel: Bool = true) -> String? {
         guard let (state, mount) = read() else {
             return "the key-value state was incomplete, or was left open by another version"
         }
@@ -54,7 +56,7 @@ struct CleanShutdownMarker {
         guard starts < Self.maximumStarts else {
             return "the last \(starts) starts ended without a clean shutdown, and the key-value state may be the cause"
         }
-        return hasLostWrites() ? "some of the key-value state could not be written to the disk" : nil
+        return asksKernel && hasLostWrites() ? "some of the key-value state could not be written to the disk" : nil
     }
 
     /// The last entry that a damaged state had applied; nil if it is not known to be damaged.

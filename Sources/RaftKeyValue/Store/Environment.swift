@@ -35,7 +35,7 @@ final class Environment {
         background: (any Loop)?
     ) throws {
         index = try IndexFile(marker: marker, initialMapBytes: sizes.initialMapBytes, alarm, background: background)
-        source = Transaction.Source(index.databases, alarm)
+        source = Transaction.Source(index.databases, index.pages)
         self.changes = changes
         self.sizes = sizes
         let transaction = Transaction(handle: try index.reader(), source: source)
@@ -44,6 +44,10 @@ final class Environment {
         files = try RecordFiles(
             directory: marker.directory, transaction, buffer: changes, fileBytes: sizes.fileBytes, reserve: reserve,
             background: background)
+        if !index.wasSealed {
+            try StateCheck.verifySums(transaction, head)
+            index.seals.confirm()
+        }
     }
 
     deinit { endViews() }

@@ -1,3 +1,4 @@
+internal import CLMDB
 internal import Raft
 
 /// Verifies the whole state, a little at a time, so that damage is found in keys that nobody reads.
@@ -12,8 +13,10 @@ struct StateCheck: Sendable {
 
     /// - Returns: whether a pass over the whole state has ended. The next step begins another one.
     /// - Throws: ``DamagedState``, and ``ReadBudget/Exceeded`` if the view of the reader has ended.
-    mutating func step(_ reader: StateReader) throws -> Bool {
-        let (transaction, databases) = (reader.transaction, reader.transaction.databases)
+    mutating func step(_ reader: StateReader) throws -> Bool { try step(reader.transaction, reader.budget) }
+
+    private mutating func step(_ transaction: Transaction, _ budget: ReadBudget?) throws -> Bool {
+        let databases = transaction.databases
         var (count, byteCount) = (0, 0)
         while table < databases.tables.count {
             let database = databases.tables[table]
@@ -24,7 +27,7 @@ struct StateCheck: Sendable {
                     rest = Array(key)
                     return false
                 }
-                try reader.budget?.charge(0)
+                try budget?.charge(0)
                 guard last.map({ $0.compare(key) < 0 }) ?? true else {
                     throw transaction.source.alarm.raise("the keys of the index are out of order")
                 }
@@ -35,6 +38,11 @@ struct StateCheck: Sendable {
                 } else if database == databases.values || database == databases.longValues {
                     let name = database == databases.values ? Array(key) : try transaction.longKeys.key(at: Array(key))
                     byteCount += try Self.check(name, at: Location(value), transaction.source)
+                } else if database == databases.leases {
+                    let id = UInt64(bigEndian: key.loadUnaligned(as: UInt64.self))
+                    for lists in [databases.leaseKeys, databases.longLeaseKeys] {
+                        try transaction.table(lists).withList(of: id, around: nil) {}
+                    }
                 }
                 return true
             }
@@ -44,6 +52,40 @@ struct StateCheck: Sendable {
         }
         table = 0
         return true
+    }
+
+    /// Verifies every page, row and record at once.
+    static func verifyAll(_ transaction: Transaction, _ head: StateHead) throws {
+        try transaction.source.pages.require { raft_pages_begin($0, false) && raft_pages_check_all($0) }
+        var check = StateCheck()
+        while try !check.step(transaction, nil) {}
+        try verifySums(transaction, head)
+    }
+
+    /// Compares the rows with the sums in the head. For an index without seals, this shows that it is complete.
+    static func verifySums(_ transaction: Transaction, _ head: StateHead) throws {
+        var (sum, historyBytes) = (StateSum(), 0)
+        for quota in try transaction.quotas() { sum += StateSum(quota) }
+        let leases = LeaseReader(transaction: transaction)
+        try leases.scan { lease in
+            sum += StateSum(lease: lease.id)
+            _ = try leases.keys(lease.id)
+            return true
+        }
+        let cursor = try KeyCursor(transaction)
+        while let (key, location) = cursor.current {
+            sum += StateSum(key: key, at: location)
+            try cursor.next()
+        }
+        for database in [transaction.databases.history, transaction.databases.previous] {
+            try transaction.table(database).scan { _, value in
+                historyBytes += Int(Location(value).count)
+                return true
+            }
+        }
+        guard sum == head.sum, historyBytes == head.historyBytes else {
+            throw transaction.source.alarm.raise("the index lacks keys, leases or history")
+        }
     }
 
     private static func check(_ key: [UInt8], at location: Location, _ source: Transaction.Source) throws -> Int {

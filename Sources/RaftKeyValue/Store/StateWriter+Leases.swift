@@ -52,7 +52,9 @@ extension StateWriter {
     /// Detaches all keys of a lease. LMDB frees their pages as a whole, without a search for each key.
     func detachAll(from id: UInt64) throws {
         for database in [transaction.databases.leaseKeys, transaction.databases.longLeaseKeys] {
-            let code = LeaseReader.withKey(id) { mdb_del(transaction.handle, database, &$0, nil) }
+            let code = try transaction.table(database).withList(of: id, around: nil) {
+                LeaseReader.withKey(id) { mdb_del(transaction.handle, database, &$0, nil) }
+            }
             if code != MDB_NOTFOUND { try transaction.table(database).check(code, "detach the keys of a lease") }
         }
         try setKeyCount(of: id, to: 0)
@@ -63,10 +65,11 @@ extension StateWriter {
     {
         let isLong = LongKeys.isLong(key)
         let table = transaction.table(isLong ? transaction.databases.longLeaseKeys : transaction.databases.leaseKeys)
+        let member = isLong ? try transaction.longKeys.makePlace(for: key) : key
         try LeaseReader.withKey(id) { lease in
-            try (isLong ? try transaction.longKeys.makePlace(for: key) : key).withUnsafeBytes { bytes in
+            try member.withUnsafeBytes { bytes in
                 var data = MDB_val(bytes)
-                try body(table, &lease, &data)
+                try table.withList(of: id, around: member) { try body(table, &lease, &data) }
             }
         }
     }
@@ -141,21 +144,24 @@ struct LeaseReader {
     private func hasShortKey(_ id: UInt64, in ranges: [KeyRange]) throws -> Bool {
         try transaction.table(transaction.databases.leaseKeys).withCursor { cursor in
             try ranges.contains { range in
-                var (lease, found) = (MDB_val(), MDB_val())
-                var code = Array(range.from.prefix(LongKeys.prefixBytes)).withUnsafeBytes { bound in
-                    found = MDB_val(bound)
-                    return Self.withKey(id) { key in
-                        let code = mdb_cursor_get(cursor.handle, &key, &found, MDB_GET_BOTH_RANGE)
-                        // The result may point to the bound itself.
-                        return code == 0 ? mdb_cursor_get(cursor.handle, &lease, &found, MDB_GET_CURRENT) : code
+                let from = Array(range.from.prefix(LongKeys.prefixBytes))
+                return try cursor.table.withList(of: id, around: from) {
+                    var (lease, found) = (MDB_val(), MDB_val())
+                    var code = from.withUnsafeBytes { bound in
+                        found = MDB_val(bound)
+                        return Self.withKey(id) { key in
+                            let code = mdb_cursor_get(cursor.handle, &key, &found, MDB_GET_BOTH_RANGE)
+                            // The result may point to the bound itself.
+                            return code == 0 ? mdb_cursor_get(cursor.handle, &lease, &found, MDB_GET_CURRENT) : code
+                        }
                     }
+                    if code == 0, Bytes(found).lexicographicallyPrecedes(range.from) {
+                        code = mdb_cursor_get(cursor.handle, &lease, &found, MDB_NEXT_DUP)
+                    }
+                    guard code != MDB_NOTFOUND else { return false }
+                    try cursor.table.check(code, "read a lease's keys")
+                    return range.contains(Bytes(found))
                 }
-                if code == 0, Bytes(found).lexicographicallyPrecedes(range.from) {
-                    code = mdb_cursor_get(cursor.handle, &lease, &found, MDB_NEXT_DUP)
-                }
-                guard code != MDB_NOTFOUND else { return false }
-                try cursor.table.check(code, "read a lease's keys")
-                return range.contains(Bytes(found))
             }
         }
     }
@@ -178,7 +184,7 @@ struct LeaseReader {
         var keys = try keys(id, in: transaction.databases.leaseKeys)
         let long = try self.keys(id, in: transaction.databases.longLeaseKeys).map(transaction.longKeys.key)
         if !long.isEmpty { keys = (keys + long).sorted { $0.lexicographicallyPrecedes($1) } }
-        // These lists have no checksums, because a key fills all that LMDB allows there.
+        // The rows of these lists have no checksums, because a key fills all that LMDB allows there.
         let values = ValueReader(transaction: transaction)
         guard try keys.count == keyCount(id), try keys.allSatisfy({ try values.get($0) { $0.lease } == id }) else {
             throw transaction.source.alarm.raise("the keys of lease \(id) are not those that have it")
@@ -188,16 +194,18 @@ struct LeaseReader {
 
     private func keys(_ id: UInt64, in database: MDB_dbi) throws -> [[UInt8]] {
         try transaction.table(database).withCursor { cursor in
-            var keys: [[UInt8]] = []
-            var (key, data) = (MDB_val(), MDB_val())
-            var code = Self.withKey(id) { mdb_cursor_get(cursor.handle, &$0, &data, MDB_SET) }
-            while code != MDB_NOTFOUND {
-                try cursor.table.check(code, "read a lease's keys")
-                try budget?.charge(2 * ReadBudget.visitBytes + data.mv_size)
-                keys.append(Array(Bytes(data)))
-                code = mdb_cursor_get(cursor.handle, &key, &data, MDB_NEXT_DUP)
+            try cursor.table.withList(of: id, around: nil) {
+                var keys: [[UInt8]] = []
+                var (key, data) = (MDB_val(), MDB_val())
+                var code = Self.withKey(id) { mdb_cursor_get(cursor.handle, &$0, &data, MDB_SET) }
+                while code != MDB_NOTFOUND {
+                    try cursor.table.check(code, "read a lease's keys")
+                    try budget?.charge(2 * ReadBudget.visitBytes + data.mv_size)
+                    keys.append(Array(Bytes(data)))
+                    code = mdb_cursor_get(cursor.handle, &key, &data, MDB_NEXT_DUP)
+                }
+                return keys
             }
-            return keys
         }
     }
 

@@ -7,21 +7,27 @@ struct Transaction {
 
     /// What several transactions share. One object, because readers copy transactions often.
     final class Source {
+        typealias Outlines = (puts: HistoryOutline, replacements: HistoryOutline)
+
         // Exclusivity is unchecked: a source belongs to one thread at a time.
         let databases: Databases
+        let pages: PageGuard
         let alarm: DamageAlarm
+        var outlines: Outlines
         @exclusivity(unchecked) var mappings: [UInt32: FileMapping] = [:]
         /// Set during a write, whose newest records may not be in their files yet.
         @exclusivity(unchecked) unowned(unsafe) var writing: RecordFiles?
 
-        init(_ databases: Databases, _ alarm: DamageAlarm) {
+        init(_ databases: Databases, _ pages: PageGuard, _ outlines: Outlines? = nil) {
             self.databases = databases
-            self.alarm = alarm
+            self.pages = pages
+            self.outlines = outlines ?? (HistoryOutline(.puts), HistoryOutline(.replacements))
+            alarm = pages.alarm
         }
 
         /// A source for another thread. It keeps the current files readable, even after they are deleted.
         func copy() -> Source {
-            let copy = Source(databases, alarm)
+            let copy = Source(databases, pages.copy(), outlines)
             copy.mappings = mappings
             return copy
         }
@@ -60,7 +66,7 @@ struct Transaction {
 
     var databases: Databases { source.databases }
 
-    func table(_ database: MDB_dbi) -> Table { Table(transaction: handle, database: database, alarm: source.alarm) }
+    func table(_ database: MDB_dbi) -> Table { Table(transaction: handle, database: database, pages: source.pages) }
 
     var changes: PositionRows { PositionRows(transaction: self, database: databases.history) }
     var previous: PositionRows { PositionRows(transaction: self, database: databases.previous) }

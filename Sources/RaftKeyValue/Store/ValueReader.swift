@@ -84,18 +84,38 @@ struct ValueReader {
         try budget?.charge(ReadBudget.visitBytes)
         let cursor = try KeyCursor(transaction, from: range.from)
         defer { withExtendedLifetime(cursor) {} }
-        var restCount = 0
-        try (range.upTo ?? []).withUnsafeBytes { upTo in
+        return try (range.upTo ?? []).withUnsafeBytes { upTo in
             while let (key, location) = cursor.current, range.upTo == nil || key.compare(upTo) < 0 {
-                try budget?.charge(ReadBudget.visitBytes + (restCount > 0 ? 0 : Int(location.count)))
-                if try restCount > 0 || !body(key, transaction.source.value(at: location)) {
-                    guard countsRest else { return }
-                    restCount += 1
+                try budget?.charge(ReadBudget.visitBytes + Int(location.count))
+                guard try body(key, transaction.source.value(at: location)) else {
+                    return countsRest ? try count(in: KeyRange(from: Array(key), upTo: range.upTo)) : 0
                 }
                 try cursor.next()
             }
+            return 0
         }
-        return restCount
+    }
+
+    /// Counts the keys of a range without reading values. Visits the keys only within a write, or if some are long.
+    func count(in range: KeyRange) throws -> Int {
+        let (values, prefixes) = (transaction.databases.values, transaction.databases.longPrefixes)
+        if transaction.source.writing == nil,
+            try transaction.table(prefixes).count(
+                from: Array(range.from.prefix(LongKeys.prefixBytes)), upTo: range.upTo) == 0
+        {
+            return try transaction.table(values).count(from: range.from, upTo: range.upTo)
+        }
+        let cursor = try KeyCursor(transaction, from: range.from)
+        defer { withExtendedLifetime(cursor) {} }
+        return try (range.upTo ?? []).withUnsafeBytes { upTo in
+            var count = 0
+            while let key = cursor.current?.key, range.upTo == nil || key.compare(upTo) < 0 {
+                try budget?.charge(ReadBudget.visitBytes)
+                count += 1
+                try cursor.next()
+            }
+            return count
+        }
     }
 
     /// Returns the first entries of a range.
