@@ -1,5 +1,6 @@
 internal import ArgumentParser
 internal import Raft
+internal import RaftKeyValue
 internal import RaftStorage
 
 struct Log: ParsableCommand {
@@ -82,9 +83,9 @@ struct LogVerify: ParsableCommand {
         commandName: "verify",
         abstract: "Verify the checksums of everything in a data directory.",
         discussion: """
-            Checks the term and vote, the information about other members, the snapshots and the whole log. If anything is \
-            damaged, the command says what to do, and the exit code is 1. Traces of a crash that the next start repairs are \
-            not reported as damage.
+            Checks the term and vote, the information about other members, the snapshots, the whole log and the \
+            key-value state. If anything is damaged, the command says what to do, and the exit code is 1. Traces of a \
+            crash that the next start repairs are not reported as damage.
 
             \(Failure.exitCodeHelp)
             """)
@@ -95,9 +96,10 @@ struct LogVerify: ParsableCommand {
 
     func run() throws {
         let progress = ProgressLine()
-        let check: DirectoryCheck
+        var check: DirectoryCheck
         do throws(RaftError) {
             check = try DirectoryCheck(data) { progress.show("read entry \($0) of \($1)") }
+            try check.add("state", in: data, Self.inspectState)
         } catch {
             throw Failure(error)
         }
@@ -109,6 +111,19 @@ struct LogVerify: ParsableCommand {
         let damaged = check.findings.filter { $0.state == .damaged }
         guard damaged.isEmpty else {
             throw Failure(.refused, "\(damaged.count) of \(check.findings.count) parts are damaged")
+        }
+    }
+
+    private static func inspectState(_ path: String) -> (DirectoryCheck.State, String)? {
+        switch StateInspection(directory: path) {
+        case nil: nil
+        case .whole(let contents): (.whole, contents)
+        case .unused(let reason): (.repairable, "\(reason); the next start rebuilds it")
+        case .damaged(let reason):
+            (
+                .damaged,
+                "\(reason). Check the disk and start the node: when it meets the damage, it rebuilds the state from the snapshot and the log"
+            )
         }
     }
 

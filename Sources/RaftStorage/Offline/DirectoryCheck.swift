@@ -2,8 +2,7 @@ public import Raft
 
 /// A check of the data directory of a stopped node: reads everything and verifies its checksums. Changes nothing.
 ///
-/// The files of the key-value state are not checked: the node rebuilds them from snapshot and log whenever they do not
-/// match.
+/// The state machine's own files are not checked. `raft log verify` adds those of the key-value state.
 public struct DirectoryCheck: Sendable {
     /// Whether a node can start on the directory.
     public enum State: String, Sendable {
@@ -87,6 +86,18 @@ public struct DirectoryCheck: Sendable {
                 .repairable,
                 "\(text); a crash cut a write short at offset \(torn.offset) of \(torn.path); it was never acknowledged"
             )
+        }
+    }
+
+    /// Adds the result for a folder of the state machine, unless it is nil. The node cannot start meanwhile.
+    package mutating func add(_ part: String, in directory: String, _ inspect: (_ path: String) -> (State, String)?)
+        throws(RaftError)
+    {
+        let lock = try DirectoryLock(directory, POSIXFileSystem())
+        defer { lock.release() }
+        let path = directory + "/" + part
+        if let (state, text) = inspect(path) {
+            findings.append(Finding(part: part, path: path, state: state, text: text))
         }
     }
 
