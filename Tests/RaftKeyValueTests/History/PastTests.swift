@@ -42,6 +42,11 @@ struct PastTests {
                 #expect(
                     try read(machine, range, at: revision) == expected.filter { range.contains($0.key) },
                     "seed \(seed), round \(round), \(revision), \(range)")
+                for range in [range, KeyRange()] {
+                    let page = try machine.read(KeyQuery(range, revision: revision, limit: 1, includesCount: true))
+                    #expect(
+                        page.count == UInt64(expected.count { range.contains($0.key) }), "seed \(seed), round \(round)")
+                }
             }
             if machine.compacted > 0 {
                 #expect(throws: HistoryCompacted(revision: machine.compacted)) {
