@@ -1762,6 +1762,231 @@ void   raft__admin__v1__change_groups_request__free_unpacked
   assert(message->base.descriptor == &raft__admin__v1__change_groups_request__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
+void   raft__admin__v1__application_status__init
+                     (Raft__Admin__V1__ApplicationStatus         *message)
+{
+  static const Raft__Admin__V1__ApplicationStatus init_value = RAFT__ADMIN__V1__APPLICATION_STATUS__INIT;
+  *message = init_value;
+}
+size_t raft__admin__v1__application_status__get_packed_size
+                     (const Raft__Admin__V1__ApplicationStatus *message)
+{
+  assert(message->base.descriptor == &raft__admin__v1__application_status__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t raft__admin__v1__application_status__pack
+                     (const Raft__Admin__V1__ApplicationStatus *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &raft__admin__v1__application_status__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t raft__admin__v1__application_status__pack_to_buffer
+                     (const Raft__Admin__V1__ApplicationStatus *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &raft__admin__v1__application_status__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Raft__Admin__V1__ApplicationStatus *
+       raft__admin__v1__application_status__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Raft__Admin__V1__ApplicationStatus *)
+     protobuf_c_message_unpack (&raft__admin__v1__application_status__descriptor,
+                                allocator, len, data);
+}
+void   raft__admin__v1__application_status__free_unpacked
+                     (Raft__Admin__V1__ApplicationStatus *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &raft__admin__v1__application_status__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   raft__admin__v1__list_agenda_request__init
+                     (Raft__Admin__V1__ListAgendaRequest         *message)
+{
+  static const Raft__Admin__V1__ListAgendaRequest init_value = RAFT__ADMIN__V1__LIST_AGENDA_REQUEST__INIT;
+  *message = init_value;
+}
+size_t raft__admin__v1__list_agenda_request__get_packed_size
+                     (const Raft__Admin__V1__ListAgendaRequest *message)
+{
+  assert(message->base.descriptor == &raft__admin__v1__list_agenda_request__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t raft__admin__v1__list_agenda_request__pack
+                     (const Raft__Admin__V1__ListAgendaRequest *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &raft__admin__v1__list_agenda_request__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t raft__admin__v1__list_agenda_request__pack_to_buffer
+                     (const Raft__Admin__V1__ListAgendaRequest *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &raft__admin__v1__list_agenda_request__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Raft__Admin__V1__ListAgendaRequest *
+       raft__admin__v1__list_agenda_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Raft__Admin__V1__ListAgendaRequest *)
+     protobuf_c_message_unpack (&raft__admin__v1__list_agenda_request__descriptor,
+                                allocator, len, data);
+}
+void   raft__admin__v1__list_agenda_request__free_unpacked
+                     (Raft__Admin__V1__ListAgendaRequest *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &raft__admin__v1__list_agenda_request__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   raft__admin__v1__agenda_item__init
+                     (Raft__Admin__V1__AgendaItem         *message)
+{
+  static const Raft__Admin__V1__AgendaItem init_value = RAFT__ADMIN__V1__AGENDA_ITEM__INIT;
+  *message = init_value;
+}
+size_t raft__admin__v1__agenda_item__get_packed_size
+                     (const Raft__Admin__V1__AgendaItem *message)
+{
+  assert(message->base.descriptor == &raft__admin__v1__agenda_item__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t raft__admin__v1__agenda_item__pack
+                     (const Raft__Admin__V1__AgendaItem *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &raft__admin__v1__agenda_item__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t raft__admin__v1__agenda_item__pack_to_buffer
+                     (const Raft__Admin__V1__AgendaItem *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &raft__admin__v1__agenda_item__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Raft__Admin__V1__AgendaItem *
+       raft__admin__v1__agenda_item__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Raft__Admin__V1__AgendaItem *)
+     protobuf_c_message_unpack (&raft__admin__v1__agenda_item__descriptor,
+                                allocator, len, data);
+}
+void   raft__admin__v1__agenda_item__free_unpacked
+                     (Raft__Admin__V1__AgendaItem *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &raft__admin__v1__agenda_item__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   raft__admin__v1__list_agenda_response__init
+                     (Raft__Admin__V1__ListAgendaResponse         *message)
+{
+  static const Raft__Admin__V1__ListAgendaResponse init_value = RAFT__ADMIN__V1__LIST_AGENDA_RESPONSE__INIT;
+  *message = init_value;
+}
+size_t raft__admin__v1__list_agenda_response__get_packed_size
+                     (const Raft__Admin__V1__ListAgendaResponse *message)
+{
+  assert(message->base.descriptor == &raft__admin__v1__list_agenda_response__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t raft__admin__v1__list_agenda_response__pack
+                     (const Raft__Admin__V1__ListAgendaResponse *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &raft__admin__v1__list_agenda_response__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t raft__admin__v1__list_agenda_response__pack_to_buffer
+                     (const Raft__Admin__V1__ListAgendaResponse *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &raft__admin__v1__list_agenda_response__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Raft__Admin__V1__ListAgendaResponse *
+       raft__admin__v1__list_agenda_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Raft__Admin__V1__ListAgendaResponse *)
+     protobuf_c_message_unpack (&raft__admin__v1__list_agenda_response__descriptor,
+                                allocator, len, data);
+}
+void   raft__admin__v1__list_agenda_response__free_unpacked
+                     (Raft__Admin__V1__ListAgendaResponse *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &raft__admin__v1__list_agenda_response__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   raft__admin__v1__repair_agenda_request__init
+                     (Raft__Admin__V1__RepairAgendaRequest         *message)
+{
+  static const Raft__Admin__V1__RepairAgendaRequest init_value = RAFT__ADMIN__V1__REPAIR_AGENDA_REQUEST__INIT;
+  *message = init_value;
+}
+size_t raft__admin__v1__repair_agenda_request__get_packed_size
+                     (const Raft__Admin__V1__RepairAgendaRequest *message)
+{
+  assert(message->base.descriptor == &raft__admin__v1__repair_agenda_request__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t raft__admin__v1__repair_agenda_request__pack
+                     (const Raft__Admin__V1__RepairAgendaRequest *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &raft__admin__v1__repair_agenda_request__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t raft__admin__v1__repair_agenda_request__pack_to_buffer
+                     (const Raft__Admin__V1__RepairAgendaRequest *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &raft__admin__v1__repair_agenda_request__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Raft__Admin__V1__RepairAgendaRequest *
+       raft__admin__v1__repair_agenda_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Raft__Admin__V1__RepairAgendaRequest *)
+     protobuf_c_message_unpack (&raft__admin__v1__repair_agenda_request__descriptor,
+                                allocator, len, data);
+}
+void   raft__admin__v1__repair_agenda_request__free_unpacked
+                     (Raft__Admin__V1__RepairAgendaRequest *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &raft__admin__v1__repair_agenda_request__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
 #define raft__admin__v1__status_request__field_descriptors NULL
 #define raft__admin__v1__status_request__field_indices_by_name NULL
 #define raft__admin__v1__status_request__number_ranges NULL
@@ -2696,7 +2921,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__copies__descriptor =
   (ProtobufCMessageInit) raft__admin__v1__copies__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__status_response__field_descriptors[35] =
+static const ProtobufCFieldDescriptor raft__admin__v1__status_response__field_descriptors[36] =
 {
   {
     "id",
@@ -3118,9 +3343,22 @@ static const ProtobufCFieldDescriptor raft__admin__v1__status_response__field_de
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "application",
+    85,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__StatusResponse, application),
+    &raft__admin__v1__application_status__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__admin__v1__status_response__field_indices_by_name[] = {
   30,   /* field[30] = activity */
+  35,   /* field[35] = application */
   9,   /* field[9] = applied_index */
   31,   /* field[31] = backups */
   24,   /* field[24] = certificates */
@@ -3156,12 +3394,13 @@ static const unsigned raft__admin__v1__status_response__field_indices_by_name[] 
   22,   /* field[22] = transfer_lag */
   20,   /* field[20] = transfer_target */
 };
-static const ProtobufCIntRange raft__admin__v1__status_response__number_ranges[3 + 1] =
+static const ProtobufCIntRange raft__admin__v1__status_response__number_ranges[4 + 1] =
 {
   { 1, 0 },
   { 40, 25 },
   { 48, 30 },
-  { 0, 35 }
+  { 85, 35 },
+  { 0, 36 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__status_response__descriptor =
 {
@@ -3171,10 +3410,10 @@ const ProtobufCMessageDescriptor raft__admin__v1__status_response__descriptor =
   "Raft__Admin__V1__StatusResponse",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__StatusResponse),
-  35,
+  36,
   raft__admin__v1__status_response__field_descriptors,
   raft__admin__v1__status_response__field_indices_by_name,
-  3,  raft__admin__v1__status_response__number_ranges,
+  4,  raft__admin__v1__status_response__number_ranges,
   (ProtobufCMessageInit) raft__admin__v1__status_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
@@ -5107,6 +5346,352 @@ const ProtobufCMessageDescriptor raft__admin__v1__change_groups_request__descrip
   raft__admin__v1__change_groups_request__field_indices_by_name,
   1,  raft__admin__v1__change_groups_request__number_ranges,
   (ProtobufCMessageInit) raft__admin__v1__change_groups_request__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor raft__admin__v1__application_status__field_descriptors[6] =
+{
+  {
+    "timer_count",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__ApplicationStatus, timer_count),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "held_timer_count",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__ApplicationStatus, held_timer_count),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "effect_count",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__ApplicationStatus, effect_count),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "failing_effect_count",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__ApplicationStatus, failing_effect_count),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "time_offset",
+    5,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__ApplicationStatus, time_offset),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "problems",
+    6,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_STRING,
+    offsetof(Raft__Admin__V1__ApplicationStatus, n_problems),
+    offsetof(Raft__Admin__V1__ApplicationStatus, problems),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned raft__admin__v1__application_status__field_indices_by_name[] = {
+  2,   /* field[2] = effect_count */
+  3,   /* field[3] = failing_effect_count */
+  1,   /* field[1] = held_timer_count */
+  5,   /* field[5] = problems */
+  4,   /* field[4] = time_offset */
+  0,   /* field[0] = timer_count */
+};
+static const ProtobufCIntRange raft__admin__v1__application_status__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 6 }
+};
+const ProtobufCMessageDescriptor raft__admin__v1__application_status__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "raft.admin.v1.ApplicationStatus",
+  "ApplicationStatus",
+  "Raft__Admin__V1__ApplicationStatus",
+  "raft.admin.v1",
+  sizeof(Raft__Admin__V1__ApplicationStatus),
+  6,
+  raft__admin__v1__application_status__field_descriptors,
+  raft__admin__v1__application_status__field_indices_by_name,
+  1,  raft__admin__v1__application_status__number_ranges,
+  (ProtobufCMessageInit) raft__admin__v1__application_status__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor raft__admin__v1__list_agenda_request__field_descriptors[2] =
+{
+  {
+    "effects",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__ListAgendaRequest, effects),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "limit",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__ListAgendaRequest, limit),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned raft__admin__v1__list_agenda_request__field_indices_by_name[] = {
+  0,   /* field[0] = effects */
+  1,   /* field[1] = limit */
+};
+static const ProtobufCIntRange raft__admin__v1__list_agenda_request__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 2 }
+};
+const ProtobufCMessageDescriptor raft__admin__v1__list_agenda_request__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "raft.admin.v1.ListAgendaRequest",
+  "ListAgendaRequest",
+  "Raft__Admin__V1__ListAgendaRequest",
+  "raft.admin.v1",
+  sizeof(Raft__Admin__V1__ListAgendaRequest),
+  2,
+  raft__admin__v1__list_agenda_request__field_descriptors,
+  raft__admin__v1__list_agenda_request__field_indices_by_name,
+  1,  raft__admin__v1__list_agenda_request__number_ranges,
+  (ProtobufCMessageInit) raft__admin__v1__list_agenda_request__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor raft__admin__v1__agenda_item__field_descriptors[5] =
+{
+  {
+    "id",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__AgendaItem, id),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "value",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__AgendaItem, value),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "due",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_INT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__AgendaItem, due),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "failure_count",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__AgendaItem, failure_count),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "problem",
+    5,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__AgendaItem, problem),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned raft__admin__v1__agenda_item__field_indices_by_name[] = {
+  2,   /* field[2] = due */
+  3,   /* field[3] = failure_count */
+  0,   /* field[0] = id */
+  4,   /* field[4] = problem */
+  1,   /* field[1] = value */
+};
+static const ProtobufCIntRange raft__admin__v1__agenda_item__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 5 }
+};
+const ProtobufCMessageDescriptor raft__admin__v1__agenda_item__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "raft.admin.v1.AgendaItem",
+  "AgendaItem",
+  "Raft__Admin__V1__AgendaItem",
+  "raft.admin.v1",
+  sizeof(Raft__Admin__V1__AgendaItem),
+  5,
+  raft__admin__v1__agenda_item__field_descriptors,
+  raft__admin__v1__agenda_item__field_indices_by_name,
+  1,  raft__admin__v1__agenda_item__number_ranges,
+  (ProtobufCMessageInit) raft__admin__v1__agenda_item__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor raft__admin__v1__list_agenda_response__field_descriptors[2] =
+{
+  {
+    "items",
+    1,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_MESSAGE,
+    offsetof(Raft__Admin__V1__ListAgendaResponse, n_items),
+    offsetof(Raft__Admin__V1__ListAgendaResponse, items),
+    &raft__admin__v1__agenda_item__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "count",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__ListAgendaResponse, count),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned raft__admin__v1__list_agenda_response__field_indices_by_name[] = {
+  1,   /* field[1] = count */
+  0,   /* field[0] = items */
+};
+static const ProtobufCIntRange raft__admin__v1__list_agenda_response__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 2 }
+};
+const ProtobufCMessageDescriptor raft__admin__v1__list_agenda_response__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "raft.admin.v1.ListAgendaResponse",
+  "ListAgendaResponse",
+  "Raft__Admin__V1__ListAgendaResponse",
+  "raft.admin.v1",
+  sizeof(Raft__Admin__V1__ListAgendaResponse),
+  2,
+  raft__admin__v1__list_agenda_response__field_descriptors,
+  raft__admin__v1__list_agenda_response__field_indices_by_name,
+  1,  raft__admin__v1__list_agenda_response__number_ranges,
+  (ProtobufCMessageInit) raft__admin__v1__list_agenda_response__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor raft__admin__v1__repair_agenda_request__field_descriptors[2] =
+{
+  {
+    "action",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__RepairAgendaRequest, action),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "id",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__RepairAgendaRequest, id),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned raft__admin__v1__repair_agenda_request__field_indices_by_name[] = {
+  0,   /* field[0] = action */
+  1,   /* field[1] = id */
+};
+static const ProtobufCIntRange raft__admin__v1__repair_agenda_request__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 2 }
+};
+const ProtobufCMessageDescriptor raft__admin__v1__repair_agenda_request__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "raft.admin.v1.RepairAgendaRequest",
+  "RepairAgendaRequest",
+  "Raft__Admin__V1__RepairAgendaRequest",
+  "raft.admin.v1",
+  sizeof(Raft__Admin__V1__RepairAgendaRequest),
+  2,
+  raft__admin__v1__repair_agenda_request__field_descriptors,
+  raft__admin__v1__repair_agenda_request__field_indices_by_name,
+  1,  raft__admin__v1__repair_agenda_request__number_ranges,
+  (ProtobufCMessageInit) raft__admin__v1__repair_agenda_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
 static const ProtobufCEnumValue raft__admin__v1__leadership_preference__enum_values_by_number[3] =

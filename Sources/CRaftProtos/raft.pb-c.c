@@ -1127,7 +1127,7 @@ const ProtobufCMessageDescriptor raft__peer__v1__vote_request__descriptor =
   (ProtobufCMessageInit) raft__peer__v1__vote_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__peer__v1__vote_reply__field_descriptors[4] =
+static const ProtobufCFieldDescriptor raft__peer__v1__vote_reply__field_descriptors[5] =
 {
   {
     "phase",
@@ -1177,17 +1177,31 @@ static const ProtobufCFieldDescriptor raft__peer__v1__vote_reply__field_descript
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "wall_clock",
+    85,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_SFIXED64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__VoteReply, wall_clock),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__peer__v1__vote_reply__field_indices_by_name[] = {
   3,   /* field[3] = is_granted */
   0,   /* field[0] = phase */
   1,   /* field[1] = round */
   2,   /* field[2] = term */
+  4,   /* field[4] = wall_clock */
 };
-static const ProtobufCIntRange raft__peer__v1__vote_reply__number_ranges[1 + 1] =
+static const ProtobufCIntRange raft__peer__v1__vote_reply__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 0, 4 }
+  { 85, 4 },
+  { 0, 5 }
 };
 const ProtobufCMessageDescriptor raft__peer__v1__vote_reply__descriptor =
 {
@@ -1197,10 +1211,10 @@ const ProtobufCMessageDescriptor raft__peer__v1__vote_reply__descriptor =
   "Raft__Peer__V1__VoteReply",
   "raft.peer.v1",
   sizeof(Raft__Peer__V1__VoteReply),
-  4,
+  5,
   raft__peer__v1__vote_reply__field_descriptors,
   raft__peer__v1__vote_reply__field_indices_by_name,
-  1,  raft__peer__v1__vote_reply__number_ranges,
+  2,  raft__peer__v1__vote_reply__number_ranges,
   (ProtobufCMessageInit) raft__peer__v1__vote_reply__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
@@ -1784,7 +1798,7 @@ const ProtobufCMessageDescriptor raft__peer__v1__heartbeat_request__descriptor =
   (ProtobufCMessageInit) raft__peer__v1__heartbeat_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_reply__field_descriptors[14] =
+static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_reply__field_descriptors[15] =
 {
   {
     "term",
@@ -1954,6 +1968,18 @@ static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_reply__field_des
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "wall_clock",
+    85,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_SFIXED64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__HeartbeatReply, wall_clock),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__peer__v1__heartbeat_reply__field_indices_by_name[] = {
   12,   /* field[12] = coded_digest_index */
@@ -1969,13 +1995,15 @@ static const unsigned raft__peer__v1__heartbeat_reply__field_indices_by_name[] =
   1,   /* field[1] = stream */
   9,   /* field[9] = takes_passed_on */
   0,   /* field[0] = term */
+  14,   /* field[14] = wall_clock */
   8,   /* field[8] = zone */
 };
-static const ProtobufCIntRange raft__peer__v1__heartbeat_reply__number_ranges[2 + 1] =
+static const ProtobufCIntRange raft__peer__v1__heartbeat_reply__number_ranges[3 + 1] =
 {
   { 1, 0 },
   { 80, 12 },
-  { 0, 14 }
+  { 85, 14 },
+  { 0, 15 }
 };
 const ProtobufCMessageDescriptor raft__peer__v1__heartbeat_reply__descriptor =
 {
@@ -1985,10 +2013,10 @@ const ProtobufCMessageDescriptor raft__peer__v1__heartbeat_reply__descriptor =
   "Raft__Peer__V1__HeartbeatReply",
   "raft.peer.v1",
   sizeof(Raft__Peer__V1__HeartbeatReply),
-  14,
+  15,
   raft__peer__v1__heartbeat_reply__field_descriptors,
   raft__peer__v1__heartbeat_reply__field_indices_by_name,
-  2,  raft__peer__v1__heartbeat_reply__number_ranges,
+  3,  raft__peer__v1__heartbeat_reply__number_ranges,
   (ProtobufCMessageInit) raft__peer__v1__heartbeat_reply__init,
   NULL,NULL,NULL    /* reserved[123] */
 };

@@ -54,6 +54,11 @@ typedef struct Raft__Admin__V1__ListGroupsRequest Raft__Admin__V1__ListGroupsReq
 typedef struct Raft__Admin__V1__Replica Raft__Admin__V1__Replica;
 typedef struct Raft__Admin__V1__ListGroupsResponse Raft__Admin__V1__ListGroupsResponse;
 typedef struct Raft__Admin__V1__ChangeGroupsRequest Raft__Admin__V1__ChangeGroupsRequest;
+typedef struct Raft__Admin__V1__ApplicationStatus Raft__Admin__V1__ApplicationStatus;
+typedef struct Raft__Admin__V1__ListAgendaRequest Raft__Admin__V1__ListAgendaRequest;
+typedef struct Raft__Admin__V1__AgendaItem Raft__Admin__V1__AgendaItem;
+typedef struct Raft__Admin__V1__ListAgendaResponse Raft__Admin__V1__ListAgendaResponse;
+typedef struct Raft__Admin__V1__RepairAgendaRequest Raft__Admin__V1__RepairAgendaRequest;
 
 
 /* --- enums --- */
@@ -429,10 +434,14 @@ struct  Raft__Admin__V1__StatusResponse
    * The version and the build of its program. Empty before 0.3.0.
    */
   char *release;
+  /*
+   * Only on the leader of an application.
+   */
+  Raft__Admin__V1__ApplicationStatus *application;
 };
 #define RAFT__ADMIN__V1__STATUS_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__status_response__descriptor) \
-    , 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, 0,NULL, 0,NULL, (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, NULL, 0,NULL, 0, (char *)protobuf_c_empty_string, NULL, 0, NULL, NULL, NULL, 0, (char *)protobuf_c_empty_string }
+    , 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, 0,NULL, 0,NULL, (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, NULL, 0,NULL, 0, (char *)protobuf_c_empty_string, NULL, 0, NULL, NULL, NULL, 0, (char *)protobuf_c_empty_string, NULL }
 
 
 /*
@@ -987,6 +996,98 @@ struct  Raft__Admin__V1__ChangeGroupsRequest
 #define RAFT__ADMIN__V1__CHANGE_GROUPS_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__change_groups_request__descriptor) \
     , 0, (char *)protobuf_c_empty_string, 0,NULL }
+
+
+struct  Raft__Admin__V1__ApplicationStatus
+{
+  ProtobufCMessage base;
+  uint64_t timer_count;
+  uint64_t held_timer_count;
+  uint64_t effect_count;
+  uint64_t failing_effect_count;
+  /*
+   * How far the application's time is ahead of the clocks of a quorum, in milliseconds.
+   */
+  uint64_t time_offset;
+  /*
+   * What needs an operator's attention.
+   */
+  size_t n_problems;
+  char **problems;
+};
+#define RAFT__ADMIN__V1__APPLICATION_STATUS__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__application_status__descriptor) \
+    , 0, 0, 0, 0, 0, 0,NULL }
+
+
+/*
+ * Asks the leader for the timers or the effects of an application. Those with a problem come first.
+ */
+struct  Raft__Admin__V1__ListAgendaRequest
+{
+  ProtobufCMessage base;
+  protobuf_c_boolean effects;
+  uint64_t limit;
+};
+#define RAFT__ADMIN__V1__LIST_AGENDA_REQUEST__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__list_agenda_request__descriptor) \
+    , 0, 0 }
+
+
+struct  Raft__Admin__V1__AgendaItem
+{
+  ProtobufCMessage base;
+  char *id;
+  /*
+   * The timer or effect as JSON, cut to 1 KiB.
+   */
+  char *value;
+  /*
+   * When a timer is due, in seconds since 1970; 0 if it is held.
+   */
+  int64_t due;
+  /*
+   * The failed attempts of an effect under this leader.
+   */
+  uint64_t failure_count;
+  char *problem;
+};
+#define RAFT__ADMIN__V1__AGENDA_ITEM__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__agenda_item__descriptor) \
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, (char *)protobuf_c_empty_string }
+
+
+struct  Raft__Admin__V1__ListAgendaResponse
+{
+  ProtobufCMessage base;
+  size_t n_items;
+  Raft__Admin__V1__AgendaItem **items;
+  /*
+   * Including those beyond the limit.
+   */
+  uint64_t count;
+};
+#define RAFT__ADMIN__V1__LIST_AGENDA_RESPONSE__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__list_agenda_response__descriptor) \
+    , 0,NULL, 0 }
+
+
+struct  Raft__Admin__V1__RepairAgendaRequest
+{
+  ProtobufCMessage base;
+  /*
+   * 1 drops an effect, 2 drops a timer, 3 resumes a held timer, 4 resumes all. 5 sets the time back to the clocks and
+   * moves the timers with it; 6 leaves them.
+   */
+  uint32_t action;
+  /*
+   * For 1 to 3.
+   */
+  char *id;
+};
+#define RAFT__ADMIN__V1__REPAIR_AGENDA_REQUEST__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__repair_agenda_request__descriptor) \
+    , 0, (char *)protobuf_c_empty_string }
 
 
 /* Raft__Admin__V1__StatusRequest methods */
@@ -1730,6 +1831,101 @@ Raft__Admin__V1__ChangeGroupsRequest *
 void   raft__admin__v1__change_groups_request__free_unpacked
                      (Raft__Admin__V1__ChangeGroupsRequest *message,
                       ProtobufCAllocator *allocator);
+/* Raft__Admin__V1__ApplicationStatus methods */
+void   raft__admin__v1__application_status__init
+                     (Raft__Admin__V1__ApplicationStatus         *message);
+size_t raft__admin__v1__application_status__get_packed_size
+                     (const Raft__Admin__V1__ApplicationStatus   *message);
+size_t raft__admin__v1__application_status__pack
+                     (const Raft__Admin__V1__ApplicationStatus   *message,
+                      uint8_t             *out);
+size_t raft__admin__v1__application_status__pack_to_buffer
+                     (const Raft__Admin__V1__ApplicationStatus   *message,
+                      ProtobufCBuffer     *buffer);
+Raft__Admin__V1__ApplicationStatus *
+       raft__admin__v1__application_status__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   raft__admin__v1__application_status__free_unpacked
+                     (Raft__Admin__V1__ApplicationStatus *message,
+                      ProtobufCAllocator *allocator);
+/* Raft__Admin__V1__ListAgendaRequest methods */
+void   raft__admin__v1__list_agenda_request__init
+                     (Raft__Admin__V1__ListAgendaRequest         *message);
+size_t raft__admin__v1__list_agenda_request__get_packed_size
+                     (const Raft__Admin__V1__ListAgendaRequest   *message);
+size_t raft__admin__v1__list_agenda_request__pack
+                     (const Raft__Admin__V1__ListAgendaRequest   *message,
+                      uint8_t             *out);
+size_t raft__admin__v1__list_agenda_request__pack_to_buffer
+                     (const Raft__Admin__V1__ListAgendaRequest   *message,
+                      ProtobufCBuffer     *buffer);
+Raft__Admin__V1__ListAgendaRequest *
+       raft__admin__v1__list_agenda_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   raft__admin__v1__list_agenda_request__free_unpacked
+                     (Raft__Admin__V1__ListAgendaRequest *message,
+                      ProtobufCAllocator *allocator);
+/* Raft__Admin__V1__AgendaItem methods */
+void   raft__admin__v1__agenda_item__init
+                     (Raft__Admin__V1__AgendaItem         *message);
+size_t raft__admin__v1__agenda_item__get_packed_size
+                     (const Raft__Admin__V1__AgendaItem   *message);
+size_t raft__admin__v1__agenda_item__pack
+                     (const Raft__Admin__V1__AgendaItem   *message,
+                      uint8_t             *out);
+size_t raft__admin__v1__agenda_item__pack_to_buffer
+                     (const Raft__Admin__V1__AgendaItem   *message,
+                      ProtobufCBuffer     *buffer);
+Raft__Admin__V1__AgendaItem *
+       raft__admin__v1__agenda_item__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   raft__admin__v1__agenda_item__free_unpacked
+                     (Raft__Admin__V1__AgendaItem *message,
+                      ProtobufCAllocator *allocator);
+/* Raft__Admin__V1__ListAgendaResponse methods */
+void   raft__admin__v1__list_agenda_response__init
+                     (Raft__Admin__V1__ListAgendaResponse         *message);
+size_t raft__admin__v1__list_agenda_response__get_packed_size
+                     (const Raft__Admin__V1__ListAgendaResponse   *message);
+size_t raft__admin__v1__list_agenda_response__pack
+                     (const Raft__Admin__V1__ListAgendaResponse   *message,
+                      uint8_t             *out);
+size_t raft__admin__v1__list_agenda_response__pack_to_buffer
+                     (const Raft__Admin__V1__ListAgendaResponse   *message,
+                      ProtobufCBuffer     *buffer);
+Raft__Admin__V1__ListAgendaResponse *
+       raft__admin__v1__list_agenda_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   raft__admin__v1__list_agenda_response__free_unpacked
+                     (Raft__Admin__V1__ListAgendaResponse *message,
+                      ProtobufCAllocator *allocator);
+/* Raft__Admin__V1__RepairAgendaRequest methods */
+void   raft__admin__v1__repair_agenda_request__init
+                     (Raft__Admin__V1__RepairAgendaRequest         *message);
+size_t raft__admin__v1__repair_agenda_request__get_packed_size
+                     (const Raft__Admin__V1__RepairAgendaRequest   *message);
+size_t raft__admin__v1__repair_agenda_request__pack
+                     (const Raft__Admin__V1__RepairAgendaRequest   *message,
+                      uint8_t             *out);
+size_t raft__admin__v1__repair_agenda_request__pack_to_buffer
+                     (const Raft__Admin__V1__RepairAgendaRequest   *message,
+                      ProtobufCBuffer     *buffer);
+Raft__Admin__V1__RepairAgendaRequest *
+       raft__admin__v1__repair_agenda_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   raft__admin__v1__repair_agenda_request__free_unpacked
+                     (Raft__Admin__V1__RepairAgendaRequest *message,
+                      ProtobufCAllocator *allocator);
 /* --- per-message closures --- */
 
 typedef void (*Raft__Admin__V1__StatusRequest_Closure)
@@ -1849,6 +2045,21 @@ typedef void (*Raft__Admin__V1__ListGroupsResponse_Closure)
 typedef void (*Raft__Admin__V1__ChangeGroupsRequest_Closure)
                  (const Raft__Admin__V1__ChangeGroupsRequest *message,
                   void *closure_data);
+typedef void (*Raft__Admin__V1__ApplicationStatus_Closure)
+                 (const Raft__Admin__V1__ApplicationStatus *message,
+                  void *closure_data);
+typedef void (*Raft__Admin__V1__ListAgendaRequest_Closure)
+                 (const Raft__Admin__V1__ListAgendaRequest *message,
+                  void *closure_data);
+typedef void (*Raft__Admin__V1__AgendaItem_Closure)
+                 (const Raft__Admin__V1__AgendaItem *message,
+                  void *closure_data);
+typedef void (*Raft__Admin__V1__ListAgendaResponse_Closure)
+                 (const Raft__Admin__V1__ListAgendaResponse *message,
+                  void *closure_data);
+typedef void (*Raft__Admin__V1__RepairAgendaRequest_Closure)
+                 (const Raft__Admin__V1__RepairAgendaRequest *message,
+                  void *closure_data);
 
 /* --- services --- */
 
@@ -1895,6 +2106,11 @@ extern const ProtobufCMessageDescriptor raft__admin__v1__list_groups_request__de
 extern const ProtobufCMessageDescriptor raft__admin__v1__replica__descriptor;
 extern const ProtobufCMessageDescriptor raft__admin__v1__list_groups_response__descriptor;
 extern const ProtobufCMessageDescriptor raft__admin__v1__change_groups_request__descriptor;
+extern const ProtobufCMessageDescriptor raft__admin__v1__application_status__descriptor;
+extern const ProtobufCMessageDescriptor raft__admin__v1__list_agenda_request__descriptor;
+extern const ProtobufCMessageDescriptor raft__admin__v1__agenda_item__descriptor;
+extern const ProtobufCMessageDescriptor raft__admin__v1__list_agenda_response__descriptor;
+extern const ProtobufCMessageDescriptor raft__admin__v1__repair_agenda_request__descriptor;
 
 PROTOBUF_C__END_DECLS
 

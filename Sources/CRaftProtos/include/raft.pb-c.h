@@ -137,10 +137,14 @@ struct  Raft__Peer__V1__VoteReply
   uint64_t round;
   uint64_t term;
   protobuf_c_boolean is_granted;
+  /*
+   * The wall clock of a witness or of a member with an application, in nanoseconds since 1970; otherwise 0.
+   */
+  int64_t wall_clock;
 };
 #define RAFT__PEER__V1__VOTE_REPLY__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__peer__v1__vote_reply__descriptor) \
-    , RAFT__PEER__V1__VOTE_PHASE__PRE_VOTE, 0, 0, 0 }
+    , RAFT__PEER__V1__VOTE_PHASE__PRE_VOTE, 0, 0, 0, 0 }
 
 
 /*
@@ -313,10 +317,14 @@ struct  Raft__Peer__V1__HeartbeatReply
    */
   size_t n_reached;
   uint64_t *reached;
+  /*
+   * The wall clock of a witness or of a member with an application, in nanoseconds since 1970; otherwise 0.
+   */
+  int64_t wall_clock;
 };
 #define RAFT__PEER__V1__HEARTBEAT_REPLY__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__peer__v1__heartbeat_reply__descriptor) \
-    , 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0, 0, 0,NULL }
+    , 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0, 0, 0,NULL, 0 }
 
 
 struct  Raft__Peer__V1__TimeoutNowRequest

@@ -47,6 +47,8 @@ public struct VoteReply: Hashable, Sendable {
     /// The voter's term. In a *granted* pre-vote, the term of the request.
     public var term: Term
     public var isGranted: Bool
+    /// The sender's wall clock in nanoseconds since 1970; 0 if it does not tell.
+    package var wallClock: Int64 = 0
     public init(phase: VoteRequest.Phase, round: UInt64, term: Term, isGranted: Bool) {
         self.phase = phase
         self.round = round
@@ -224,6 +226,8 @@ public struct HeartbeatReply: Hashable, Sendable {
     public var isWitness = false
     /// The members that the sender reaches, itself among them. Empty unless the heartbeat has asked for that.
     public var reached: [NodeID] = []
+    /// The sender's wall clock in nanoseconds since 1970; 0 if it does not tell.
+    package var wallClock: Int64 = 0
     public init(
         term: Term, stream: StreamID, round: UInt64, isRejected: Bool, mark: UInt64 = 0, isFull: Bool = false,
         digest: StateDigest? = nil, zone: String? = nil, takesPassedOn: Bool = false

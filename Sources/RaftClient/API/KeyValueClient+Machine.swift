@@ -20,6 +20,20 @@ extension KeyValueClient {
         ) { bytes throws(RPCStatus) in try AskResponse(decoding: bytes) }
     }
 
+    /// Lists the timers or effects of an application. Needs a certificate of role `admin`.
+    package func list(_ request: ListAgendaRequest, timeout: Duration? = nil) async throws(RaftClientError)
+        -> ListAgendaResponse
+    {
+        try await call(ClientMethods.listAgenda, request.encoded(), isRead: true, timeout) { bytes throws(RPCStatus) in
+            try ListAgendaResponse(decoding: bytes)
+        }
+    }
+
+    /// Changes the time, timers or effects of an application. Needs a certificate of role `admin`.
+    package func repair(_ request: RepairAgendaRequest, timeout: Duration? = nil) async throws(RaftClientError) {
+        try await call(ClientMethods.repairAgenda, request.encoded(), isRead: false, timeout) { _ in }
+    }
+
     /// The timeout of one attempt of a call that is safe to repeat.
     func attemptTimeout(of method: Method) -> Duration {
         let waits = method.id == ClientMethods.awaitChange.id && method.purpose == .client

@@ -176,6 +176,8 @@ public struct MemberStatus: Hashable, Sendable {
     package var activity: Activity?
     /// The node's regular backups; nil if it makes none.
     package var backups: Backups?
+    /// Set only by the leader of an application.
+    package var application: ApplicationStatus?
 
     public init(
         id: NodeID, cluster: String, role: String, term: Term, leader: LeaderHint?, last: LogID, commit: LogIndex,

@@ -15,7 +15,9 @@ package struct StatusRequest: Hashable, Sendable {
 }
 
 extension MemberStatus {
-    package func encoded() -> [UInt8] {
+    package func encoded() -> [UInt8] { nodeFields() + (application?.statusField ?? []) }
+
+    private func nodeFields() -> [UInt8] {
         let addresses = members.reduce(0) { $0 + $1.address.utf8.count + ($1.zone?.utf8.count ?? 0) + 160 }
         let reasons =
             [release, stopReason, logShortage, noLeaderReason, backups?.problem] + peers.map(\.failure)
@@ -175,6 +177,7 @@ extension MemberStatus {
             status.supportedVersion = max(ClusterVersion(rawValue: UInt16(clamping: message.supported_version)), .first)
             status.release = ProtobufCodec.text(message.release)
             status.holdsVersion = message.holds_version != 0
+            status.application = message.application.map { ApplicationStatus($0.pointee) }
             status.activity = message.activity.map { Activity($0.pointee) }
             status.backups = message.backups.map { Backups($0.pointee) }
             status.copies = message.copies.map { CopyStatus($0.pointee) }

@@ -61,6 +61,11 @@ package enum ClientMethods {
     package static let changeGroups = Method(
         id: 22, name: "raft.admin.v1.Host/ChangeGroups", purpose: .admin, roles: [.admin])
 
+    package static let listAgenda = Method(
+        id: 28, name: "raft.admin.v1.Node/ListAgenda", purpose: .admin, roles: [.admin])
+    package static let repairAgenda = Method(
+        id: 29, name: "raft.admin.v1.Node/RepairAgenda", purpose: .admin, roles: [.admin])
+
     /// Only members call this, and they may forward it.
     package static let requestBackupTurn = Method(
         id: 17, name: "raft.admin.v1.Node/RequestBackupTurn", purpose: .admin, roles: [.peer])

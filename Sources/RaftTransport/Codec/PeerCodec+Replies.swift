@@ -13,6 +13,7 @@ extension PeerCodec {
             raft__peer__v1__vote_reply__init(&body)
             body.phase = phase(vote.phase)
             body.round = vote.round
+            body.wall_clock = vote.wallClock
             body.term = vote.term.rawValue
             body.is_granted = vote.isGranted ? 1 : 0
             return withUnsafeMutablePointer(to: &body) { body in
@@ -50,6 +51,7 @@ extension PeerCodec {
             body.round = heartbeat.round
             body.is_rejected = heartbeat.isRejected ? 1 : 0
             body.mark = heartbeat.mark
+            body.wall_clock = heartbeat.wallClock
             body.is_full = heartbeat.isFull ? 1 : 0
             if let digest = heartbeat.digest, digest.scope != 0 {
                 (body.coded_digest_index, body.digest_scope) = (digest.index.rawValue, digest.scope)
@@ -121,10 +123,11 @@ extension PeerCodec {
             switch envelope.pointee.body_case {
             case RAFT__PEER__V1__PEER_REPLY__BODY_VOTE:
                 guard let body = envelope.pointee.vote?.pointee else { throw refuse("no body") }
-                return .vote(
-                    VoteReply(
-                        phase: try phase(body.phase), round: body.round, term: Term(body.term),
-                        isGranted: body.is_granted != 0))
+                var reply = VoteReply(
+                    phase: try phase(body.phase), round: body.round, term: Term(body.term),
+                    isGranted: body.is_granted != 0)
+                reply.wallClock = body.wall_clock
+                return .vote(reply)
             case RAFT__PEER__V1__PEER_REPLY__BODY_APPEND:
                 guard let body = envelope.pointee.append?.pointee else { throw refuse("no body") }
                 let outcome: AppendReply.Outcome
@@ -157,6 +160,7 @@ extension PeerCodec {
                     reply.digest?.scope = body.digest_scope
                 }
                 reply.isWitness = body.is_witness != 0
+                reply.wallClock = body.wall_clock
                 guard body.n_reached <= ClusterConfiguration.maximumMemberCount else { throw refuse("reached") }
                 reply.reached = UnsafeBufferPointer(start: body.reached, count: body.n_reached).map { NodeID($0) }
                 return .heartbeat(reply)
