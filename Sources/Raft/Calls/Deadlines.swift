@@ -28,6 +28,7 @@ final class Deadlines: Sendable {
         var timers = Heap<Instant>()
         /// The number of calls at which settled ones are removed.
         var limit = 64
+        var shrunkAt = Instant.zero
 
         var count: Int { orderly.count + others.count }
 
@@ -69,6 +70,14 @@ final class Deadlines: Sendable {
         mutating func dropSettled() {
             orderly.removeAll { $0.call.isSettled }
             others = Heap(others.unordered.filter { !$0.call.isSettled })
+        }
+
+        /// Returns the memory of a burst of calls, also if one with an early deadline still waits.
+        mutating func shrink(at now: Instant) {
+            guard limit > 4096, count == 0 || now - shrunkAt >= Deadlines.reach else { return }
+            dropSettled()
+            orderly = Deque(Array(orderly))
+            (limit, shrunkAt) = (max(64, 2 * count), now)
         }
 
         /// Reserves the next timer and returns its time. Nil if the existing timers are enough.
@@ -134,6 +143,7 @@ final class Deadlines: Sendable {
                 state.removeEarliest()
                 late.append(first)
             }
+            state.shrink(at: now)
             return state.arm(at: now)
         }
         if let next { arm(next, at: now) }

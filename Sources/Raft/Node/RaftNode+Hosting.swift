@@ -4,12 +4,15 @@ extension RaftNode {
     /// Reads the state machine, and the index of the last entry that it has applied.
     package typealias IndexedRead = @Sendable (borrowing Machine, LogIndex) -> Void
 
-    /// Like ``look(_:timeout:_:failure:)``, with the index.
+    /// Like ``look(_:timeout:_:failure:)``, with the index. Returns a function that cancels the read.
+    @discardableResult
     package func lookWithIndex(
         _ consistency: ReadConsistency, timeout: Duration?, _ body: @escaping IndexedRead,
         failure: @escaping @Sendable (RaftError) -> Void
-    ) {
-        post(PendingIndexedRead(body, failure), consistency, timeout)
+    ) -> @Sendable () -> Void {
+        let call = PendingIndexedRead<Machine>(body, failure)
+        post(call, consistency, timeout)
+        return { if !call.isSettled { call.fail(RaftError(.cancelled, "the caller no longer waits")) } }
     }
 
     /// Reads the state machine as soon as it has applied an entry after `index`. The node's own loop has no work with it.
@@ -17,6 +20,15 @@ extension RaftNode {
         after index: LogIndex, _ body: @escaping IndexedRead, failure: @escaping @Sendable (RaftError) -> Void
     ) {
         applier.serve([PendingIndexedRead(body, failure)], at: index.next)
+    }
+
+    /// Calls `expired` after `timeout`. Unlike a timer of the loop, it is released when the returned function is called.
+    package func setDeadline(
+        within timeout: Duration, _ text: StaticString, expired: @escaping @Sendable (RaftError) -> Void
+    ) -> @Sendable () -> Void {
+        let call = PendingCompletion { if case .failure(let error) = $0 { expired(error) } }
+        deadlines.add(call, within: timeout, text)
+        return { call.succeed() }
     }
 
     /// See ``Hello/bootstrap``.

@@ -83,6 +83,7 @@ extension RaftNode {
         within timeout: Duration? = nil, _ isDue: @escaping @Sendable (NodeStatus) throws -> Bool
     ) async throws(RaftError) -> NodeStatus {
         let slot = PendingCallSlot()
+        defer { handle.watchers.noteAbandoned() }
         return try await waiting(slot) { done in
             let call = PendingStatus(done)
             handle.watch(StatusWait(call, isDue))

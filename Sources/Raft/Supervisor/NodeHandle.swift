@@ -22,7 +22,7 @@ final class NodeHandle: PeerReceiver, Sendable {
 
     private let peers: any PeerMemory
     private let forwards: ForwardReceiver?
-    private let watchers = Watchers()
+    let watchers = Watchers()
 
     /// - Parameter forwards: Handles writes that other members forward; nil if nothing does.
     init(

@@ -4,6 +4,19 @@
 /// the node from its callback. Without watchers, a step only reads a flag.
 final class Watchers: Sendable {
     private let state = Locked<[Watcher]>([])
+    private let abandonedCount = Locked(0)
+
+    /// Notes that a caller has stopped waiting. An idle node has no change of status that would remove its watcher.
+    func noteAbandoned() {
+        state.withLock { watchers in
+            abandonedCount.withLock { count in
+                count += 1
+                guard 2 * count >= watchers.count else { return }
+                count = 0
+                watchers = watchers.filter { !$0.isOver && ($0 as? StatusWait)?.call.isSettled != true }
+            }
+        }
+    }
 
     /// Reports the current status to `watcher`, and every change from then on.
     ///
@@ -59,7 +72,7 @@ class Watcher: @unchecked Sendable {
 /// Waits until the status fulfils a caller's condition.
 final class StatusWait: Watcher, @unchecked Sendable {
     // @unchecked: as its superclass.
-    private let call: PendingStatus
+    let call: PendingStatus
     private let isDue: @Sendable (NodeStatus) throws -> Bool
 
     init(_ call: PendingStatus, _ isDue: @escaping @Sendable (NodeStatus) throws -> Bool) {

@@ -1,4 +1,5 @@
 public import Raft
+internal import RaftCodable
 
 /// A value that was read from a state machine.
 public struct Observed<Value: Sendable>: Sendable {
@@ -63,6 +64,13 @@ public struct ReplicatedState<Machine>: Sendable where Machine: SendableMetatype
         _ consistency: ReadConsistency = .linearizable, within timeout: Duration? = nil,
         _ find: @escaping @Sendable (borrowing Machine) -> Value?
     ) async throws(RaftError) -> Observed<Value> {
+        try await observe(consistency, within: timeout) { machine, _ in find(machine) }
+    }
+
+    private func observe<Value: Sendable>(
+        _ consistency: ReadConsistency, within timeout: Duration? = nil,
+        _ find: @escaping @Sendable (borrowing Machine, LogIndex) -> Value?
+    ) async throws(RaftError) -> Observed<Value> {
         let waiting = Locked<StateWait?>(nil)
         let cancel = { @Sendable in
             waiting.withLock { $0 }?.fail(RaftError(.cancelled, "the calling task was cancelled"))
@@ -73,7 +81,7 @@ public struct ReplicatedState<Machine>: Sendable where Machine: SendableMetatype
                 waiting.withLock { $0 = wait }
                 if Task.isCancelled { cancel() }
                 add(wait) { machine, index in
-                    guard let value = find(machine) else { return false }
+                    guard let value = find(machine, index) else { return false }
                     if wait.settle() { task.resume(returning: .success(Observed(value, at: index))) }
                     return true
                 }
@@ -94,9 +102,10 @@ public struct ReplicatedState<Machine>: Sendable where Machine: SendableMetatype
         return AsyncThrowingStream {
             let known = last.withLock { $0 }
             do throws(RaftError) {
-                let next = try await first(known == nil ? consistency : .local) { machine -> Value? in
+                let next = try await observe(known == nil ? consistency : .local) { machine, index -> Value? in
+                    if known?.index == index { return nil }
                     let value = part(machine)
-                    if let known, known.value == value { return nil }
+                    if let known, isUnchanged(value, known.value) { return nil }
                     return .some(value)
                 }
                 last.withLock { $0 = next }
@@ -107,4 +116,11 @@ public struct ReplicatedState<Machine>: Sendable where Machine: SendableMetatype
             }
         }
     }
+}
+
+/// A value that holds NaN is not even equal to itself. Then its encoded form decides, if it has one.
+private func isUnchanged<Value: Equatable>(_ new: Value, _ old: Value) -> Bool {
+    if new == old { return true }
+    guard old != old, let new = new as? any Encodable, let old = old as? any Encodable else { return false }
+    return (try? CodedValue.message(new) == CodedValue.message(old)) ?? false
 }

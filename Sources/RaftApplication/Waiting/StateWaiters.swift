@@ -9,6 +9,8 @@ package final class StateWait: Sendable {
     let waitsForLeader: Bool
     private let failure: @Sendable (RaftError) -> Void
     private let hasEnded = Atomic(false)
+    private let cancelRead = Locked<(@Sendable () -> Void)?>(nil)
+    private let cleanups = Locked<[@Sendable () -> Void]>([])
 
     package init(
         _ consistency: ReadConsistency, timeout: Duration?, waitsForLeader: Bool = true,
@@ -23,7 +25,28 @@ package final class StateWait: Sendable {
     var isSettled: Bool { hasEnded.load(ordering: .acquiring) }
 
     /// Returns false if the wait has ended before.
-    package func settle() -> Bool { !hasEnded.exchange(true, ordering: .acquiringAndReleasing) }
+    package func settle() -> Bool {
+        guard !hasEnded.exchange(true, ordering: .acquiringAndReleasing) else { return false }
+        cleanUp()
+        return true
+    }
+
+    /// Calls `body` when the wait ends, or at once if it has.
+    func onEnd(_ body: @escaping @Sendable () -> Void) {
+        cleanups.withLock { $0.append(body) }
+        if isSettled { cleanUp() }
+    }
+
+    /// Notes how to cancel the first read, which replaces any earlier one.
+    func setRead(_ cancel: @escaping @Sendable () -> Void) {
+        cancelRead.withLock { $0 = cancel }
+        if isSettled { cleanUp() }
+    }
+
+    private func cleanUp() {
+        for body in cleanups.withLock({ exchange(&$0, with: []) }) { body() }
+        cancelRead.withLock { $0.take() }?()
+    }
 
     package func fail(_ error: RaftError) { if settle() { failure(error) } }
 }
@@ -34,15 +57,24 @@ final class StateWaiters<Machine: StateMachine>: Sendable {
         let wait: StateWait
         let condition: ReplicatedState<Machine>.Condition
     }
+    /// A waiter until its wait ends. The node may keep its first read for longer.
+    private typealias Starting = Locked<Waiter?>
     private struct State {
         var waiters: [Waiter] = []
         /// Those that must repeat their first read.
-        var delayed: [Waiter] = []
+        var delayed: [Starting] = []
         /// Whether a pass over the waiters is due after the next entry.
         var isArmed = false
-        /// At this number of waiters, those that were cancelled or timed out are removed.
-        var limit = 64
+        /// How many waits have ended since `waiters` was last cleared of them.
+        var endedCount = 0
+        var isPassing = false
         var hasEnded = false
+
+        /// Keeps ended waits below half of all, also while no entry arrives.
+        mutating func removeEnded() {
+            guard !isPassing, endedCount > 0, 2 * endedCount >= waiters.count else { return }
+            (waiters, endedCount) = (waiters.filter { !$0.wait.isSettled }, 0)
+        }
     }
 
     /// After a pass, commands have the state machine for this many times as long.
@@ -61,7 +93,7 @@ final class StateWaiters<Machine: StateMachine>: Sendable {
         node.onEnd { [self] in
             let all = state.withLock { state in
                 defer { state = State(hasEnded: true) }
-                return state.waiters + state.delayed
+                return state.waiters + state.delayed.compactMap { $0.withLock { $0 } }
             }
             for waiter in all { waiter.wait.fail(Self.stopped) }
         }
@@ -69,32 +101,36 @@ final class StateWaiters<Machine: StateMachine>: Sendable {
 
     func add(_ wait: StateWait, _ condition: @escaping ReplicatedState<Machine>.Condition, on node: RaftNode<Machine>) {
         if let timeout = wait.timeout {
-            // Loops count in nanoseconds, and nobody waits for more than a century.
-            loop.after(
-                min(max(timeout, .zero), .seconds(3_000_000_000)),
-                Block { [weak wait] in
-                    wait?.fail(RaftError(.deadlineExceeded, "the state was not reached within \(timeout)"))
+            // Nobody waits for more than a century.
+            wait.onEnd(
+                node.setDeadline(within: min(timeout, .seconds(3_000_000_000)), "the state was not reached") {
+                    wait.fail($0)
                 })
         }
-        begin(Waiter(wait: wait, condition: condition), on: node)
+        let starting = Starting(Waiter(wait: wait, condition: condition))
+        wait.onEnd { starting.withLock { $0 = nil } }
+        begin(starting, on: node)
     }
 
-    private func begin(_ waiter: Waiter, on node: RaftNode<Machine>) {
-        guard !waiter.wait.isSettled else { return }
-        node.lookWithIndex(waiter.wait.consistency, timeout: waiter.wait.timeout) { [self] machine, index in
-            if !waiter.wait.isSettled, !waiter.condition(machine, index) { keep(waiter, after: index) }
+    private func begin(_ starting: Starting, on node: RaftNode<Machine>) {
+        guard let wait = starting.withLock({ $0?.wait }) else { return }
+        let cancel = node.lookWithIndex(wait.consistency, timeout: nil) { [self] machine, index in
+            guard let waiter = starting.withLock({ $0 }) else { return }
+            if !waiter.condition(machine, index) { keep(waiter, after: index) }
         } failure: { [self] error in
+            guard let wait = starting.withLock({ $0?.wait }) else { return }
             let isBrief = [.notLeader, .tooStale, .overloaded].contains(error.code)
-            if isBrief, waiter.wait.waitsForLeader { delay(waiter) } else { waiter.wait.fail(error) }
+            if isBrief, wait.waitsForLeader { delay(starting) } else { wait.fail(error) }
         }
+        wait.setRead(cancel)
     }
 
-    private func delay(_ waiter: Waiter) {
+    private func delay(_ waiter: Starting) {
         let count = state.withLock { state in
             if !state.hasEnded { state.delayed.append(waiter) }
             return state.delayed.count
         }
-        if count == 0 { waiter.wait.fail(Self.stopped) }
+        if count == 0 { waiter.withLock { $0 }?.wait.fail(Self.stopped) }
         guard count == 1 else { return }
         loop.after(
             .milliseconds(100),
@@ -112,13 +148,15 @@ final class StateWaiters<Machine: StateMachine>: Sendable {
 
     private func keep(_ waiter: Waiter, after index: LogIndex) {
         let wasArmed = state.withLock { state in
-            if state.waiters.count >= state.limit {
-                state.waiters.removeAll { $0.wait.isSettled }
-                state.limit = max(64, 2 * state.waiters.count)
-            }
             state.waiters.append(waiter)
             defer { state.isArmed = true }
             return state.isArmed
+        }
+        waiter.wait.onEnd { [self] in
+            state.withLock { state in
+                state.endedCount += 1
+                state.removeEnded()
+            }
         }
         if !wasArmed { arm(after: index) }
     }
@@ -133,7 +171,7 @@ final class StateWaiters<Machine: StateMachine>: Sendable {
     private func pass(_ machine: borrowing Machine, _ index: LogIndex) {
         let began = loop.now
         var waiters = state.withLock { state in
-            defer { state.waiters = [] }
+            defer { (state.waiters, state.isPassing) = ([], true) }
             return state.waiters
         }
         var keptCount = 0
@@ -143,7 +181,10 @@ final class StateWaiters<Machine: StateMachine>: Sendable {
             keptCount += 1
         }
         waiters.removeLast(waiters.count - keptCount)
-        state.withLock { ($0.waiters, $0.isArmed) = (waiters, !waiters.isEmpty) }
+        state.withLock { state in
+            (state.waiters, state.isArmed, state.isPassing) = (waiters, !waiters.isEmpty, false)
+            state.removeEnded()
+        }
         guard !waiters.isEmpty else { return }
         let rest = (loop.now - began) * Self.restFactor
         guard rest >= Self.shortestRest else { return arm(after: index) }

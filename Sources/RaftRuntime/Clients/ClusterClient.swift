@@ -23,6 +23,7 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
     }
 
     private let client: KeyValueClient
+    private let waits: WaitConnections
     private let timeout: Duration
 
     /// Connects with the first call. Call ``close()`` in the end, or use ``withClusterClient(_:endpoints:tls:options:_:)``.
@@ -42,12 +43,19 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
         )
         all.reloadsCertificates = true
         timeout = options.timeout
-        client = KeyValueClient(
-            endpoints: endpoints, tls: try TLSContext(tls), group: MultiThreadedEventLoopGroup.singleton, options: all)
+        let tls = try TLSContext(tls)
+        let connect = { @Sendable [all] in
+            KeyValueClient(endpoints: endpoints, tls: tls, group: MultiThreadedEventLoopGroup.singleton, options: all)
+        }
+        client = connect()
+        waits = WaitConnections(connect: connect)
     }
 
     /// Closes the client's sessions and connections. Pending calls fail.
-    public func close() async { await client.close() }
+    public func close() async {
+        await client.close()
+        await waits.close()
+    }
 
     /// Replicates a command, and returns its output.
     ///
@@ -127,8 +135,12 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
             let left = deadline.map { $0 - client.clock.now } ?? longest
             guard left > .zero else { throw RaftClientError(.unavailable, reason) }
             do throws(RaftClientError) {
-                let response = try await client.ask(request, timeout: min(left, longest))
-                if !response.answer.isEmpty { return response }
+                let response = try await waits.ask(request, timeout: min(left, longest))
+                guard !response.answer.isEmpty else { continue }
+                guard response.answer == request.known || response.index == last?.index else { return response }
+                // The query depends on more than the state, or a node of 0.3.0 takes NaN for a change.
+                try? await client.clock.pause(min(left, .milliseconds(250)))
+                if response.answer != request.known { return response }
             } catch {
                 guard error.code == .unavailable, !client.isClosed else { throw error }
                 if last == nil { reason = error.message }

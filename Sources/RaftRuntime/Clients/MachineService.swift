@@ -96,7 +96,10 @@ struct MachineService<Machine: StateMachine>: Sendable {
         state.add(wait) { machine, index in
             let result: Result<Asked.Answer, any Error>
             do { result = .success(try query.answer(from: machine)) } catch { result = .failure(error) }
-            if let known, case .success(known) = result {
+            // An answer with NaN, or with a property that is not coded, differs from its own decoded form.
+            if let known, case .success(let answer) = result,
+                answer == known || (try? CodedValue.message(answer)) == request.known
+            {
                 seen.withLock { $0 = index }
                 return false
             }
