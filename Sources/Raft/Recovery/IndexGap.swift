@@ -4,7 +4,10 @@
 /// Sessions, revisions, leases and fencing tokens are identified by entry indexes for ever. Clients of the old cluster
 /// may still hold some that only its lost members knew, or that were created after the backup. In the new cluster such
 /// an index must not identify anything, rather than something else.
-enum IndexGap {
+package enum IndexGap {
+    /// Whether a log with this index has been through a restore or a recovery.
+    package static func isBefore(_ index: LogIndex) -> Bool { index.rawValue > minimum }
+
     /// More entries than the old cluster can have written after the last known one: 35,000 per second for a year.
     static let minimum: UInt64 = 1 << 40
 

@@ -26,7 +26,7 @@ package struct NodeStart {
     private let origin: Origin
     /// The members that the operator has given, if any.
     private let members: ClusterConfiguration?
-    private let host: Host
+    package let host: Host
     /// The node's settings. ``check(_:_:)`` adds what the directory says.
     package private(set) var settings: Configuration
     /// The newest snapshot, after ``check(_:_:)``.
@@ -203,6 +203,8 @@ package struct NodeStart {
         switch try GivenMembers(members, stored, snapshot: snapshot) {
         case .fits(let addresses, let areOld): return (addresses, areOld)
         case .contradicts(let newest):
+            // A restore or a recovery forgets the first list, which a program has in its text.
+            if host == .program, let snapshot, IndexGap.isBefore(snapshot.last.index) { return ([:], true) }
             let fact = "says \(members.addressList), but \(path) holds a cluster of \(newest.addressList)"
             throw RaftError(
                 .invalidConfiguration,
