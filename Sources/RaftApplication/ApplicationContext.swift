@@ -4,7 +4,8 @@ public import Raft
 public struct ApplicationContext<Machine: Application>: Sendable {
     /// The entry that is being applied.
     public private(set) var entry = LogID.zero
-    /// The time at which the leader accepted the entry. It is the same on every member, and never goes backwards.
+    /// The time at which the leader accepted the entry. It is the same on every member, and never goes backwards
+    /// unless an operator resets it.
     public private(set) var now = LeaderTime(sinceEpoch: .zero)
     /// The identity of the client that has sent the command, such as `raft://prod/client/shop`. Nil for a timer, and for a
     /// command of the program itself.
@@ -45,6 +46,8 @@ public struct ApplicationContext<Machine: Application>: Sendable {
     /// The number of effects that are not known to be done. They take memory on every member, so refuse new work while
     /// there are too many.
     public var pendingEffectCount: Int { effects.count }
+
+    mutating func setBack(to time: LeaderTime) { now = min(now, time) }
 
     mutating func begin(_ entry: LogID, at time: LeaderTime, for caller: String?) {
         self.entry = entry

@@ -10,7 +10,9 @@ public final class ApplicationNode<Machine: Application>: Sendable {
     /// Waits for states of the application.
     public let state: ReplicatedState<Machine>
     let duties: Duties<Machine>
-    private let clock: NodeTime
+    let clock: NodeTime
+    /// Returns when the service group of the calling task shuts down, or the task is cancelled. Set by a service.
+    package let untilShutdown = Locked<(@Sendable () async -> Void)?>(nil)
 
     /// - Parameters:
     ///   - loop: that of the node.
@@ -26,10 +28,12 @@ public final class ApplicationNode<Machine: Application>: Sendable {
                 "\(Machine.self).firstVersion is \(Machine.firstVersion), above the applicationVersion \(configuration.applicationVersion); raise that in `configure`"
             )
         }
-        let clock = NodeTime(loop, wallClock: wallClock)
+        let clock = NodeTime(of: configuration.id, loop, wallClock: wallClock)
         var configuration = configuration
         configuration.codesValues = true
-        configuration.amendForwarded = { Envelope.setTime(clock.time(), in: &$0, at: $1) }
+        // Commands that travel in a group would get no time.
+        configuration.usesFastPath = false
+        configuration.clocks = ClockExchange(for: clock) { wallClock().nanoseconds }
         self.clock = clock
         raft = try makeNode(configuration)
         state = raft.state.part { $0.application }
@@ -47,14 +51,17 @@ public final class ApplicationNode<Machine: Application>: Sendable {
 
     // MARK: Commands
 
-    /// Replicates a command, and returns its output once it is committed and applied. By default a follower forwards it.
+    /// Replicates a command, and returns its output once it is committed and applied. A follower forwards it, unless
+    /// the options say ``Forwarding/never``.
     ///
     /// - Throws: the errors of ``RaftNode/propose(_:options:)``.
     @discardableResult
     public func propose(
         _ command: Machine.Command, options: ProposalOptions = ProposalOptions(forwarding: .toLeader())
     ) async throws(RaftError) -> Machine.Output {
-        try await raft.propose(entry(command, for: nil), options: options).output(for: nil)
+        var options = options
+        if !options.isForwardingChosen { options.forwarding = .toLeader() }
+        return try await raft.propose(entry(command, for: nil), options: options).output(for: nil)
     }
 
     package func propose(
@@ -76,7 +83,7 @@ public final class ApplicationNode<Machine: Application>: Sendable {
             }
         }
         return HostedCommand(
-            .command(command, clock.time(), caller: caller), requiredVersion: max(command.requiredVersion, first))
+            .command(command, .unstamped, caller: caller), requiredVersion: max(command.requiredVersion, first))
     }
 
     // MARK: The state
@@ -107,7 +114,18 @@ public final class ApplicationNode<Machine: Application>: Sendable {
 
     /// Runs a task whenever this node leads and has caught up: see ``RaftNode/whileLeader(_:)``.
     public func whileLeader(_ body: @escaping @Sendable (Term) async throws -> Void) async throws {
-        try await raft.whileLeader(body)
+        try await endingAtShutdown { [raft] in try await raft.whileLeader(body) }
+    }
+
+    /// A service group stops its services one by one, so one that waited for the node to stop would wait for ever.
+    func endingAtShutdown(_ body: @escaping @Sendable () async throws -> Void) async throws {
+        guard let untilShutdown = untilShutdown.withLock({ $0 }) else { return try await body() }
+        try await withThrowingTaskGroup { group in
+            group.addTask { try await body() }
+            group.addTask { await untilShutdown() }
+            defer { group.cancelAll() }
+            try await group.next()
+        }
     }
 
     // MARK: For hosts
@@ -115,6 +133,9 @@ public final class ApplicationNode<Machine: Application>: Sendable {
     /// - Returns: false if another one is set already.
     @discardableResult
     package func setPerformer(_ performer: EffectPerformer<Machine.Effect>?) -> Bool { duties.setPerformer(performer) }
+
+    /// Nil unless this node leads.
+    package var agendaStatus: AgendaStatus? { duties.status }
 
     /// The application's metrics. Those of timers and effects are 0 unless this node leads.
     package var gauges: [String: Double] { duties.gauges }

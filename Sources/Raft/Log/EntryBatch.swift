@@ -186,7 +186,9 @@ public struct EntryBatch: Sendable {
     /// Use the result only to apply it: a log keeps what was written.
     ///
     /// - Parameter left: Receives the indexes of the replaced entries.
-    func leavingOut(_ ids: Set<LogID>, _ left: inout Set<LogIndex>) -> EntryBatch {
+    func leavingOut(_ ids: Set<LogID>, _ left: inout Set<LogIndex>, replacing: ([UInt8]) -> [UInt8]? = { _ in nil })
+        -> EntryBatch
+    {
         let here = ids.filter { firstIndex <= $0.index && $0.index <= lastIndex }
         guard !here.isEmpty else { return self }
         var (storage, offsets, flags): ([UInt8], [UInt32], UInt8) = ([], [], 0)
@@ -194,9 +196,10 @@ public struct EntryBatch: Sendable {
             let entry = self[position]
             let isLeft = here.contains(entry.id) && entry.kind != .configuration
             if isLeft { left.insert(entry.id.index) }
-            let kind = isLeft ? EntryKind.blank : entry.kind
+            let replacement = isLeft && entry.kind == .command ? replacing(Array(entry.payload)) : nil
+            let kind = isLeft && replacement == nil ? EntryKind.blank : entry.kind
             offsets.append(UInt32(storage.count))
-            (isLeft ? [] : entry.payload).withUnsafeBytes {
+            (isLeft ? replacement ?? [] : Array(entry.payload)).withUnsafeBytes {
                 EntryFormat.append(to: &storage, group: 0, kind: kind, id: entry.id, payload: $0)
             }
             flags |= kind.flag

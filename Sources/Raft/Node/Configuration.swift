@@ -57,8 +57,10 @@ public struct Configuration: Sendable {
     var dataForm: DataForm?
     /// Whether the state machine encodes `Codable` values, although neither it nor its commands are `Codable`.
     package var codesValues = false
-    /// Lets the leader change a command that another member has forwarded. It gets the payload, and where the command begins.
-    package var amendForwarded: (@Sendable (inout [UInt8], Int) -> Void)?
+    /// Set for applications and witnesses.
+    package var clocks: ClockExchange?
+    /// Where the node notes the command that it is applying.
+    package var applyMarks: ApplyMarks?
     /// Whether the transport needs addresses of the form `host:port`.
     package var needsPorts = false
     var versions: SupportedVersions {

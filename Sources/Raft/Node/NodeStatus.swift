@@ -35,7 +35,7 @@ public struct NodeStatus: Sendable {
     /// ``Configuration/applicationVersion``.
     public var applicationVersion: UInt32 = 0
     /// The newest cluster version that is known to be committed.
-    var clusterVersion = ClusterVersion.first
+    package var clusterVersion = ClusterVersion.first
     /// The last committed configuration whose versions were noted.
     private var versionsID = LogID.zero
     /// Whether this node is a replica of an idle group on a host, and neither sends nor expects heartbeats.

@@ -16,13 +16,21 @@ public struct ProposalOptions: Sendable {
     /// next leader: every attempt returns the output of the one that was applied. Needs a ``ReplicatedOutput``.
     public var session: SessionRequest?
     /// What becomes of the command at a node that does not lead. Forwarding needs a ``ReplicatedOutput``.
-    public var forwarding: Forwarding
+    ///
+    /// Unless it is set, a ``RaftNode`` does not forward, and the node of an application does.
+    public var forwarding: Forwarding { didSet { isForwardingChosen = true } }
+    package private(set) var isForwardingChosen = true
     /// The span that the command belongs to, if ``Configuration/tracer`` is set. Nil for that of the calling task, which the
     /// tracer knows.
     public var trace: TraceContext?
 
+    public init(timeout: Duration? = nil, term: Term? = nil, session: SessionRequest? = nil) {
+        self.init(timeout: timeout, term: term, session: session, forwarding: .never)
+        isForwardingChosen = false
+    }
+
     public init(
-        timeout: Duration? = nil, term: Term? = nil, session: SessionRequest? = nil, forwarding: Forwarding = .never
+        timeout: Duration? = nil, term: Term? = nil, session: SessionRequest? = nil, forwarding: Forwarding
     ) {
         self.timeout = timeout
         self.term = term

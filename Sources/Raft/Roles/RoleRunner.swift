@@ -40,6 +40,7 @@ final class RoleRunner<Rules: RoleRules> {
         _ rules: inout Rules, _ state: inout NodeState, _ effects: inout Effects, _ messages: inout [Message],
         _ now: Instant
     ) -> NextRole? {
+        state.settings.clocks?.prepare(&messages, &state, isLeader: Rules.self == LeaderRules.self)
         state.now = now
         let before = StepInvariants(state)
         var transition = Transition.stay

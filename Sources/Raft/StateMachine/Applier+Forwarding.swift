@@ -15,9 +15,7 @@ extension Applier {
                     "\(Machine.Output.self) does not conform to ReplicatedOutput and cannot be sent to another member")
             }
             let call = PendingOutput<Machine.Output> { result in done(result.flatMap { Self.sendable($0, codec) }) }
-            var amended = payload
-            settings.amendForwarded?(&amended, bytes.startIndex)
-            return Proposal(kind: kind, payload: amended, term: request.onlyInTerm, call: call)
+            return Proposal(kind: kind, payload: payload, term: request.onlyInTerm, call: call)
         }
         do {
             switch request.kind {

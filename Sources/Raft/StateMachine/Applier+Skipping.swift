@@ -1,5 +1,11 @@
 // Names the entry at which the state machine stops, and skips entries on an operator's order.
 
+/// A command that its leader would only propose again if it were left out.
+package protocol ReplacedWhenSkipped: SendableMetatype {
+    /// Returns the command to apply in place of a skipped one; nil for none.
+    static func replacement(forSkipped payload: [UInt8]) -> [UInt8]?
+}
+
 extension Applier {
     /// Describes why the state machine stopped. If one command caused it, includes the id of its entry, which an
     /// operator may need to skip it.
@@ -17,7 +23,10 @@ extension Applier {
         _ entries: [EntryBatch], _ calls: [(index: LogIndex, call: PendingCall)]
     ) -> ([EntryBatch], [(index: LogIndex, call: PendingCall)]) {
         var left: Set<LogIndex> = []
-        let entries = entries.map { $0.leavingOut(settings.skippedEntries, &left) }
+        let replaced = Machine.Command.self as? any ReplacedWhenSkipped.Type
+        let entries = entries.map { batch in
+            batch.leavingOut(settings.skippedEntries, &left) { replaced?.replacement(forSkipped: $0) }
+        }
         guard !left.isEmpty else { return (entries, calls) }
         let error = RaftError(
             .stateMachine, "this node skips the command's entry (skippedEntries)", outcome: .unknown

@@ -34,7 +34,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
     @exclusivity(unchecked) private var runs: Deque<CommittedRun> = []
     @exclusivity(unchecked) private var waitingReads: [(index: LogIndex, calls: [PendingCall])] = []
     private var isLoading = false
-    let failedCommand = FailedCommand()
+    let failedCommand: FailedCommand
     /// How long this actor has applied commands since it last read its mailbox.
     private var applyTime = Duration.zero
     /// How long it may apply commands before it reads its mailbox again.
@@ -65,6 +65,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
         builder: SnapshotBuilder? = nil, settings: Configuration = Configuration(id: 1)
     ) {
         self.settings = settings
+        failedCommand = FailedCommand(marks: settings.applyMarks, cluster: settings.cluster)
         codec = Machine.sessions == .none ? nil : OutputCodec<Machine.Output>.found
         self.builder = Machine.makesSnapshots ? builder : nil
         let isCoded = Machine.self is any Codable.Type || Machine.self is any CodedStateHost.Type

@@ -32,11 +32,13 @@ public struct CommandBatch<Command: ReplicatedCommand>: Sendable {
     @inlinable
     public func forEachCommand(_ body: (Command, LogID) throws -> Void) throws {
         var next = 0
-        failure?.forget()
+        let isMarked = failure?.beginRun() ?? false
+        defer { if isMarked { failure?.endRun() } }
         for batch in entries {
             let bytes = batch.storage
             for position in 0..<batch.count {
                 guard let (id, payload) = batch.command(at: position, applying, &next) else { continue }
+                if isMarked { failure?.mark(id) }
                 var isDecoded = false
                 do {
                     let command = try Command(decoding: bytes[payload])
@@ -73,8 +75,30 @@ final class FailedCommand: @unchecked Sendable {
     private(set) var isDecoded = false
     var isUnreadable: Bool { id != nil && !isDecoded }
 
+    private let marks: ApplyMarks?
+    private let cluster: String
+    @exclusivity(unchecked) private var slot: UnsafeMutableRawPointer?
+
+    init(marks: ApplyMarks? = nil, cluster: String = "") {
+        self.marks = marks
+        self.cluster = cluster
+    }
+
+    /// Returns whether the commands of this run must be marked.
     @usableFromInline
-    func forget() { id = nil }
+    func beginRun() -> Bool {
+        id = nil
+        guard let marks, slot == nil else { return false }
+        slot = marks.take(for: cluster)
+        return slot != nil
+    }
+
+    /// Not inlined: the optimizer may drop a store that only a trap would leave visible.
+    @usableFromInline @inline(never)
+    func mark(_ id: LogID) { if let slot { ApplyMarks.note(id, in: slot) } }
+
+    @usableFromInline
+    func endRun() { if let slot = slot.take() { marks?.giveBack(slot) } }
 
     @usableFromInline
     func note(_ id: LogID, isDecoded: Bool) {

@@ -2,20 +2,31 @@ public import Raft
 
 extension ApplicationNode {
     /// Runs the effects that the application asks for, whenever this node leads. Call it on every member. Returns when the
-    /// task is cancelled or the node has stopped.
+    /// task is cancelled, its service group shuts down, or the node has stopped.
     ///
     /// An effect runs only after its entry is committed, and at least once. It is tried again with the same id after an error,
     /// with pauses from 0.1 to 30 seconds, and by the next leader if its end was not yet in the log. Effects begin in the
     /// order in which they were requested, and one that fails does not hold up the others.
     ///
     /// - Parameters:
-    ///   - maximumConcurrent: how many attempts may run at once.
-    ///   - timeout: after this time an attempt is cancelled, as it is when the node no longer leads.
+    ///   - maximumConcurrent: how many attempts may run at once. Repetitions get at most half of these slots.
+    ///   - timeout: after this time an attempt is cancelled, as it is when the node no longer leads. It is then
+    ///     repeated, however it ends. If it has not ended five seconds later, it loses its slot.
     ///   - perform: does the work. To give up on an effect, return without an error.
     /// - Throws: ``RaftError/Code/invalidConfiguration`` for a limit that is not above zero, or a second call at once.
     public func performEffects(
         maximumConcurrent: Int = 16, timeout: Duration = .seconds(60),
         _ perform: @escaping @Sendable (Machine.Effect, EffectID) async throws -> Void
+    ) async throws(RaftError) {
+        try await performEffects(maximumConcurrent: maximumConcurrent, timeout: timeout) { effect, id, _ in
+            try await perform(effect, id)
+        }
+    }
+
+    /// The same for a closure that also wants to know its attempt, for example to give up after ten.
+    public func performEffects(
+        maximumConcurrent: Int = 16, timeout: Duration = .seconds(60),
+        _ perform: @escaping @Sendable (Machine.Effect, EffectID, EffectAttempt) async throws -> Void
     ) async throws(RaftError) {
         guard maximumConcurrent > 0, timeout > .zero else {
             throw RaftError(
@@ -23,21 +34,23 @@ extension ApplicationNode {
                 "maximumConcurrent is \(maximumConcurrent) and timeout \(timeout); both must be above zero")
         }
         let (attempts, queue) = AsyncStream.makeStream(of: Attempt.self)
-        let performer = EffectPerformer<Machine.Effect>(maximumConcurrent: maximumConcurrent) {
-            effect, id, term, ended in
-            let attempt = Attempt(term: term, run: { try await perform(effect, id) }, ended: ended)
+        let performer = EffectPerformer<Machine.Effect>(maximumConcurrent: maximumConcurrent, timeout: timeout) {
+            effect, id, which, ended in
+            let attempt = Attempt(term: which.term, run: { try await perform(effect, id, which) }, ended: ended)
             if case .terminated = queue.yield(attempt) { ended(CancellationError()) }
         }
         guard setPerformer(performer) else {
             throw RaftError(.invalidConfiguration, "performEffects is already running on this node; call it once")
         }
         defer { setPerformer(nil) }
-        await withDiscardingTaskGroup { [raft] group in
-            group.addTask {
-                _ = try? await raft.until { _ in false }
-                queue.finish()
+        try? await endingAtShutdown { [raft] in
+            await withDiscardingTaskGroup { group in
+                group.addTask {
+                    _ = try? await raft.until { _ in false }
+                    queue.finish()
+                }
+                for await attempt in attempts { group.addTask { await attempt.make(on: raft, within: timeout) } }
             }
-            for await attempt in attempts { group.addTask { await attempt.make(on: raft, within: timeout) } }
         }
     }
 }
@@ -53,7 +66,11 @@ private struct Attempt: Sendable {
                 do {
                     try Task.checkCancellation()
                     try await run()
+                    // A stream, for one, ends without an error when its task is cancelled.
+                    try Task.checkCancellation()
                     ended(nil)
+                } catch is CancellationError where Task.isCancelled {
+                    ended(RaftError(.cancelled, "the attempt was cancelled; its timeout is \(timeout)"))
                 } catch {
                     ended(error)
                 }

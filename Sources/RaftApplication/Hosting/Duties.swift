@@ -1,18 +1,23 @@
 internal import Logging
-package import Raft
+internal import Raft
 
 /// What runs the effects of an application.
 package struct EffectPerformer<Effect>: Sendable {
     package var maximumConcurrent: Int
-    /// Begins an attempt for the leader of a term, and reports its end: with an error, or nil if it is done.
-    package var perform: @Sendable (Effect, EffectID, Term, _ ended: @escaping @Sendable ((any Error)?) -> Void) -> Void
+    /// After this time the performer cancels an attempt.
+    package var timeout: Duration
+    /// Begins an attempt, and reports its end: with an error, or nil if it is done.
+    package var perform:
+        @Sendable (Effect, EffectID, EffectAttempt, _ ended: @escaping @Sendable ((any Error)?) -> Void) -> Void
 
     package init(
-        maximumConcurrent: Int,
+        maximumConcurrent: Int, timeout: Duration = .seconds(60),
         perform:
-            @escaping @Sendable (Effect, EffectID, Term, _ ended: @escaping @Sendable ((any Error)?) -> Void) -> Void
+            @escaping @Sendable (Effect, EffectID, EffectAttempt, _ ended: @escaping @Sendable ((any Error)?) -> Void)
+            -> Void
     ) {
         self.maximumConcurrent = maximumConcurrent
+        self.timeout = timeout
         self.perform = perform
     }
 }
@@ -29,9 +34,10 @@ final class Duties<Machine: Application>: Sendable {
         var isLooking = false
         var awaitsPerformer = false
         var performer: EffectPerformer<Machine.Effect>?
-        var counts = (timers: 0, effects: 0)
+        var counts = (timers: 0, held: 0, effects: 0)
         var failureCount = 0
         var warnedAt: Instant?
+        var checksTimeAt = Instant.zero
     }
 
     private weak let node: Node?
@@ -49,19 +55,35 @@ final class Duties<Machine: Application>: Sendable {
         maximumReportCount = min(max((maximumCommandBytes - 16) / 12, 1), 1000)
         node.onLeadershipChange { [self] change in
             let term: Term? = if case .gained(let term) = change { term } else { nil }
-            state.withLock { ($0.term, $0.rules, $0.counts) = (term, nil, (0, 0)) }
+            state.withLock { ($0.term, $0.rules, $0.counts) = (term, nil, (0, 0, 0)) }
             if let term { catchUp(term) }
         }
     }
 
     var gauges: [String: Double] {
-        state.withLock {
-            [
-                "timers": Double($0.counts.timers), "pending_effects": Double($0.counts.effects),
-                "effect_failures": Double($0.failureCount),
-            ]
-        }
+        var gauges = (status ?? AgendaStatus()).gauges
+        gauges["effect_failures"] = Double(state.withLock { $0.failureCount })
+        return gauges
     }
+
+    var failures: [EffectID: DutyRules.Failure] { state.withLock { $0.rules?.failures ?? [:] } }
+
+    /// Nil unless the node leads and has caught up.
+    var status: AgendaStatus? {
+        let known = state.withLock { state in
+            state.rules.map {
+                AgendaStatus(
+                    timerCount: state.counts.timers, heldTimerCount: state.counts.held,
+                    effectCount: state.counts.effects, failures: $0.failures, hasPerformer: state.performer != nil)
+            }
+        }
+        guard var status = known else { return nil }
+        let reading = clock.read()
+        (status.offset, status.skews) = (reading.offset, reading.agreed.map(clock.skews) ?? [])
+        return status
+    }
+
+    func dropped(_ ids: [EffectID]) { state.withLock { for id in ids { $0.rules?.dropped(id) } } }
 
     /// - Returns: false if another one is set already.
     @discardableResult
@@ -94,7 +116,7 @@ final class Duties<Machine: Application>: Sendable {
         }
     }
 
-    private func lookSoon() {
+    func lookSoon() {
         let isNeeded = state.withLock { state in
             guard state.rules != nil, !state.isLooking else { return false }
             state.isLooking = true
@@ -111,20 +133,43 @@ final class Duties<Machine: Application>: Sendable {
     }
 
     private func act(on context: ApplicationContext<Machine>) {
-        let (time, now) = (clock.time(atLeast: context.now), loop.now)
-        let (term, step, performer) = state.withLock { state in
-            if state.rules != nil { state.counts = (context.timers.count, context.effects.count) }
-            let slotCount = state.performer?.maximumConcurrent ?? 0
-            return (state.term, state.rules?.step(context, time: time, now: now, slotCount: slotCount), state.performer)
+        guard let term = state.withLock({ $0.rules == nil ? nil : $0.term }) else { return }
+        let (reading, now) = (clock.read(after: (context.now, term)), loop.now)
+        let (step, performer) = state.withLock { state in
+            if state.rules != nil {
+                state.counts = (context.timers.count, context.timers.heldCount, context.effects.count)
+            }
+            let performer = state.performer
+            let step = state.rules?.step(
+                context, time: reading.time, isAhead: reading.offset > MemberClocks.tolerance, now: now,
+                slotCount: performer?.maximumConcurrent ?? 0, timeout: performer?.timeout ?? .zero)
+            state.failureCount += step?.stuck.count ?? 0
+            return (step, performer)
         }
-        guard let term, let step else { return }
+        guard let step else { return }
         if let wake = step.wake { loop.after(wake, Block { [self] in woke(for: now + wake) }) }
-        if let report = step.upkeep { propose(report, at: time, in: term) }
-        for id in step.start {
-            guard let effect = context.effects[id] else { continue }
-            performer?.perform(effect, id, term) { [self] in ended(id, in: term, $0) }
+        if let report = step.upkeep { propose(report, in: term) }
+        for attempt in step.start {
+            guard let effect = context.effects[attempt.id] else { continue }
+            performer?.perform(effect, attempt.id, EffectAttempt(number: attempt.number, term: term)) { [self] in
+                ended(attempt, in: term, $0)
+            }
         }
+        if let id = step.stuck.first, isTimeToWarn(now) {
+            logger.warning(
+                "effect \(id) has timed out, and ignores its cancellation; it has lost its slot. Make the closure of performEffects end when its task is cancelled"
+            )
+        }
+        checkTime(now)
         if performer == nil, context.effects.count > 0 { awaitPerformer() }
+    }
+
+    /// Looks every ten seconds, and repeats a warning after ten minutes.
+    private func checkTime(_ now: Instant) {
+        guard state.withLock({ $0.checksTimeAt <= now }) else { return }
+        let problems = status?.timeProblems ?? []
+        state.withLock { $0.checksTimeAt = now + .seconds(problems.isEmpty ? 10 : 600) }
+        for problem in problems { logger.warning("\(problem)") }
     }
 
     private func woke(for time: Instant) {
@@ -150,8 +195,9 @@ final class Duties<Machine: Application>: Sendable {
             })
     }
 
-    private func propose(_ report: [EffectID], at time: LeaderTime, in term: Term) {
-        let command = HostedCommand<Machine.Command>(.upkeep(time, done: report), requiredVersion: Machine.firstVersion)
+    private func propose(_ report: [EffectID], in term: Term) {
+        let command = HostedCommand<Machine.Command>(
+            .upkeep(.unstamped, done: report), requiredVersion: Machine.firstVersion)
         node?.propose(command, options: ProposalOptions(term: term)) { [self] result in
             let (isApplied, now) = ((try? result.get()) != nil, loop.now)
             state.withLock { if $0.term == term { $0.rules?.proposed(report, isApplied: isApplied, now: now) } }
@@ -159,17 +205,17 @@ final class Duties<Machine: Application>: Sendable {
         }
     }
 
-    private func ended(_ id: EffectID, in term: Term, _ error: (any Error)?) {
-        let now = loop.now
+    private func ended(_ attempt: DutyRules.Attempt, in term: Term, _ error: (any Error)?) {
+        let (now, failure) = (loop.now, error.map { "\($0)" })
         let pause = state.withLock { state -> Duration? in
-            guard state.term == term, let pause = state.rules?.ended(id, isDone: error == nil, now: now) else {
+            guard state.term == term, let pause = state.rules?.ended(attempt, failure: failure, now: now) else {
                 return nil
             }
             state.failureCount += 1
             return pause
         }
         if let pause, let error, isTimeToWarn(now) {
-            logger.warning("effect \(id) has failed, and is tried again in \(pause): \(error)")
+            logger.warning("effect \(attempt.id) has failed, and is tried again in \(pause): \(error)")
         }
         lookSoon()
     }
@@ -181,22 +227,5 @@ final class Duties<Machine: Application>: Sendable {
             if isDue { state.warnedAt = now }
             return isDue
         }
-    }
-}
-
-/// The ``LeaderClock`` of one node, for any thread.
-final class NodeTime: Sendable {
-    private let loop: any Loop
-    private let wallClock: @Sendable () -> LeaderTime
-    private let clock = Locked(LeaderClock())
-
-    init(_ loop: any Loop, wallClock: @escaping @Sendable () -> LeaderTime) {
-        self.loop = loop
-        self.wallClock = wallClock
-    }
-
-    func time(atLeast applied: LeaderTime = LeaderTime(nanoseconds: 0)) -> LeaderTime {
-        let reading = max(wallClock(), applied)
-        return clock.withLock { $0.time(atLeast: reading, now: loop.now) }
     }
 }

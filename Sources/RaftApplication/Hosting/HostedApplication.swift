@@ -49,6 +49,10 @@ public struct HostedApplication<Machine: Application>: StateMachine {
         case .command(let command, let time, let caller):
             context.begin(id, at: time, for: caller)
             return HostedOutput(content: .output(try application.apply(command, in: &context), caller: caller))
+        case .repair(let time, let repair):
+            context.begin(id, at: time, for: nil)
+            try context.apply(repair)
+            return HostedOutput(content: .upkeep)
         case .upkeep(let time, let done):
             context.begin(id, at: time, for: nil)
             for id in done { context.effects.remove(id) }
@@ -56,7 +60,7 @@ public struct HostedApplication<Machine: Application>: StateMachine {
             let mark = context.timers.mark
             for _ in 0..<Self.maximumTimersPerEntry {
                 guard let timer = context.timers.takeDue(at: context.now, setBefore: mark) else { break }
-                try application.fire(timer, in: &context)
+                do { try application.fire(timer, in: &context) } catch { throw TimerFailure(timer, error) }
             }
             return HostedOutput(content: .upkeep)
         }

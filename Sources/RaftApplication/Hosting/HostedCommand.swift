@@ -1,4 +1,5 @@
 public import Raft
+internal import RaftCodable
 
 /// How the commands and outputs of an application begin. No CBOR value does.
 enum Envelope {
@@ -6,6 +7,7 @@ enum Envelope {
     enum Kind: UInt8 {
         case command = 1
         case upkeep = 2
+        case repair = 16
     }
 
     /// Returns the kind and a reader of what follows it; nil for bytes without the mark.
@@ -53,6 +55,7 @@ public struct HostedCommand<Command: ReplicatedCommand>: ReplicatedCommand {
         case command(Command, LeaderTime, caller: String?)
         /// Fires the timers that are due, and forgets effects.
         case upkeep(LeaderTime, done: [EffectID])
+        case repair(LeaderTime, AgendaRepair)
     }
 
     let content: Content
@@ -66,7 +69,7 @@ public struct HostedCommand<Command: ReplicatedCommand>: ReplicatedCommand {
     public var isCertainlyDecodable: Bool {
         switch content {
         case .bare(let command), .command(let command, _, _): command.isCertainlyDecodable
-        case .upkeep: true
+        case .upkeep, .repair: true
         }
     }
 
@@ -78,6 +81,10 @@ public struct HostedCommand<Command: ReplicatedCommand>: ReplicatedCommand {
             bytes.put(time.nanoseconds)
             Envelope.put(caller: caller, into: &bytes)
             command.encode(into: &bytes)
+        case .repair(let time, let repair):
+            Envelope.begin(.repair, in: &bytes)
+            bytes.put(time.nanoseconds)
+            repair.encode(into: &bytes)
         case .upkeep(let time, let done):
             Envelope.begin(.upkeep, in: &bytes)
             bytes.put(time.nanoseconds)
@@ -99,6 +106,7 @@ public struct HostedCommand<Command: ReplicatedCommand>: ReplicatedCommand {
         case .command:
             let caller = try Envelope.caller(from: &rest)
             content = .command(try Command(decoding: rest.rest), time, caller: caller)
+        case .repair: content = .repair(time, try AgendaRepair(decoding: rest.rest))
         case .upkeep:
             var done: [EffectID] = []
             while !rest.rest.isEmpty {
@@ -143,7 +151,7 @@ public struct HostedOutput<Output: ReplicatedOutput>: ReplicatedOutput {
     public init(decoding bytes: ArraySlice<UInt8>) throws {
         switch try Envelope.open(bytes) {
         case nil: content = .bare(try Output(decoding: bytes))
-        case (.upkeep, _)?: content = .upkeep
+        case (.upkeep, _)?, (.repair, _)?: content = .upkeep
         case (.command, var rest)?:
             let caller = try Envelope.caller(from: &rest)
             content = .output(try Output(decoding: rest.rest), caller: caller)

@@ -1,9 +1,9 @@
 internal import Raft
 
-/// The time that a node gives to entries: its wall clock, unless that is behind the cluster's time. Pure.
+/// The time that a leader gives to entries: that of the wall clocks, unless they are behind the cluster's time. Pure.
 ///
-/// Then the time continues from there at 99 % of its speed. So timers keep working after a leader whose clock was ahead, and
-/// the wall clock catches up in the end.
+/// Then the time continues from there at 99 % of its speed. So timers keep working after the clocks were ahead, and
+/// the wall clocks catch up in the end.
 struct LeaderClock {
     private var known: (time: LeaderTime, at: Instant)?
 

@@ -22,6 +22,9 @@ struct TimerTable<Timer: Codable & Hashable & Sendable>: Sendable {
     /// The number of the next slot.
     private(set) var mark: UInt64 = 0
 
+    /// The number of timers that are due at ``LeaderTime/held``.
+    private(set) var heldCount = 0
+
     init(_ records: [Record] = []) {
         for record in records { set(record.timer, at: LeaderTime(nanoseconds: record.due)) }
     }
@@ -36,14 +39,15 @@ struct TimerTable<Timer: Codable & Hashable & Sendable>: Sendable {
     func dueTime(of timer: Timer) -> LeaderTime? { current[timer]?.due }
 
     mutating func set(_ timer: Timer, at due: LeaderTime) {
-        current[timer] = (due, mark)
+        if current.updateValue((due, mark), forKey: timer)?.due == .held { heldCount -= 1 }
+        if due == .held { heldCount += 1 }
         queue.insert(Slot(due: due, number: mark, timer: timer))
         mark += 1
         dropOldSlots()
     }
 
     mutating func cancel(_ timer: Timer) {
-        current[timer] = nil
+        if current.removeValue(forKey: timer)?.due == .held { heldCount -= 1 }
         dropOldSlots()
     }
 

@@ -10,7 +10,11 @@ final class AlarmGuest: SimulationGuest, @unchecked Sendable {
     private var nodes: [NodeID: ApplicationNode<Alarms>] = [:]
     /// How far each wall clock is ahead of true time. It only ever steps back.
     private var skews: [NodeID: Duration] = [:]
-    private var leaders: [Term: NodeID] = [:]
+    /// The one node whose clock is a year ahead at times.
+    private var wrongNode: NodeID?
+    private var isClockWrong = false
+    /// Whether that node has ever been a quorum by itself.
+    private var mayJump = false
     private var failurePercent: UInt64 = 0
     private var isActive = true
     private var auditCount = 0
@@ -23,31 +27,48 @@ final class AlarmGuest: SimulationGuest, @unchecked Sendable {
         failurePercent = [0, 20, 60][Int(random.next() % 3)]
         let spread: UInt64 = [1, 50, 4000][Int(random.next() % 3)]
         for id in world.nodeIDs { skews[id] = .milliseconds(random.next() % spread) }
+        wrongNode = world.nodeIDs.randomElement(using: &random)
     }
 
     private func wallClock(of node: NodeID, at time: Instant) -> LeaderTime {
         SimulatedMember<Alarms>.epoch + time + skews[node, default: .zero]
+            + .seconds(isClockWrong && node == wrongNode ? 365 * 86_400 : 0)
+    }
+
+    private func note(_ configuration: ClusterConfiguration?) {
+        if let configuration, VoterQuorum(configuration).isReached(where: { $0 == wrongNode }) { mayJump = true }
+    }
+
+    /// The leader may rely on the slowest clock, and its readings are as late as the answers that carry them.
+    private func earliestTime(of command: Alarms.Command) -> LeaderTime {
+        let lateness: Duration = skews.count == 1 ? .zero : .seconds(10)
+        return SimulatedMember<Alarms>.epoch + (.nanoseconds(command.sentAt) + (skews.values.min() ?? .zero) - lateness)
     }
 
     private func fail(_ violation: Violation?) { if let violation { world?.fail(violation.invariant, violation.text) } }
 
     func makeNode(_ parts: NodeParts) throws -> any RunningNode {
         let id = parts.configuration.id
-        guard !parts.configuration.isWitness else { return try parts.makeNode(WitnessMachine(), parts.configuration) }
+        note(parts.members)
+        guard !parts.configuration.isWitness else {
+            var configuration = parts.configuration
+            configuration.clocks = ClockExchange { [unowned self] in
+                wallClock(of: id, at: world?.scheduler.now ?? .zero).sinceEpoch.nanoseconds
+            }
+            return try parts.makeNode(WitnessMachine(), configuration)
+        }
         var alarms = Alarms()
         alarms.report = { [unowned self] number, event in
-            let (leaders, skews) = (leaders, skews)
-            fail(
-                model.check(event, number: number, on: id) { command, term in
-                    leaders[term].flatMap { skews[$0] }.map {
-                        SimulatedMember<Alarms>.epoch + .nanoseconds(command.sentAt) + $0
-                    }
-                })
+            fail(model.check(event, number: number, on: id, earliest: earliestTime))
+            if !mayJump, event.time > SimulatedMember<Alarms>.epoch + .seconds(300 * 86_400) {
+                fail(
+                    Violation(
+                        invariant: "A2", text: "one clock has moved the time to \(event.time) at entry \(event.entry)"))
+            }
         }
         let node = try parts.makeNode(application: alarms) { [unowned self] in
             wallClock(of: id, at: world?.scheduler.now ?? .zero)
         }
-        node.raft.onLeadershipChange { [unowned self] in if case .gained(let term) = $0 { leaders[term] = id } }
         node.setPerformer(
             EffectPerformer(maximumConcurrent: 1 + Int(random.next() % 4)) {
                 [unowned self, loop = parts.loops.loop] alarm, effect, _, ended in
@@ -68,7 +89,9 @@ final class AlarmGuest: SimulationGuest, @unchecked Sendable {
 
     func ended(_ node: NodeID, losingPower: Bool) { nodes[node] = nil }
     func lostDisk(of node: NodeID) {}
-    func appended(_ entry: Entry) {}
+    func appended(_ entry: Entry) {
+        if entry.kind == .configuration { note(try? ClusterConfiguration(decoding: Array(entry.payload))) }
+    }
 
     // MARK: Clients
 
@@ -80,6 +103,7 @@ final class AlarmGuest: SimulationGuest, @unchecked Sendable {
     private func act() {
         guard isActive, let id = world?.nodeIDs.randomElement(using: &random) else { return }
         if random.next() % 50 == 0 { skews[id]? -= .milliseconds(random.next() % 2000) }
+        if random.next() % 30 == 0 { isClockWrong.toggle() }
         send(to: id) { _ in }
         begin()
     }

@@ -9,9 +9,9 @@ struct AlarmModel {
     private var requested: [EffectID: Int] = [:]
     private var done: Set<EffectID> = []
 
-    /// - Parameter earliest: the least that the leader's clock can have shown when a command reached it.
+    /// - Parameter earliest: the least time that a leader can have given to a command.
     mutating func check(
-        _ event: Alarms.Event, number: Int, on node: NodeID, earliest: (Alarms.Command, Term) -> LeaderTime?
+        _ event: Alarms.Event, number: Int, on node: NodeID, earliest: (Alarms.Command) -> LeaderTime
     ) -> Violation? {
         guard number == events.count else {
             if events.indices.contains(number), events[number] == event { return nil }
@@ -24,10 +24,10 @@ struct AlarmModel {
         events.append(event)
         switch event.kind {
         case .applied(let command):
-            if let least = earliest(command, event.entry.term), event.time < least {
+            if case let least = earliest(command), event.time < least {
                 return Violation(
                     invariant: "A2",
-                    text: "entry \(event.entry) has \(event.time), but its leader's clock showed \(least)")
+                    text: "entry \(event.entry) has \(event.time), but every clock had passed \(least)")
             }
             set(command.alarm, command.milliseconds.map { event.time + .milliseconds($0) })
         case .fired(let alarm, let id):

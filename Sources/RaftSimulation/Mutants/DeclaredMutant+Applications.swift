@@ -13,8 +13,8 @@ extension DeclaredMutant {
             "59.1", "time-goes-back", "An entry gets its leader's time even if that is earlier",
             from: "the rule for time", in: "RaftApplication/ApplicationContext", profile: .application),
         .init(
-            "59.2", "follower-time-kept", "A forwarded command keeps the follower's time", from: "the rule for time",
-            in: "RaftApplication/ApplicationNode", profile: .application),
+            "59.2", "one-clock-is-enough", "A leader trusts its own clock against a quorum", from: "the rule for time",
+            in: "RaftApplication/Time/MemberClocks", profile: .application),
         .init(
             "60.1", "failed-effect-is-done", "An effect that has failed is not tried again",
             from: "the rule for effects", in: "RaftApplication/Hosting/DutyRules", profile: .application),

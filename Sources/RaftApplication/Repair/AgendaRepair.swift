@@ -1,0 +1,63 @@
+internal import Raft
+internal import RaftCodable
+
+/// What an operator does to the time or the timers of an application, as an entry says it.
+enum AgendaRepair: ReplicatedCommand, Codable {
+    case dropTimer(encoded: [UInt8])
+    /// Makes a held timer due; all of them for nil.
+    case resumeTimer(encoded: [UInt8]?)
+    case resetTime(from: Int64, to: Int64, movesTimers: Bool)
+    /// Stands for a skipped upkeep entry, and is never in a log. A trap does not tell which of its timers was at fault, so
+    /// all are held.
+    case skippedUpkeep(done: [UInt8])
+
+    static let clusterVersion = ClusterVersion(rawValue: 4)
+}
+
+extension LeaderTime {
+    /// The due time of a timer that waits for an operator. To earlier releases it is just a distant time.
+    static let held = LeaderTime(nanoseconds: .max - 1)
+}
+
+extension HostedCommand: ReplacedWhenSkipped {
+    package static func replacement(forSkipped payload: [UInt8]) -> [UInt8]? {
+        // Decoding the program's command may be what crashes.
+        let entry = try? HostedCommand<OpaqueCommand>(decoding: payload[...])
+        guard case .upkeep(let time, let done)? = entry?.content else { return nil }
+        var (ids, bytes) = ([UInt8](), [UInt8]())
+        for id in done {
+            ids.put(id.index.rawValue)
+            ids.put(id.number)
+        }
+        HostedCommand(.repair(time, .skippedUpkeep(done: ids)), requiredVersion: 0).encode(into: &bytes)
+        return bytes
+    }
+}
+
+extension ApplicationContext {
+    mutating func apply(_ repair: AgendaRepair) throws {
+        func timer(_ bytes: [UInt8]) throws -> Machine.Timer { try CodedValue.state(Machine.Timer.self, from: bytes) }
+        switch repair {
+        case .dropTimer(let bytes): timers.cancel(try timer(bytes))
+        case .resumeTimer(let bytes):
+            let named = try bytes.map { [try timer($0)] } ?? timers.records.map(\.timer)
+            for timer in named where timers.dueTime(of: timer) == .held { timers.set(timer, at: now) }
+        case .resetTime(let from, let to, let movesTimers):
+            let (from, to) = (LeaderTime(nanoseconds: from), LeaderTime(nanoseconds: to))
+            setBack(to: to)
+            for record in timers.records where movesTimers && record.due < LeaderTime.held.nanoseconds {
+                timers.set(record.timer, at: LeaderTime(nanoseconds: record.due) + (to - from))
+            }
+        case .skippedUpkeep(let done):
+            var ids = ByteReader(done[...], of: "skipped entry")
+            while !ids.rest.isEmpty {
+                effects.remove(EffectID(index: LogIndex(try ids.take(UInt64.self)), number: try ids.take(UInt32.self)))
+            }
+            let mark = timers.mark
+            for _ in 0..<HostedApplication<Machine>.maximumTimersPerEntry {
+                guard let timer = timers.takeDue(at: now, setBefore: mark) else { break }
+                timers.set(timer, at: .held)
+            }
+        }
+    }
+}

@@ -1,0 +1,32 @@
+internal import Raft
+internal import RaftCodable
+
+/// A timer or an effect, as an operator sees it.
+struct ShownValue {
+    /// Empty if the value cannot be encoded.
+    let bytes: [UInt8]
+
+    init(bytes: [UInt8]) { self.bytes = bytes }
+    init(_ value: some Encodable) { bytes = (try? CodedValue.message(value)) ?? [] }
+
+    var text: String {
+        let json = CodedValue.json(of: bytes[...]) ?? "?"
+        return json.utf8.count <= 1024 ? json : json.cut(toBytes: 1020) + "…"
+    }
+
+    /// The same on every member: FNV-1a of the bytes.
+    var id: String {
+        String(bytes.reduce(0xCBF2_9CE4_8422_2325 as UInt64) { ($0 ^ UInt64($1)) &* 0x100_0000_01B3 }, radix: 16)
+    }
+}
+
+/// The error of an application's `fire`, with its timer.
+struct TimerFailure: Error, CustomStringConvertible {
+    let description: String
+
+    init(_ timer: some Encodable, _ error: any Error) {
+        let shown = ShownValue(timer)
+        description =
+            "timer \(shown.id) (\(shown.text)) has thrown \(error). Correct the program, or skip the entry on every member (`raft log skip`): its timers are then held for `raft timer drop` or `raft timer resume`"
+    }
+}
