@@ -1,7 +1,7 @@
-internal import Glibc
 internal import Logging
 internal import Raft
 internal import RaftApplication
+internal import RaftClient
 internal import RaftHosting
 internal import RaftStorage
 internal import RaftTransport
@@ -25,16 +25,20 @@ final class DurableNode<Machine: StateMachine>: Sendable {
     private let clients: (@Sendable (any Loop) -> ServiceTable)?
     private let gauges: NodeHost.Gauges
     private let clientLoop = Locked<ThreadLoop?>(nil)
+    private let agenda: (any ApplicationAdministration)?
+    private let agendaLoop = Locked<ThreadLoop?>(nil)
 
     private init(
         _ node: RaftNode<Machine>, _ host: NodeHost, _ snapshots: SnapshotReads,
-        clients: (@Sendable (any Loop) -> ServiceTable)?, gauges: @escaping NodeHost.Gauges = { [:] }
+        clients: (@Sendable (any Loop) -> ServiceTable)?, gauges: @escaping NodeHost.Gauges = { [:] },
+        agenda: (any ApplicationAdministration)? = nil
     ) {
         self.node = node
         self.host = host
         self.snapshots = snapshots
         self.clients = clients
         self.gauges = gauges
+        self.agenda = agenda
     }
 
     /// Opens everything, and starts nothing yet. After an error all that was opened is closed again.
@@ -85,7 +89,8 @@ final class DurableNode<Machine: StateMachine>: Sendable {
             } propose: { command, caller, options, completion in
                 node.propose(command, for: caller.uri, options: options, completion: completion)
             }
-            return (DurableNode(node.raft, host, made, clients: clients, gauges: { node.gauges }), node)
+            let agenda = AgendaService(node: node, audit: host.audit)
+            return (DurableNode(node.raft, host, made, clients: clients, gauges: { node.gauges }, agenda: agenda), node)
         } catch {
             await host.close()
             throw error
@@ -152,14 +157,17 @@ final class DurableNode<Machine: StateMachine>: Sendable {
         } else {
             host.server.serve(.client, .refusingMachineCalls(at: node, isWitness: host.configuration.isWitness))
         }
-        host.serve(node, snapshots, gauges: gauges)
+        guard let agenda else { return host.serve(node, snapshots, gauges: gauges) }
+        let loop = ThreadLoop(name: "raft-agenda")
+        agendaLoop.withLock { $0 = loop }
+        host.serve(node, snapshots, admin: agenda.table(on: loop), application: { agenda.status }, gauges: gauges)
     }
 
     /// Stops the node, if nobody has, and closes everything. The directory can be opened again when this returns, also when
     /// the calling task is cancelled.
     func close() async {
         await node.stop()
-        await host.close { clientLoop.withLock { $0.take() }?.stop() }
+        await host.close { for loop in [clientLoop, agendaLoop] { loop.withLock { $0.take() }?.stop() } }
     }
 
     /// Runs the node for as long as `body` takes, and closes everything.
@@ -191,7 +199,5 @@ extension RaftNode: ServesSessions where Machine.Output: ReplicatedOutput {
 }
 
 @Sendable private func wallClock() -> LeaderTime {
-    var time = timespec()
-    clock_gettime(CLOCK_REALTIME, &time)
-    return LeaderTime(sinceEpoch: .seconds(time.tv_sec) + .nanoseconds(time.tv_nsec))
+    LeaderTime(sinceEpoch: .nanoseconds(UTC.nanoseconds))
 }

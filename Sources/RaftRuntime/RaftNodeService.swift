@@ -62,6 +62,7 @@ public final class ApplicationService<Machine: Application>: Service {
     /// The node, for other services.
     public let node: ApplicationNode<Machine>
     private let durable: DurableNode<HostedApplication<Machine>>
+    private let performers = AsyncStream.makeStream(of: (@Sendable () async throws -> Void).self)
 
     /// The parameters and errors are those of
     /// ``withRaftNode(id:directory:application:listen:tls:members:options:configure:logger:_:)``.
@@ -74,10 +75,31 @@ public final class ApplicationService<Machine: Application>: Service {
         let settings = NodeSettings(
             id: id, directory: directory, listen: listen, tls: tls, members: members, logger: logger)
         (durable, node) = try await DurableNode.open(settings, application: application, options, configure)
+        node.untilShutdown.withLock { $0 = { try? await gracefulShutdown() } }
     }
 
-    /// Runs the node until the group shuts down or the task is cancelled, and closes everything. Called once.
-    public func run() async throws { try await durable.runAsService() }
+    /// Makes ``run()`` do the application's effects with this closure. Call it once, on every member.
+    ///
+    /// The parameters are those of the node's `performEffects`, whose errors ``run()`` throws.
+    public func onEffect(
+        maximumConcurrent: Int = 16, timeout: Duration = .seconds(60),
+        _ perform: @escaping @Sendable (Machine.Effect, EffectID, EffectAttempt) async throws -> Void
+    ) {
+        performers.continuation.yield { [node] in
+            try await node.performEffects(maximumConcurrent: maximumConcurrent, timeout: timeout, perform)
+        }
+    }
+
+    /// Runs the node and its effects until the group shuts down or the task is cancelled, and closes everything. Called once.
+    public func run() async throws {
+        try await withThrowingDiscardingTaskGroup { group in
+            group.addTask { [self] in
+                defer { performers.continuation.finish() }
+                try await durable.runAsService()
+            }
+            for await perform in performers.stream { group.addTask { try await perform() } }
+        }
+    }
 }
 
 extension DurableNode {

@@ -7,7 +7,7 @@ package import RaftTransport
 /// The records go to a file as JSON lines, written on a thread of its own; without a file, to the node's log.
 package final class AuditLog: Sendable {
     package enum Event: String {
-        case members, permissions, backup, refusal
+        case members, permissions, backup, refusal, application
     }
     static let contents = "audit records"
     /// The interval at which ``check()`` must be called.

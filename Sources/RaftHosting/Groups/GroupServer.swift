@@ -49,7 +49,7 @@ package final class GroupServer<Machine: StateMachine>: Sendable {
     ) async throws(RaftError) {
         var settings = settings
         settings.hasGroups = true
-        let template = settings.start.settings
+        var template = settings.start.settings
         if let path = settings.audit { try LineFile.check(path, of: AuditLog.contents) }
         let limits = NodeHost.fitToMachine(settings.limits, logger)
         let resources = HostResources()
@@ -74,6 +74,7 @@ package final class GroupServer<Machine: StateMachine>: Sendable {
             let audit = try AuditLog(settings.audit, node: template.id, logger: logger) { loop.now }
             resources.keep { $0.audit = audit }
             listeners.server.onRefusal(audit.recordRefusal(ofConnectionFrom:_:))
+            template.applyMarks = ApplyMarks.open(in: directory.path, hasGroups: true, logger: logger)
             let wire = HostWire(server: listeners.server, tls: settings.tls, loop: loop, limits: settings.limits)
             let loops = GroupHost<Machine>.Loops(
                 loop: loop, disk: threads.disk, preparation: resources.preparation, apply: threads.apply.makeLoop,

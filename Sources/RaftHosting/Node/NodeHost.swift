@@ -1,7 +1,7 @@
 package import Logging
 internal import NIOCore
 package import Raft
-internal import RaftClient
+package import RaftClient
 package import RaftStorage
 package import RaftTransport
 
@@ -82,7 +82,13 @@ package final class NodeHost: Sendable {
         self.resources = resources
         self.loop = loop
         self.logger = logger
-        (configuration, snapshot, tls, backup) = (start.settings, start.snapshot, settings.tls, settings.backup)
+        var completed = start.settings
+        if completed.isWitness {
+            completed.clocks = ClockExchange { UTC.nanoseconds }
+        } else if start.host == .program {
+            completed.applyMarks = ApplyMarks.open(in: directory.path, hasGroups: false, logger: logger)
+        }
+        (configuration, snapshot, tls, backup) = (completed, start.snapshot, settings.tls, settings.backup)
         snapshots = SnapshotDirectory(directory: directory)
         certificates = CertificateWatcher(settings.tls, on: resources.certificates, logger: logger)
         transport = TLSTransport(
@@ -136,6 +142,7 @@ package final class NodeHost: Sendable {
     /// - Parameter own: further methods for administrators.
     package func serve<Machine>(
         _ node: RaftNode<Machine>, _ reads: SnapshotReads, admin own: ServiceTable = ServiceTable(),
+        application: (@Sendable () -> ApplicationStatus?)? = nil,
         gauges: @escaping Gauges = { [:] }
     ) {
         let (isWitness, turns) = (configuration.isWitness, BackupTurns())
@@ -147,7 +154,8 @@ package final class NodeHost: Sendable {
             node: node, snapshots: reads, audit: audit, tls: tls, certificates: certificates,
             activity: { [weak server, activity, directory] in server.map { activity.report($0, directory) } },
             backups: backups?.maker, backupTurns: turns, isWitness: isWitness,
-            holdsVersion: !configuration.raisesClusterVersion, now: { [loop] in loop.now }
+            holdsVersion: !configuration.raisesClusterVersion, now: { [loop] in loop.now },
+            application: application
         )
         server.serve(.admin, admin.table(besides: own))
         // At once, because whoever has just started the node wants to know whether the folder is wrong.

@@ -17,12 +17,24 @@ struct AdminService<Machine: StateMachine>: Sendable {
     let isWitness: Bool
     let holdsVersion: Bool
     let now: @Sendable () -> Instant
+    /// Nil unless the node runs an application.
+    var application: (@Sendable () -> ApplicationStatus?)?
     /// What the audit log says before an action.
     var scope = ""
 
     /// - Parameter own: the methods of the state machine's service.
     func table(besides own: ServiceTable = ServiceTable()) -> ServiceTable {
         var table = own
+        for method in [ClientMethods.listAgenda, ClientMethods.repairAgenda] where application == nil {
+            table.register(method) { call in
+                let status = node.status
+                call.fail(
+                    isWitness
+                        ? RPCStatus(RaftError(.notLeader, "node \(status.id) is a witness", leader: status.leader))
+                        : RPCStatus(
+                            refusing: "node \(status.id) runs no application, so it has no time, timers or effects"))
+            }
+        }
         table.register(ClientMethods.status) { call in
             do throws(RPCStatus) {
                 _ = try StatusRequest(decoding: call.request)
@@ -32,6 +44,7 @@ struct AdminService<Machine: StateMachine>: Sendable {
                 status.holdsVersion = holdsVersion
                 status.activity = activity()
                 status.backups = backups?.status
+                status.application = application?()
                 call.respond(status.encoded())
             } catch {
                 call.fail(error)

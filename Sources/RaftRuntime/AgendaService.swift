@@ -1,0 +1,100 @@
+internal import Raft
+internal import RaftApplication
+internal import RaftClient
+internal import RaftHosting
+internal import RaftTransport
+
+/// What an application adds to the administration of its node.
+protocol ApplicationAdministration: Sendable {
+    var status: ApplicationStatus? { get }
+    /// - Parameter loop: searches and encodes, so that commands need not wait for that.
+    func table(on loop: any Loop) -> ServiceTable
+}
+
+/// Implements the methods of Protos/admin.proto for time, timers and effects.
+struct AgendaService<Machine: Application>: ApplicationAdministration {
+    let node: ApplicationNode<Machine>
+    let audit: AuditLog
+
+    var status: ApplicationStatus? {
+        guard let own = node.agendaStatus else { return nil }
+        var status = ApplicationStatus()
+        (status.timerCount, status.heldTimerCount) = (UInt64(own.timerCount), UInt64(own.heldTimerCount))
+        (status.effectCount, status.failingEffectCount) = (UInt64(own.effectCount), UInt64(own.failingEffectCount))
+        status.offsetMilliseconds = UInt64(max(own.offset, .zero) / .milliseconds(1))
+        status.problems = own.problems
+        return status
+    }
+
+    func table(on loop: any Loop) -> ServiceTable {
+        var table = ServiceTable()
+        table.register(ClientMethods.listAgenda) { call in
+            do throws(RPCStatus) {
+                let request = try ListAgendaRequest(decoding: call.request)
+                serve(call, request.isForEffects ? "list effects" : "list timers", on: loop) { view, answer in
+                    answer(.success(Self.list(view, request).encoded()))
+                }
+            } catch {
+                call.fail(error)
+            }
+        }
+        table.register(ClientMethods.repairAgenda) { call in
+            do throws(RPCStatus) {
+                let (order, action) = Self.order(try RepairAgendaRequest(decoding: call.request))
+                serve(call, action, on: loop) { view, answer in
+                    view.carryOut(order) { answer($0.map { .failure($0) } ?? .success([])) }
+                }
+            } catch {
+                call.fail(error)
+            }
+        }
+        return table
+    }
+
+    private typealias Answer = @Sendable (Result<[UInt8], RaftError>) -> Void
+
+    private func serve(
+        _ call: ServerCall, _ action: String, on loop: any Loop,
+        _ body: @escaping @Sendable (AgendaView<Machine>, @escaping Answer) -> Void
+    ) {
+        let answer: Answer = { result in
+            let failure: RaftError? = if case .failure(let error) = result { error } else { nil }
+            audit.record(.application, by: call.principal, action, failure: failure)
+            call.answer(result) { $0 }
+        }
+        node.viewAgenda(timeout: call.timeout) { result in
+            switch result {
+            case .success(let view): loop.post(Block { body(view, answer) })
+            case .failure(let error): answer(.failure(error))
+            }
+        }
+    }
+
+    private static func list(_ view: AgendaView<Machine>, _ request: ListAgendaRequest) -> ListAgendaResponse {
+        if request.isForEffects {
+            let items = view.effects(limit: request.limit).map {
+                ListAgendaResponse.Item(
+                    id: "\($0.id)", value: $0.value, failureCount: UInt64($0.failureCount), problem: $0.problem)
+            }
+            return ListAgendaResponse(items: items, count: UInt64(view.effectCount))
+        }
+        let items = view.timers(limit: request.limit).map {
+            ListAgendaResponse.Item(
+                id: $0.id, value: $0.value, due: $0.due?.sinceEpoch.components.seconds ?? 0,
+                problem: $0.due == nil ? "held" : nil)
+        }
+        return ListAgendaResponse(items: items, count: UInt64(view.timerCount))
+    }
+
+    private static func order(_ request: RepairAgendaRequest) -> (AgendaView<Machine>.Order, action: String) {
+        let id = MemberText.escaped(request.id.cut(toBytes: 64))
+        return switch request.action {
+        case .dropEffect: (.dropEffect(id), "drop effect \(id)")
+        case .dropTimer: (.dropTimer(id), "drop timer \(id)")
+        case .resumeTimer: (.resumeTimer(id), "resume timer \(id)")
+        case .resumeAllTimers: (.resumeTimer(nil), "resume all held timers")
+        case .resetTime: (.resetTime(movesTimers: true), "reset the time")
+        case .resetTimeOnly: (.resetTime(movesTimers: false), "reset the time, and keep the due times")
+        }
+    }
+}
