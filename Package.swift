@@ -225,7 +225,7 @@ let package = Package(
             name: "RaftCommand",
             dependencies: [
                 "Raft", "RaftStorage", "RaftTransport", "RaftClient", "RaftEtcd", "RaftServer", "RaftKeyValue",
-                "RaftKeyValueModel", "RaftHistory",
+                "RaftKeyValueModel", "RaftHistory", "RaftApplication",
                 argumentParser,
                 .product(name: "Logging", package: "swift-log"),
                 nioCore,

@@ -28,6 +28,7 @@ struct RaftCommand: AsyncParsableCommand {
                 subcommands: [
                     Status.self, Top.self, Health.self, Member.self, Leader.self, Cluster.self, Auth.self, Group.self,
                 ]),
+            CommandGroup(name: "Application", subcommands: [TimerCommand.self, EffectCommand.self, TimeCommand.self]),
             CommandGroup(name: "Backup and repair", subcommands: [Snapshot.self, Recover.self, Log.self]),
             CommandGroup(name: "Testing", subcommands: [Check.self, Bench.self, Chaos.self]),
         ])

@@ -39,9 +39,10 @@ struct EntryView {
         }
     }
 
-    /// A command as text. Commands of another state machine are shown as bytes.
+    /// A command as text. Commands of another state machine are shown as JSON, or as bytes.
     private func text(_ bytes: ArraySlice<UInt8>) -> String {
-        command(bytes).map(Self.text) ?? ByteText.shown(Array(bytes))
+        guard isKeyValue else { return ProgramEntryView(bytes).text }
+        return command(bytes).map(Self.text) ?? ByteText.shown(Array(bytes))
     }
 
     private func command(_ bytes: ArraySlice<UInt8>) -> KeyValueCommand? {
@@ -98,6 +99,7 @@ struct EntryView {
 
     private func fields(_ bytes: ArraySlice<UInt8>) -> [JSON.Field] {
         command(bytes).map(Self.fields) ?? [JSON.bytes("payload", Array(bytes))]
+            + (isKeyValue ? [] : ProgramEntryView(bytes).fields)
     }
 
     private static func fields(_ command: KeyValueCommand) -> [JSON.Field] {

@@ -9,6 +9,8 @@ indirect enum JSON: Hashable {
     case string(String)
     case array([JSON])
     case object([Field])
+    /// Text that is JSON already.
+    case verbatim(String)
 
     struct Field: Hashable {
         let name: String
@@ -32,6 +34,7 @@ indirect enum JSON: Hashable {
     var text: String {
         switch self {
         case .null: "null"
+        case .verbatim(let text): text
         case .bool(let value): value ? "true" : "false"
         case .number(let value): "\(value)"
         case .string(let value): JSONText.quoted(value)

@@ -128,39 +128,41 @@ struct ClusterStatus: Hashable {
     }
 
     var json: JSON {
-        .object([
-            .init("cluster", .string(cluster)), .init("leader", .number(leader)), .init("term", .number(term)),
-            .init("mayFail", failureTolerance.map { $0 < 0 ? .null : .number(UInt64($0)) } ?? .null),
-            .init("differing", .array(differing.map { .number($0) })),
-            .init(
-                "nodes",
-                .array(
-                    nodes.map { node in
-                        .object([
-                            .init("id", .number(node.id)), .init("address", .string(node.address)),
-                            .init("role", .string(node.status?.role)),
-                            .init("term", .number(node.status?.term.rawValue)),
-                            .init("last", .number(node.status?.last.index.rawValue)),
-                            .init("commit", .number(node.status?.commit.rawValue)),
-                            .init("applied", .number(node.status?.applied.rawValue)),
-                            .init("snapshot", .number(node.status?.snapshot.rawValue)),
-                            .init("reachable", .bool(node.status != nil)),
-                            .init("diskFull", node.status.map { .bool($0.logShortage != nil) } ?? .null),
-                            .init(
-                                "certificateDaysLeft",
-                                .number(node.status?.certificates.map { UInt64(clamping: $0.daysLeft) })),
-                            .init(
-                                "backupSecondsAgo",
-                                .number(
-                                    node.status?.backups?.newest.map { UInt64(clamping: $0.age.components.seconds) })
-                            ),
-                            .init("backupProblem", .string(node.status?.backups?.problem)),
-                            .init("noLeaderReason", .string(node.status?.noLeaderReason)),
-                            .init("release", .string(node.status?.release)),
-                        ])
-                    })),
-            .init("copies", leading?.copies?.json ?? .null),
-        ])
+        .object(
+            [
+                .init("cluster", .string(cluster)), .init("leader", .number(leader)), .init("term", .number(term)),
+                .init("mayFail", failureTolerance.map { $0 < 0 ? .null : .number(UInt64($0)) } ?? .null),
+                .init("differing", .array(differing.map { .number($0) })),
+                .init(
+                    "nodes",
+                    .array(
+                        nodes.map { node in
+                            .object([
+                                .init("id", .number(node.id)), .init("address", .string(node.address)),
+                                .init("role", .string(node.status?.role)),
+                                .init("term", .number(node.status?.term.rawValue)),
+                                .init("last", .number(node.status?.last.index.rawValue)),
+                                .init("commit", .number(node.status?.commit.rawValue)),
+                                .init("applied", .number(node.status?.applied.rawValue)),
+                                .init("snapshot", .number(node.status?.snapshot.rawValue)),
+                                .init("reachable", .bool(node.status != nil)),
+                                .init("diskFull", node.status.map { .bool($0.logShortage != nil) } ?? .null),
+                                .init(
+                                    "certificateDaysLeft",
+                                    .number(node.status?.certificates.map { UInt64(clamping: $0.daysLeft) })),
+                                .init(
+                                    "backupSecondsAgo",
+                                    .number(
+                                        node.status?.backups?.newest.map { UInt64(clamping: $0.age.components.seconds) }
+                                    )
+                                ),
+                                .init("backupProblem", .string(node.status?.backups?.problem)),
+                                .init("noLeaderReason", .string(node.status?.noLeaderReason)),
+                                .init("release", .string(node.status?.release)),
+                            ])
+                        })),
+                .init("copies", leading?.copies?.json ?? .null),
+            ] + (leading?.application?.fields ?? []))
     }
 
     var table: Table {
@@ -243,6 +245,7 @@ struct ClusterStatus: Hashable {
             let list = differing.map { "node \($0)" }.joined(separator: ", ")
             notes.append("\(list): the state differs from that of the other members; see the leader's log")
         }
+        notes += leading?.application?.notes ?? []
         notes += MemberView(self).zoneProblems
         if let held = Self.note(ofHolders: holders) { notes.append(held) }
         if let releaseNote { notes.append(releaseNote) }
