@@ -33,7 +33,10 @@ private struct LaterCounter: Application, Codable {
 /// Nodes in memory, whose data outlives them.
 private struct Lab {
     let network = LocalNetwork()
+    let began = ContinuousClock.now
     let ids: [NodeID]
+    /// How far each wall clock is ahead.
+    let skews = Locked<[NodeID: Duration]>([:])
     private let stores: [NodeID: (MemoryLogStore, MemorySnapshotStore)]
 
     init(_ ids: [NodeID]) {
@@ -71,7 +74,9 @@ private struct Lab {
         let loops = NodeLoops.threads()
         var configuration = configuration(id)
         configuration.applicationVersion = Machine.firstVersion
-        let clock = { @Sendable in LeaderTime(sinceEpoch: loops.loop.now) }
+        let clock = { @Sendable [skews, began] in
+            LeaderTime(sinceEpoch: .seconds(1000) + began.duration(to: .now) + skews.withLock { $0[id] ?? .zero })
+        }
         let node = try ApplicationNode<Machine>(
             configuration, on: loops.loop, wallClock: clock,
             logger: Logger(label: "test")
@@ -203,6 +208,133 @@ struct WaitingTests {
         await #expect(throws: RaftError.self) { try await node.performEffects { _, _ in } }
         await node.raft.stop()
         try await performing
+    }
+
+    @Test("A cancelled attempt is repeated even if it returns without an error")
+    func cancelledAttempt() async throws {
+        let node = try await Lab([1]).application(Reminders(), 1)
+        let highest = Locked(0)
+        async let performing: Void = node.performEffects(timeout: .milliseconds(200)) { _, _, attempt in
+            highest.withLock { $0 = max($0, attempt.number) }
+            try? await Task.sleep(for: .seconds(1000))
+        }
+        _ = try await retrying { try await node.propose(.set("a", after: .zero)) }
+        try await eventually("it is repeated") { highest.withLock { $0 > 1 } }
+        #expect(node.gauges["failing_effects"] == 1)
+        await node.raft.stop()
+        try await performing
+    }
+
+    @Test("A wrong clock moves no time, and a timeout does not turn forwarding off", arguments: [1, 2] as [NodeID])
+    func wrongClock(of wrong: NodeID) async throws {
+        let lab = Lab([1, 2])
+        lab.skews.withLock { $0[wrong] = .seconds(1_000_000) }
+        let nodes = [try await lab.application(Reminders(), 1), try await lab.application(Reminders(), 2)]
+        for node in nodes {
+            try await eventually("the command is applied") {
+                (try? await node.propose(.cancel(""), options: .init(timeout: .seconds(60)))) != nil
+            }
+        }
+        let times = try await nodes[0].state.first { $0.times }.value
+        #expect(times.count >= 2 && times.allSatisfy { (.seconds(1000)..<(.seconds(10_000))).contains($0.sinceEpoch) })
+        try await eventually("the clock is named") {
+            nodes.contains { $0.agendaStatus?.problems.contains { $0.contains("clock of node \(wrong)") } == true }
+        }
+        var options = ProposalOptions()
+        #expect(!options.isForwardingChosen && ProposalOptions(forwarding: .never).isForwardingChosen)
+        options.forwarding = .never
+        #expect(options.isForwardingChosen)
+        for node in nodes { await node.raft.stop() }
+    }
+
+    @Test("An operator sets the time back once, and it stays there after a restart", arguments: [true, false])
+    func reset(movesTimers: Bool) async throws {
+        let lab = Lab([1])
+        lab.skews.withLock { $0[1] = .seconds(1_000_000) }
+        var node = try await lab.application(Reminders(), 1)
+        func view() async throws -> AgendaView<Reminders> {
+            try await withCheckedThrowingContinuation { task in node.viewAgenda(timeout: nil) { task.resume(with: $0) }
+            }
+        }
+        func reset(_ view: AgendaView<Reminders>) async -> String? {
+            await withCheckedContinuation { task in
+                view.carryOut(.resetTime(movesTimers: movesTimers)) { task.resume(returning: $0?.message) }
+            }
+        }
+        _ = try await retrying { try await node.propose(.set("a", after: .seconds(50_000))) }
+        lab.skews.withLock { $0 = [:] }
+        try await eventually("the offset shows") { [node] in node.gauges["time_offset_seconds"] ?? 0 > 990_000 }
+        try await retrying { try await node.raft.membership.raiseVersion(to: AgendaRepair.clusterVersion) }
+        let before = try await view()
+        #expect(await reset(before) == nil)
+        #expect(await reset(before)?.contains("not ahead") == true)
+        try await node.propose(.cancel(""))
+        await node.raft.stop()
+        node = try await lab.application(Reminders(), 1)
+        _ = try await retrying { try await node.propose(.cancel("")) }
+        #expect(try await node.read { $0.times.map { $0.sinceEpoch < .seconds(10_000) } } == [false, true, true])
+        let due = try #require(try await view().timers(limit: 1).first?.due).sinceEpoch
+        #expect((due - .seconds(movesTimers ? 51_000 : 1_051_000)).magnitude < .seconds(1000))
+        await node.raft.stop()
+    }
+
+    @Test("Waits that have ended keep nothing, although no entry arrives")
+    func memory() async throws {
+        final class Token: Sendable {
+            let count: Locked<Int>
+            init(_ count: Locked<Int>) { self.count = count }
+            deinit { count.withLock { $0 += 1 } }
+        }
+        let node = try await Lab([1]).counters()[0]
+        try await add(1, node)
+        let (looked, released) = (Locked(Set<Int>()), Locked(0))
+        try await withThrowingTaskGroup { group in
+            for number in 0..<90 {
+                group.addTask {
+                    let look = { @Sendable [token = Token(released)] in
+                        withExtendedLifetime(token) { _ = looked.withLock { $0.insert(number) } }
+                        return false
+                    }
+                    switch number % 3 {
+                    case 0: _ = try? await node.state.until(within: .seconds(9000)) { _ in look() }
+                    case 1: _ = try? await node.until { _ in look() }
+                    default: _ = try? await node.state.until(.atLeast(9000)) { _ in look() }
+                    }
+                }
+            }
+            try await eventually("all wait") { looked.withLock { $0.count == 60 } }
+            group.cancelAll()
+        }
+        try await eventually("all are released") { released.withLock { $0 == 90 } }
+        await node.stop()
+    }
+
+    @Test("NaN is no change")
+    func notANumber() async throws {
+        let node = try await Lab([1]).counters()[0]
+        var values: [Double] = []
+        try await withThrowingTaskGroup { group in
+            for try await seen in node.state.changes(of: { $0.total < 3 ? Double.nan : 1 }) {
+                if values.isEmpty { group.addTask { for _ in 1...3 { try await add(1, node) } } }
+                values.append(seen.value)
+                if seen.value == 1 { break }
+            }
+        }
+        #expect(values.count == 2)
+        await node.stop()
+    }
+
+    @Test("A Codable command is shown as JSON, with or without an envelope")
+    func shown() {
+        let command = Counter.Add(amount: -3)
+        for content in [.bare(command), .command(command, .unstamped, caller: "a")]
+            as [HostedCommand<Counter.Add>.Content]
+        {
+            var bytes: [UInt8] = []
+            HostedCommand(content, requiredVersion: 0).encode(into: &bytes)
+            #expect(ProgramEntry(bytes[...]).content == .json(#"{"amount":-3}"#))
+        }
+        #expect(ProgramEntry([1, 2]).content == .bytes([1, 2]))
     }
 
     @Test("A state machine becomes an application member by member, and its new entries wait for the last one")

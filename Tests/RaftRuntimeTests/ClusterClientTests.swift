@@ -34,6 +34,27 @@ private struct Total: Query {
     func answer(from counter: Counter) -> Int { counter.total }
 }
 
+private struct Mean: Query {
+    func answer(from counter: Counter) -> Double { counter.total < 3 ? .nan : 1 }
+}
+
+/// Has a timer that throws, and effects.
+private struct Alarms: Application, Codable {
+    struct Set: ReplicatedCommand, Codable { var names: [String] }
+    typealias Effect = String
+    var fired: [String] = []
+
+    mutating func apply(_ command: Set, in context: inout Context) -> Bool {
+        for name in command.names { context.setTimer(name, after: .zero) }
+        return true
+    }
+    mutating func fire(_ name: String, in context: inout Context) throws {
+        guard name != "bad" else { throw Unexpected("a bug") }
+        fired.append(name)
+        context.request(name)
+    }
+}
+
 @Suite("Clients and operators of an embedded node", .live, .timeLimit(.minutes(10)))
 struct ClusterClientTests {
     private let lab: RuntimeLab
@@ -205,6 +226,98 @@ struct ClusterClientTests {
             }
             #expect(FileManager.default.fileExists(atPath: health))
         }
+    }
+
+    @Test("Waits leave a client's connection to its commands, and NaN is no change")
+    func waits() async throws {
+        var options = NodeOptions<Counter>()
+        options.clients.allowCommands()
+        options.clients.allow(Mean.self)
+        try await withRaftNode(
+            id: 1, directory: lab.data(1), machine: Counter(), listen: addresses[0], tls: lab.files(1),
+            members: [1: addresses[0]], options: options, logger: lab.logger
+        ) { _ in
+            let (client, answerCount, count) = (try client(Counter.self, "app"), Locked(0), 1100)
+            try await client.propose(.init(amount: 1))
+            try await withThrowingDiscardingTaskGroup { group in
+                for _ in 0..<count {
+                    group.addTask {
+                        try await client.until(Mean()) { mean in
+                            answerCount.withLock { $0 += 1 }
+                            return mean == 1
+                        }
+                    }
+                }
+                try await eventually("all wait") { answerCount.withLock { $0 >= count } }
+                try await withKeyValueClient(endpoints: [addresses[0]], tls: files(.admin, "ops")) { admin in
+                    try await eventually("commands, waits and this call have four connections") {
+                        try await admin.status(of: addresses[0]).activity?.connectionCount ?? 0 >= 4
+                    }
+                }
+                for _ in 1...2 { try await client.propose(.init(amount: 1)) }
+            }
+            #expect(answerCount.withLock { $0 } == 2 * count)
+            await client.close()
+        }
+    }
+
+    @Test("The timers of a skipped entry are held; only an administrator lists, drops and resumes, and is recorded")
+    func repairs() async throws {
+        var options = NodeOptions<Alarms>()
+        options.audit = lab.directory.file("audit")
+        func run(skipping ids: Set<LogID>, _ body: @escaping @Sendable (ApplicationNode<Alarms>) async throws -> Void)
+            async throws
+        {
+            try await withRaftNode(
+                id: 1, directory: lab.data(1), application: Alarms(), listen: addresses[0], tls: lab.files(1),
+                members: [1: addresses[0]], options: options,
+                configure: { ($0.skippedEntries, $0.raisesClusterVersion) = (ids, false) }, logger: lab.logger, body)
+        }
+        let stop = try await #require(throws: RaftError.self) {
+            try await run(skipping: []) { node in
+                try await node.untilLeader()
+                try await node.propose(.init(names: ["first", "bad", "last"]))
+                try await Task.sleep(for: .seconds(1000))
+            }
+        }
+        let named = try #require(stop.message.firstMatch(of: /entry (\d+)@(\d+): timer (\w+) \("bad"\)/))
+        let (entry, bad) = (LogID(term: Term(UInt64(named.2)!), index: LogIndex(UInt64(named.1)!)), String(named.3))
+        try await run(skipping: [entry]) { node in
+            async let _ = node.performEffects { name, _ in if name == "last" { throw Unexpected("no route") } }
+            let timeout = Duration.seconds(120)
+            try await withKeyValueClient(endpoints: [addresses[0]], tls: files(.client, "app")) { other in
+                #expect(await code { try await other.repair(.init(.resumeAllTimers), timeout: .seconds(2)) } != nil)
+            }
+            try await withKeyValueClient(endpoints: [addresses[0]], tls: files(.admin, "ops")) { admin in
+                @Sendable func status() async throws -> ApplicationStatus? {
+                    try await admin.status(of: addresses[0], timeout: timeout).application
+                }
+                try await eventually("all are held") { try await status()?.heldTimerCount == 3 }
+                let timers = try await admin.list(.init(isForEffects: false, limit: 2), timeout: timeout)
+                #expect(timers.count == 3 && timers.items.map(\.value) == [#""first""#, #""bad""#])
+                let refusal = await #expect(throws: RaftClientError.self) {
+                    try await admin.repair(.init(.dropTimer, id: bad), timeout: timeout)
+                }
+                #expect(refusal?.message.contains("raft cluster version 4") == true)
+                try await node.raft.membership.raiseVersion(to: ClusterVersion(rawValue: 4))
+                try await admin.repair(.init(.dropTimer, id: bad), timeout: timeout)
+                #expect(await code { try await admin.repair(.init(.dropTimer, id: bad), timeout: timeout) } == .refused)
+                try await admin.repair(.init(.resumeAllTimers), timeout: timeout)
+                try await node.until { $0.fired == ["first", "last"] }
+                try await eventually("the effect fails") {
+                    try await status()?.problems.last?.contains("no route") == true
+                }
+                let effect = try await admin.list(.init(isForEffects: true, limit: 1), timeout: timeout).items[0]
+                #expect(effect.value == #""last""# && effect.failureCount > 0)
+                try await admin.repair(.init(.dropEffect, id: effect.id), timeout: timeout)
+                try await eventually("nothing is left") {
+                    try await status().map { $0.problems.isEmpty && $0.effectCount + $0.timerCount == 0 } == true
+                }
+            }
+        }
+        let audit = try String(contentsOfFile: lab.directory.file("audit"), encoding: .utf8)
+        #expect(audit.contains(#"ops","event":"application","action":"drop timer \#(bad)","result":"done""#))
+        #expect(!audit.contains(#"app","event":"application""#))
     }
 
     @Test("A node without rules tells a client so, and an application is not started as a plain machine")
