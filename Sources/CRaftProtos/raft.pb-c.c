@@ -1604,7 +1604,7 @@ const ProtobufCMessageDescriptor raft__peer__v1__append_reply__descriptor =
   (ProtobufCMessageInit) raft__peer__v1__append_reply__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_request__field_descriptors[13] =
+static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_request__field_descriptors[14] =
 {
   {
     "term",
@@ -1762,6 +1762,18 @@ static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_request__field_d
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "stored",
+    14,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_UINT64,
+    offsetof(Raft__Peer__V1__HeartbeatRequest, n_stored),
+    offsetof(Raft__Peer__V1__HeartbeatRequest, stored),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_PACKED,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__peer__v1__heartbeat_request__field_indices_by_name[] = {
   11,   /* field[11] = asks_who_is_reached */
@@ -1775,13 +1787,14 @@ static const unsigned raft__peer__v1__heartbeat_request__field_indices_by_name[]
   8,   /* field[8] = snapshot_for */
   10,   /* field[10] = snapshot_least */
   9,   /* field[9] = snapshot_stream */
+  13,   /* field[13] = stored */
   2,   /* field[2] = stream */
   0,   /* field[0] = term */
 };
 static const ProtobufCIntRange raft__peer__v1__heartbeat_request__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 13 }
+  { 0, 14 }
 };
 const ProtobufCMessageDescriptor raft__peer__v1__heartbeat_request__descriptor =
 {
@@ -1791,7 +1804,7 @@ const ProtobufCMessageDescriptor raft__peer__v1__heartbeat_request__descriptor =
   "Raft__Peer__V1__HeartbeatRequest",
   "raft.peer.v1",
   sizeof(Raft__Peer__V1__HeartbeatRequest),
-  13,
+  14,
   raft__peer__v1__heartbeat_request__field_descriptors,
   raft__peer__v1__heartbeat_request__field_indices_by_name,
   1,  raft__peer__v1__heartbeat_request__number_ranges,

@@ -266,10 +266,15 @@ struct  Raft__Peer__V1__HeartbeatRequest
    * Only between hosts of many groups: the leader sends no more heartbeats for as long as nothing happens.
    */
   protobuf_c_boolean rests;
+  /*
+   * Three numbers for each member: its id, its incarnation, and a committed entry that it has had on disk.
+   */
+  size_t n_stored;
+  uint64_t *stored;
 };
 #define RAFT__PEER__V1__HEARTBEAT_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__peer__v1__heartbeat_request__descriptor) \
-    , 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0 }
+    , 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0,NULL }
 
 
 struct  Raft__Peer__V1__HeartbeatReply

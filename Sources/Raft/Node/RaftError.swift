@@ -119,6 +119,14 @@ public struct RaftError: Error, Hashable, Sendable, CustomStringConvertible {
         case unknown
     }
 
+    /// The causes of ``Code/corrupt`` that no checksum shows.
+    package enum Corruption: Sendable {
+        /// Another member knows of entries that this node has lost.
+        case lostEntries
+        /// The bytes are as they were written, perhaps by a later release.
+        case unknownFormat
+    }
+
     /// The fields are behind one reference to keep the error small: messages, effects and the status are copied often
     /// and seldom hold an error.
     private final class Contents: Sendable {
@@ -126,8 +134,12 @@ public struct RaftError: Error, Hashable, Sendable, CustomStringConvertible {
         let message: String
         let outcome: Outcome
         let leader: LeaderHint?
+        let corruption: Corruption?
 
-        init(_ code: Code, _ message: String, _ outcome: Outcome, _ leader: LeaderHint?) {
+        init(
+            _ code: Code, _ message: String, _ outcome: Outcome, _ leader: LeaderHint?, _ corruption: Corruption? = nil
+        ) {
+            self.corruption = corruption
             self.code = code
             self.message = message
             self.outcome = outcome
@@ -150,6 +162,12 @@ public struct RaftError: Error, Hashable, Sendable, CustomStringConvertible {
     public init(_ code: Code, _ message: String, outcome: Outcome = .nothingHappened, leader: LeaderHint? = nil) {
         contents = Contents(code, message, outcome, leader)
     }
+
+    package init(_ corruption: Corruption, _ message: String) {
+        contents = Contents(.corrupt, message, .nothingHappened, nil, corruption)
+    }
+
+    package var corruption: Corruption? { contents.corruption }
 
     public static func == (a: RaftError, b: RaftError) -> Bool {
         a.contents === b.contents

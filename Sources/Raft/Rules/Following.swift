@@ -262,6 +262,9 @@ enum Following {
         if request.commit > state.commitIndex { state.settings.reached(.commitByHeartbeat) }
         state.commit(through: request.commit)
         state.orderApply(&effects)
+        if !request.stored.isEmpty, let loss = state.learn(request.stored, from: request.leader) {
+            return .become(.stopped(loss))
+        }
         if path.isReusable { state.leaderPath = (request.stream, path) }
         if request.rests, state.settings.share != nil { state.restTerm = state.currentTerm }
         relaySnapshot(request, &state, &effects)

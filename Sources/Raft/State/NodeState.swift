@@ -86,6 +86,7 @@ struct NodeState: ~Copyable, Sendable {
     private var keptHistoryID: UInt64?
     /// The member that reported the removal of this node. Nil again once a leader contacts this node.
     var removedBy: NodeID?
+    var storedIndexes = StoredIndexes()
 
     // MARK: Work in progress
     /// Messages that were taken from the mailbox but not handled yet. The next role inherits them.

@@ -167,6 +167,8 @@ public struct HeartbeatRequest: Hashable, Sendable {
     public var freshMark: UInt64
     /// The leader's commitIndex at the beginning of that round.
     public var freshIndex: LogIndex
+    /// What the members have stored. Empty in heartbeats that are sent for reads or commits.
+    package var stored: [StoredIndex] = []
     /// A neighbour of the receiver that needs a snapshot, which the receiver sends for the distant leader. Repeated until
     /// the neighbour has it.
     public var snapshotFor: Recipient?

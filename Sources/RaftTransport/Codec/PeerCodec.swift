@@ -102,10 +102,14 @@ enum PeerCodec {
             body.snapshot_for = heartbeat.snapshotFor?.node.rawValue ?? 0
             body.snapshot_stream = heartbeat.snapshotFor?.stream.rawValue ?? 0
             body.snapshot_least = heartbeat.snapshotFor?.least.rawValue ?? 0
-            return withUnsafeMutablePointer(to: &body) { body in
-                envelope.body_case = RAFT__PEER__V1__PEER_REQUEST__BODY_HEARTBEAT
-                envelope.heartbeat = body
-                return ProtobufCodec.encode(envelope)
+            let stored = heartbeat.stored.flatMap { [$0.node.rawValue, $0.incarnation.rawValue, $0.index.rawValue] }
+            return stored.withUnsafeBufferPointer { stored in
+                (body.stored, body.n_stored) = (UnsafeMutablePointer(mutating: stored.baseAddress), stored.count)
+                return withUnsafeMutablePointer(to: &body) { body in
+                    envelope.body_case = RAFT__PEER__V1__PEER_REQUEST__BODY_HEARTBEAT
+                    envelope.heartbeat = body
+                    return ProtobufCodec.encode(envelope)
+                }
             }
         case .timeoutNow(let timeout):
             var body = Raft__Peer__V1__TimeoutNowRequest()
@@ -233,6 +237,12 @@ enum PeerCodec {
                     freshMark: body.fresh_mark, freshIndex: LogIndex(body.fresh_index))
                 heartbeat.asksWhoIsReached = body.asks_who_is_reached != 0
                 heartbeat.rests = body.rests != 0
+                for at in stride(from: 0, to: body.n_stored - 2, by: 3) {
+                    heartbeat.stored.append(
+                        StoredIndex(
+                            node: NodeID(body.stored[at]), incarnation: Incarnation(rawValue: body.stored[at + 1]),
+                            index: LogIndex(body.stored[at + 2])))
+                }
                 if body.snapshot_for != 0 {
                     heartbeat.snapshotFor = .init(
                         node: NodeID(body.snapshot_for), stream: StreamID(rawValue: body.snapshot_stream),

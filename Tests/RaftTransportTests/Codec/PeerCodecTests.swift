@@ -132,6 +132,9 @@ struct PeerCodecTests {
             term: 3, leader: 1, stream: StreamID(rawValue: 4), round: 5, commit: 6, leaderCommit: 7)
         heartbeat.snapshotFor = .init(node: 8, stream: StreamID(rawValue: 9), least: 0)
         heartbeat.asksWhoIsReached = true
+        heartbeat.stored = (1...255).map {
+            StoredIndex(node: NodeID($0), incarnation: Incarnation(rawValue: .max - $0), index: LogIndex($0 << 40))
+        }
         #expect(try PeerCodec.decodeRequest(PeerCodec.encode(.heartbeat(heartbeat))) == .heartbeat(heartbeat))
     }
 

@@ -121,9 +121,10 @@ struct LeaderRules: RoleRules {
                     id, nextIndex: state.log.last.index.next, now: state.now, incarnation: incarnation,
                     versions: versions, isWitness: isWitness)
                 checkVersions(at, state, &effects)
-                sendHeartbeat(at, state, &effects)
+                sendHeartbeat(at, tellsStored: true, state, &effects)
             }
         case .streamEnded(let peer, let id, let reason):
+            noteStoredIndexes(&state)
             if let at = position(of: peer) { streamEnded(at, id, reason, now: state.now, &effects) }
         case .appendRead(let read):
             if let at = position(of: read.peer), progress[at].stream == read.stream {
@@ -337,6 +338,7 @@ struct LeaderRules: RoleRules {
         }
         beginHeartbeatRound(state)
         if rest != nil { countIdleRound(state) }
+        noteStoredIndexes(&state)
         for at in progress.indices {
             let peer = progress[at]
             progress[at].checkRelayedSnapshot(timing, now: state.now)
@@ -351,7 +353,7 @@ struct LeaderRules: RoleRules {
                     progress[at].becomeProbe(now: state.now)
                 }
             }
-            sendHeartbeat(at, state, &effects)
+            sendHeartbeat(at, tellsStored: true, state, &effects)
         }
         repeatTimeoutNow(state, &effects)
         noteSteadiness(state)

@@ -170,7 +170,9 @@ extension LeaderRules {
         for at in progress.indices { sendHeartbeat(at, state, &effects) }
     }
 
-    mutating func sendHeartbeat(_ at: Int, _ state: borrowing NodeState, _ effects: inout Effects) {
+    mutating func sendHeartbeat(
+        _ at: Int, tellsStored: Bool = false, _ state: borrowing NodeState, _ effects: inout Effects
+    ) {
         guard let stream = progress[at].stream else { return }
         progress[at].contact.roundTrip.sent(round: reads.round, now: state.now)
         var heartbeat = HeartbeatRequest(
@@ -178,6 +180,7 @@ extension LeaderRules {
             commit: min(progress[at].matchIndex, state.commitIndex), leaderCommit: state.commitIndex,
             freshMark: progress[at].marks.fresh.mark, freshIndex: progress[at].marks.fresh.index)
         heartbeat.asksWhoIsReached = survey.isOpen
+        if tellsStored { heartbeat.stored = state.storedIndexes.list }
         heartbeat.rests = rest?.firstRound != nil
         heartbeat.snapshotFor = snapshotRecipient(of: progress[at].peer)
         progress[at].notice.told(committedThrough: heartbeat.commit)
