@@ -2005,7 +2005,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__status_request__descriptor =
   (ProtobufCMessageInit) raft__admin__v1__status_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__member__field_descriptors[8] =
+static const ProtobufCFieldDescriptor raft__admin__v1__member__field_descriptors[9] =
 {
   {
     "id",
@@ -2103,11 +2103,24 @@ static const ProtobufCFieldDescriptor raft__admin__v1__member__field_descriptors
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "is_standby",
+    9,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__Member, is_standby),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__admin__v1__member__field_indices_by_name[] = {
   1,   /* field[1] = address */
   0,   /* field[0] = id */
   3,   /* field[3] = incarnation */
+  8,   /* field[8] = is_standby */
   2,   /* field[2] = is_voter */
   7,   /* field[7] = is_witness */
   4,   /* field[4] = preference */
@@ -2117,7 +2130,7 @@ static const unsigned raft__admin__v1__member__field_indices_by_name[] = {
 static const ProtobufCIntRange raft__admin__v1__member__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 8 }
+  { 0, 9 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__member__descriptor =
 {
@@ -2127,7 +2140,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__member__descriptor =
   "Raft__Admin__V1__Member",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__Member),
-  8,
+  9,
   raft__admin__v1__member__field_descriptors,
   raft__admin__v1__member__field_indices_by_name,
   1,  raft__admin__v1__member__number_ranges,
@@ -2289,7 +2302,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__peer__descriptor =
   (ProtobufCMessageInit) raft__admin__v1__peer__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__policy__field_descriptors[8] =
+static const ProtobufCFieldDescriptor raft__admin__v1__policy__field_descriptors[10] =
 {
   {
     "heartbeat_interval",
@@ -2387,6 +2400,30 @@ static const ProtobufCFieldDescriptor raft__admin__v1__policy__field_descriptors
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "standby_delay",
+    9,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__Policy, standby_delay),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "standbys_paused",
+    10,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__Policy, standbys_paused),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__admin__v1__policy__field_indices_by_name[] = {
   6,   /* field[6] = application_version */
@@ -2396,12 +2433,14 @@ static const unsigned raft__admin__v1__policy__field_indices_by_name[] = {
   7,   /* field[7] = lease_window */
   1,   /* field[1] = least_election_timeout */
   3,   /* field[3] = preferred_zone */
+  8,   /* field[8] = standby_delay */
+  9,   /* field[9] = standbys_paused */
   5,   /* field[5] = version */
 };
 static const ProtobufCIntRange raft__admin__v1__policy__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 8 }
+  { 0, 10 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__policy__descriptor =
 {
@@ -2411,7 +2450,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__policy__descriptor =
   "Raft__Admin__V1__Policy",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__Policy),
-  8,
+  10,
   raft__admin__v1__policy__field_descriptors,
   raft__admin__v1__policy__field_indices_by_name,
   1,  raft__admin__v1__policy__number_ranges,
@@ -2921,7 +2960,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__copies__descriptor =
   (ProtobufCMessageInit) raft__admin__v1__copies__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__status_response__field_descriptors[36] =
+static const ProtobufCFieldDescriptor raft__admin__v1__status_response__field_descriptors[37] =
 {
   {
     "id",
@@ -3344,6 +3383,18 @@ static const ProtobufCFieldDescriptor raft__admin__v1__status_response__field_de
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "repairs",
+    65,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__StatusResponse, repairs),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "application",
     85,
     PROTOBUF_C_LABEL_NONE,
@@ -3358,7 +3409,7 @@ static const ProtobufCFieldDescriptor raft__admin__v1__status_response__field_de
 };
 static const unsigned raft__admin__v1__status_response__field_indices_by_name[] = {
   30,   /* field[30] = activity */
-  35,   /* field[35] = application */
+  36,   /* field[36] = application */
   9,   /* field[9] = applied_index */
   31,   /* field[31] = backups */
   24,   /* field[24] = certificates */
@@ -3385,6 +3436,7 @@ static const unsigned raft__admin__v1__status_response__field_indices_by_name[] 
   12,   /* field[12] = peers */
   28,   /* field[28] = policy */
   34,   /* field[34] = release */
+  35,   /* field[35] = repairs */
   2,   /* field[2] = role */
   10,   /* field[10] = snapshot_index */
   13,   /* field[13] = stop_reason */
@@ -3394,13 +3446,14 @@ static const unsigned raft__admin__v1__status_response__field_indices_by_name[] 
   22,   /* field[22] = transfer_lag */
   20,   /* field[20] = transfer_target */
 };
-static const ProtobufCIntRange raft__admin__v1__status_response__number_ranges[4 + 1] =
+static const ProtobufCIntRange raft__admin__v1__status_response__number_ranges[5 + 1] =
 {
   { 1, 0 },
   { 40, 25 },
   { 48, 30 },
-  { 85, 35 },
-  { 0, 36 }
+  { 65, 35 },
+  { 85, 36 },
+  { 0, 37 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__status_response__descriptor =
 {
@@ -3410,10 +3463,10 @@ const ProtobufCMessageDescriptor raft__admin__v1__status_response__descriptor =
   "Raft__Admin__V1__StatusResponse",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__StatusResponse),
-  36,
+  37,
   raft__admin__v1__status_response__field_descriptors,
   raft__admin__v1__status_response__field_indices_by_name,
-  4,  raft__admin__v1__status_response__number_ranges,
+  5,  raft__admin__v1__status_response__number_ranges,
   (ProtobufCMessageInit) raft__admin__v1__status_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
@@ -3895,7 +3948,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__voter_list__descriptor =
   (ProtobufCMessageInit) raft__admin__v1__voter_list__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__change_membership_request__field_descriptors[17] =
+static const ProtobufCFieldDescriptor raft__admin__v1__change_membership_request__field_descriptors[21] =
 {
   {
     "add",
@@ -4101,6 +4154,54 @@ static const ProtobufCFieldDescriptor raft__admin__v1__change_membership_request
     0 | PROTOBUF_C_FIELD_FLAG_ONEOF,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "mark_standby",
+    18,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    offsetof(Raft__Admin__V1__ChangeMembershipRequest, change_case),
+    offsetof(Raft__Admin__V1__ChangeMembershipRequest, mark_standby),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_ONEOF,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "unmark_standby",
+    19,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    offsetof(Raft__Admin__V1__ChangeMembershipRequest, change_case),
+    offsetof(Raft__Admin__V1__ChangeMembershipRequest, unmark_standby),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_ONEOF,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "standby_delay",
+    20,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    offsetof(Raft__Admin__V1__ChangeMembershipRequest, change_case),
+    offsetof(Raft__Admin__V1__ChangeMembershipRequest, standby_delay),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_ONEOF,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "pause_standbys",
+    21,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    offsetof(Raft__Admin__V1__ChangeMembershipRequest, change_case),
+    offsetof(Raft__Admin__V1__ChangeMembershipRequest, pause_standbys),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_ONEOF,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__admin__v1__change_membership_request__field_indices_by_name[] = {
   0,   /* field[0] = add */
@@ -4108,7 +4209,9 @@ static const unsigned raft__admin__v1__change_membership_request__field_indices_
   15,   /* field[15] = durable_zones */
   12,   /* field[12] = force */
   7,   /* field[7] = lease_window */
+  17,   /* field[17] = mark_standby */
   5,   /* field[5] = move */
+  20,   /* field[20] = pause_standbys */
   10,   /* field[10] = place */
   9,   /* field[9] = prefer */
   11,   /* field[11] = preferred_zone */
@@ -4119,12 +4222,14 @@ static const unsigned raft__admin__v1__change_membership_request__field_indices_
   4,   /* field[4] = replace */
   14,   /* field[14] = seen_index */
   13,   /* field[13] = seen_term */
+  19,   /* field[19] = standby_delay */
+  18,   /* field[18] = unmark_standby */
   16,   /* field[16] = version */
 };
 static const ProtobufCIntRange raft__admin__v1__change_membership_request__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 17 }
+  { 0, 21 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__change_membership_request__descriptor =
 {
@@ -4134,7 +4239,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__change_membership_request__des
   "Raft__Admin__V1__ChangeMembershipRequest",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__ChangeMembershipRequest),
-  17,
+  21,
   raft__admin__v1__change_membership_request__field_descriptors,
   raft__admin__v1__change_membership_request__field_indices_by_name,
   1,  raft__admin__v1__change_membership_request__number_ranges,

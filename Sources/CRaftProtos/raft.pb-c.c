@@ -817,7 +817,7 @@ void   raft__peer__v1__peer_reply__free_unpacked
   assert(message->base.descriptor == &raft__peer__v1__peer_reply__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
-static const ProtobufCFieldDescriptor raft__peer__v1__hello__field_descriptors[13] =
+static const ProtobufCFieldDescriptor raft__peer__v1__hello__field_descriptors[14] =
 {
   {
     "cluster",
@@ -975,6 +975,18 @@ static const ProtobufCFieldDescriptor raft__peer__v1__hello__field_descriptors[1
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "is_rejoining",
+    65,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__Hello, is_rejoining),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__peer__v1__hello__field_indices_by_name[] = {
   11,   /* field[11] = application_version */
@@ -986,15 +998,17 @@ static const unsigned raft__peer__v1__hello__field_indices_by_name[] = {
   7,   /* field[7] = history */
   2,   /* field[2] = incarnation */
   8,   /* field[8] = is_history_committed */
+  13,   /* field[13] = is_rejoining */
   12,   /* field[12] = is_witness */
   1,   /* field[1] = node */
   9,   /* field[9] = takes_compressed */
   10,   /* field[10] = version */
 };
-static const ProtobufCIntRange raft__peer__v1__hello__number_ranges[1 + 1] =
+static const ProtobufCIntRange raft__peer__v1__hello__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 0, 13 }
+  { 65, 13 },
+  { 0, 14 }
 };
 const ProtobufCMessageDescriptor raft__peer__v1__hello__descriptor =
 {
@@ -1004,10 +1018,10 @@ const ProtobufCMessageDescriptor raft__peer__v1__hello__descriptor =
   "Raft__Peer__V1__Hello",
   "raft.peer.v1",
   sizeof(Raft__Peer__V1__Hello),
-  13,
+  14,
   raft__peer__v1__hello__field_descriptors,
   raft__peer__v1__hello__field_indices_by_name,
-  1,  raft__peer__v1__hello__number_ranges,
+  2,  raft__peer__v1__hello__number_ranges,
   (ProtobufCMessageInit) raft__peer__v1__hello__init,
   NULL,NULL,NULL    /* reserved[123] */
 };

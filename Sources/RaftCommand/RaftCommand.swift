@@ -26,7 +26,8 @@ struct RaftCommand: AsyncParsableCommand {
             CommandGroup(
                 name: "Cluster",
                 subcommands: [
-                    Status.self, Top.self, Health.self, Member.self, Leader.self, Cluster.self, Auth.self, Group.self,
+                    Status.self, Top.self, Health.self, Member.self, Standby.self, Leader.self, Cluster.self, Auth.self,
+                    Group.self,
                 ]),
             CommandGroup(name: "Application", subcommands: [TimerCommand.self, EffectCommand.self, TimeCommand.self]),
             CommandGroup(name: "Backup and repair", subcommands: [Snapshot.self, Recover.self, Log.self]),

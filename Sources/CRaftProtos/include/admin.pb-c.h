@@ -107,10 +107,14 @@ struct  Raft__Admin__V1__Member
    * Whether the member votes but keeps no data.
    */
   protobuf_c_boolean is_witness;
+  /*
+   * Whether the learner replaces a silent voter of its zone.
+   */
+  protobuf_c_boolean is_standby;
 };
 #define RAFT__ADMIN__V1__MEMBER__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__member__descriptor) \
-    , 0, (char *)protobuf_c_empty_string, 0, 0, RAFT__ADMIN__V1__LEADERSHIP_PREFERENCE__ORDINARY, 0, (char *)protobuf_c_empty_string, 0 }
+    , 0, (char *)protobuf_c_empty_string, 0, 0, RAFT__ADMIN__V1__LEADERSHIP_PREFERENCE__ORDINARY, 0, (char *)protobuf_c_empty_string, 0, 0 }
 
 
 /*
@@ -182,10 +186,15 @@ struct  Raft__Admin__V1__Policy
    * For how long the voters grant a leader the lease that reads may rely on, in nanoseconds; 0 if leases are forbidden.
    */
   uint64_t lease_window;
+  /*
+   * How long a voter must be silent before a standby replaces it, in nanoseconds; 0 from earlier releases.
+   */
+  uint64_t standby_delay;
+  protobuf_c_boolean standbys_paused;
 };
 #define RAFT__ADMIN__V1__POLICY__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__policy__descriptor) \
-    , 0, 0, 0, (char *)protobuf_c_empty_string, 0, 0, 0, 0 }
+    , 0, 0, 0, (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, 0 }
 
 
 /*
@@ -438,10 +447,14 @@ struct  Raft__Admin__V1__StatusResponse
    * Only on the leader of an application.
    */
   Raft__Admin__V1__ApplicationStatus *application;
+  /*
+   * Only on a leader: what it does about standbys and members that rejoin, or why it waits. One sentence in each line.
+   */
+  char *repairs;
 };
 #define RAFT__ADMIN__V1__STATUS_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__status_response__descriptor) \
-    , 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, 0,NULL, 0,NULL, (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, NULL, 0,NULL, 0, (char *)protobuf_c_empty_string, NULL, 0, NULL, NULL, NULL, 0, (char *)protobuf_c_empty_string, NULL }
+    , 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, 0,NULL, 0,NULL, (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, NULL, 0,NULL, 0, (char *)protobuf_c_empty_string, NULL, 0, NULL, NULL, NULL, 0, (char *)protobuf_c_empty_string, NULL, (char *)protobuf_c_empty_string }
 
 
 /*
@@ -585,7 +598,11 @@ typedef enum {
   RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE_PLACE = 11,
   RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE_PREFERRED_ZONE = 12,
   RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE_DURABLE_ZONES = 16,
-  RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE_VERSION = 17
+  RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE_VERSION = 17,
+  RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE_MARK_STANDBY = 18,
+  RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE_UNMARK_STANDBY = 19,
+  RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE_STANDBY_DELAY = 20,
+  RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE_PAUSE_STANDBYS = 21
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE__CASE)
 } Raft__Admin__V1__ChangeMembershipRequest__ChangeCase;
 
@@ -627,6 +644,13 @@ struct  Raft__Admin__V1__ChangeMembershipRequest
     char *preferred_zone;
     uint32_t durable_zones;
     uint32_t version;
+    uint64_t mark_standby;
+    uint64_t unmark_standby;
+    /*
+     * In nanoseconds.
+     */
+    uint64_t standby_delay;
+    protobuf_c_boolean pause_standbys;
   };
 };
 #define RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__INIT \

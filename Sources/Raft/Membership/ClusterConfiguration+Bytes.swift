@@ -38,7 +38,8 @@ extension ClusterConfiguration {
     ///     version 5: like 4; at the end u16 count of properties, per property: u64 node id, 0 for the cluster; u8 kind;
     ///     u8 length; bytes. Kinds: 1 the node's zone; 2 the heartbeat interval and the bounds of the election timeout,
     ///     u64 nanoseconds each; 3 the preferred zone; 4 the number of zones in which an entry must be durable, u8; 5 the
-    ///     node is a witness, no bytes; 6 the version of the cluster, u16; 7 that of the program's commands, u32
+    ///     node is a witness, no bytes; 6 the version of the cluster, u16; 7 that of the program's commands, u32;
+    ///     8 the node is a standby, no bytes; 9 the standby delay, u64 nanoseconds; 10 standbys are paused, no bytes
     ///
     /// The history id is written as the last removed member, under node id 0, which no node has. Releases that do not
     /// know it therefore keep it from one configuration to the next.
@@ -86,6 +87,7 @@ extension ClusterConfiguration {
     private enum PropertyKind: UInt8 {
         case zone = 1
         case timing, preferredZone, durableZones, witness, version, applicationVersion
+        case standby, standbyDelay, standbysPaused
     }
     private struct Property {
         let node: NodeID
@@ -113,13 +115,16 @@ extension ClusterConfiguration {
         }
         if policy.version != .first { add(.version, policy.version.rawValue) }
         if policy.applicationVersion != 0 { add(.applicationVersion, policy.applicationVersion) }
+        list += members.filter(\.isStandby).map { Property(node: $0.id, kind: .standby, bytes: []) }
+        if policy.standbyDelay != Policy().standbyDelay { add(.standbyDelay, policy.standbyDelay.wholeNanoseconds) }
+        if policy.areStandbysPaused { add(.standbysPaused, []) }
         return list
     }
 
     /// - Throws: ``RaftError/Code/corrupt`` if the bytes are not exactly one valid configuration.
     public init(decoding bytes: some Sequence<UInt8>) throws(RaftError) {
         var rest = ArraySlice(Array(bytes))
-        func corrupt(_ reason: String) -> RaftError { RaftError(.corrupt, "configuration entry: \(reason)") }
+        func corrupt(_ reason: String) -> RaftError { RaftError(.unknownFormat, "configuration entry: \(reason)") }
         func take<T: FixedWidthInteger>(_: T.Type) throws(RaftError) -> T {
             let size = MemoryLayout<T>.size
             guard rest.count >= size else { throw corrupt("ends after \(rest.endIndex) bytes") }
@@ -229,6 +234,18 @@ extension ClusterConfiguration {
             }
             members[at].isWitness = true
             return true
+        case .standby:
+            guard let at = members.firstIndex(where: { $0.id == node }), !members[at].isStandby else { return false }
+            members[at].isStandby = true
+            return bytes.isEmpty
+        case .standbyDelay:
+            guard node == 0, policy.standbyDelay == Policy().standbyDelay, bytes.count == 8 else { return false }
+            policy.standbyDelay = .nanoseconds(bytes.reversed().reduce(Int64(0)) { $0 << 8 | Int64($1) })
+            return policy.standbyDelay != Policy().standbyDelay
+        case .standbysPaused:
+            guard node == 0, !policy.areStandbysPaused else { return false }
+            policy.areStandbysPaused = true
+            return bytes.isEmpty
         case .timing:
             guard node == 0, policy.timing == nil, bytes.count == 24 else { return false }
             let times = stride(from: 0, to: 24, by: 8).map { at in

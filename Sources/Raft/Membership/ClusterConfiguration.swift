@@ -22,6 +22,9 @@ public struct ClusterConfiguration: Hashable, Sendable {
         public var zone: String?
         /// Whether the node is a witness: it votes, but keeps no data and never leads (``WitnessMachine``).
         public var isWitness: Bool
+        /// Whether a learner replaces a voter of its zone that is silent for ``Policy/standbyDelay``. A voter has this mark
+        /// only while the voters change.
+        public var isStandby = false
         public init(
             id: NodeID, address: String, incarnation: Incarnation? = nil, preference: LeadershipPreference = .ordinary,
             isPromotedWhenReady: Bool = false, zone: String? = nil, isWitness: Bool = false
@@ -62,6 +65,10 @@ public struct ClusterConfiguration: Hashable, Sendable {
         /// The newest version of the program's commands that every member can apply; see
         /// ``Configuration/applicationVersion``.
         public var applicationVersion: UInt32
+        /// How long a leader must have had no answer from a voter before a standby replaces it. 1 second to 30 days.
+        public var standbyDelay = Duration.seconds(600)
+        /// Whether an operator has forbidden standbys to replace voters.
+        public var areStandbysPaused = false
         public init(
             timing: ClusterTiming? = nil, preferredZone: String? = nil, durableZones: Int = 1,
             version: ClusterVersion = .first, applicationVersion: UInt32 = 0
@@ -226,6 +233,13 @@ public struct ClusterConfiguration: Hashable, Sendable {
         if policy != Policy() || sorted.contains(where: { $0.zone != nil || $0.isWitness }) {
             policy.version = max(policy.version, .places)
         }
+        if policy.hasStandbySettings || sorted.contains(where: \.isStandby) {
+            policy.version = max(policy.version, .standbys)
+            guard (.seconds(1)...(.seconds(30 * 86_400))).contains(policy.standbyDelay) else {
+                throw refuse("it must be 1 second to 30 days", what: "standby delay of \(policy.standbyDelay)")
+            }
+            policy.standbyDelay = .nanoseconds(policy.standbyDelay.wholeNanoseconds)
+        }
         if let reason = policy.timing?.fault { throw refuse(reason, what: "timers") }
         if let reason = Self.fault(ofZone: policy.preferredZone) { throw refuse(reason, what: "preferred zone") }
         // Members without a zone count for none, but logs of earlier releases hold configurations that counted them as one.
@@ -384,13 +398,17 @@ extension ClusterConfiguration: CustomStringConvertible {
                 return ids.isEmpty ? "" : "; \(preference.adjective) \(list(ids))"
             }.joined()
         let places = members.map { "\($0.id)=\($0.address)\($0.zone.map { " in \($0)" } ?? "")" }
-        return "\(voters)\(others) (" + places.joined(separator: ", ") + ")"
+        let marked = members.filter(\.isStandby).map(\.id)
+        let standbys = marked.isEmpty ? "" : "; standbys \(list(marked))"
+        return "\(voters)\(others)\(standbys) (" + places.joined(separator: ", ") + ")"
     }
 }
 
 extension ClusterConfiguration.Policy {
     /// The versions alone: what a cluster must keep that continues with the state of this one.
     var versions: Self { Self(version: version, applicationVersion: applicationVersion) }
+
+    package var hasStandbySettings: Bool { areStandbysPaused || standbyDelay != Self().standbyDelay }
 
     /// Whether it is the same as `other`, except for the version of the cluster.
     func isSameExceptForVersion(as other: Self) -> Bool {
@@ -403,10 +421,12 @@ extension ClusterConfiguration.Policy {
 extension ClusterConfiguration.Policy: CustomStringConvertible {
     /// What differs from the default, for the description of a configuration.
     public var description: String {
-        (version > .first ? "; cluster version \(version)" : "")
+        let standbys =
+            areStandbysPaused ? "; standbys paused" : hasStandbySettings ? "; standbys after \(standbyDelay)" : ""
+        return (version > .first ? "; cluster version \(version)" : "")
             + (applicationVersion > 0 ? "; version \(applicationVersion) of the program's commands" : "")
             + (timing.map { "; election timeout \($0.electionTimeout.lowerBound)" } ?? "")
             + (preferredZone.map { "; preferably led from \($0)" } ?? "")
-            + (durableZones > 1 ? "; durable in \(durableZones) zones" : "")
+            + (durableZones > 1 ? "; durable in \(durableZones) zones" : "") + standbys
     }
 }

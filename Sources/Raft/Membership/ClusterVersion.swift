@@ -13,8 +13,10 @@ public struct ClusterVersion: RawRepresentable, Hashable, Comparable, Sendable, 
     public static let places = ClusterVersion(rawValue: 2)
     /// Foundation's `Data` as bytes, in commands, outputs and states that are `Codable`.
     public static let bytes = ClusterVersion(rawValue: 3)
+    /// Standbys.
+    public static let standbys = ClusterVersion(rawValue: 4)
     /// The newest version that this program can read and write.
-    public static let newest = bytes
+    public static let newest = standbys
 
     public static func < (a: ClusterVersion, b: ClusterVersion) -> Bool { a.rawValue < b.rawValue }
     public var description: String { "\(rawValue)" }

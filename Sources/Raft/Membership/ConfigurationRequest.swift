@@ -11,13 +11,14 @@ package enum ConfigurationRequest: Hashable, Sendable {
     case durableZones(Int)
     /// Raises the version of the cluster, and that of the program's commands. The leader fills in the second one.
     case version(ClusterVersion, application: UInt32? = nil)
+    case standby(StandbyRequest)
 
     /// The change, if it is one of members.
     package var membership: MembershipRequest? {
         switch self {
         case .membership(let request): request
         case .add(let id, let address, let isPromoted, _, _): .add(id, address: address, promotedWhenReady: isPromoted)
-        case .zone, .preferredZone, .durableZones, .version: nil
+        case .zone, .preferredZone, .durableZones, .version, .standby: nil
         }
     }
 

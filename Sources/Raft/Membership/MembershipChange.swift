@@ -68,6 +68,17 @@ enum MembershipChange {
             }
             policy.preferredZone = zone
         case .durableZones(let count): policy.durableZones = count
+        case .standby(.mark(let id, let isOn)):
+            guard !isOn || !configuration.isVoter(id) else {
+                return .refused(
+                    RaftError(.notALearner, "node \(id) votes, and only a learner can be a standby; demote it first"))
+            }
+            return changing(id, configuration) {
+                $0.isStandby = isOn
+                if isOn { $0.isPromotedWhenReady = false }
+            }
+        case .standby(.delay(let delay)): policy.standbyDelay = delay
+        case .standby(.pause(let isOn)): policy.areStandbysPaused = isOn
         case .version(let version, let application):
             guard version >= policy.version, version <= .newest else {
                 return .refused(
@@ -284,13 +295,18 @@ enum MembershipChange {
 
     // MARK: The next configuration
 
-    private static func made(
+    static func made(
         _ sets: [[NodeID]], _ configuration: ClusterConfiguration, members: [ClusterConfiguration.Member]? = nil,
         leaving: [NodeID] = [], without gone: [NodeID] = [], leaseWindow: Duration?? = nil,
-        policy: ClusterConfiguration.Policy? = nil
+        policy: ClusterConfiguration.Policy? = nil, retiring: ClusterConfiguration.Removed? = nil
     ) -> Outcome {
+        var earlier = configuration.removed.filter { $0 != retiring } + (retiring.map { [$0] } ?? [])
+        // A rejoin that is taken back leaves no mark.
+        for id in sets[0] where sets.count == 1 && configuration.isRetired(id) {
+            earlier.removeAll { $0.id == id && $0.incarnation == configuration.member(id)?.incarnation }
+        }
         let removed =
-            configuration.removed
+            earlier
             + gone.map { .init(id: $0, incarnation: configuration.member($0)?.incarnation) }
         do {
             return .next(
@@ -298,6 +314,7 @@ enum MembershipChange {
                     voterSets: sets,
                     members: (members ?? configuration.members).filter { !gone.contains($0.id) }.map { member in
                         var member = member
+                        if sets.count == 1, sets[0].contains(member.id) { member.isStandby = false }
                         // A voter is not waiting for a promotion. If it loses its vote, the promotion must be requested
                         // again.
                         if sets.contains(where: { $0.contains(member.id) }) { member.isPromotedWhenReady = false }

@@ -138,6 +138,8 @@ public struct Configuration: Sendable {
     public var tracer: (any NodeTracer)?
     /// Whether this node is a witness. Follows from its state machine, ``WitnessMachine``.
     package var isWitness = false
+    /// Whether this incarnation follows one whose data was set aside, and asks for its place.
+    package var isRejoining = false
     /// Until it has applied this entry or its whole log, this node leads only if no other member does. For a state machine
     /// that is being rebuilt.
     package var leadsAfterApplying: LogIndex = 0

@@ -55,6 +55,9 @@ public struct NodeStatus: Sendable {
     /// On the leader of a cluster in which a witness votes: on which disks the acknowledged writes are. At most one
     /// heartbeat interval old; nil otherwise.
     public var copies: CopyStatus?
+    /// On a leader: what it does about standbys and members that rejoin, or why it waits. Sentences for people, at most two
+    /// heartbeat intervals old.
+    public var repairs: [String] = []
     /// On a leader: the leadership transfer in progress, or nil. At most one heartbeat interval old.
     public var transfer: TransferStatus?
     /// On a leader: the members whose state differs from the majority's although they have applied the same entries. If
@@ -100,9 +103,16 @@ public struct NodeStatus: Sendable {
         if (logShortage == nil) != (state.logShortage == nil) { logShortage = state.logShortage }
     }
 
+    /// Whether this incarnation has its role for good, and has applied all that an earlier one can have acknowledged.
+    package var hasRejoined: Bool {
+        guard let configuration, let member = configuration.member(id), !configuration.isJoint else { return false }
+        return member.incarnation == incarnation && !member.isPromotedWhenReady && lastApplied >= configurationID.index
+    }
+
     /// Clears the fields that only a leader sets.
     mutating func endLeadership() {
         if !peers.isEmpty { peers = [] }
+        if !repairs.isEmpty { repairs = [] }
         leaseExpiry = nil
         failureTolerance = nil
         copies = nil

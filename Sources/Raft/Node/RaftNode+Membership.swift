@@ -170,6 +170,26 @@ extension RaftNode {
             try await complete(.version(version), false, false, seen, timeout)
         }
 
+        /// Sets whether a learner is a standby: it replaces a voter of its zone that has been silent for
+        /// ``ClusterConfiguration/Policy/standbyDelay``. Needs ``ClusterVersion/standbys``, like the next two calls.
+        ///
+        /// - Throws: ``RaftError/Code/notALearner``, ``RaftError/Code/unknownNode``, or the same errors as
+        ///   ``add(_:at:blocking:promotedWhenReady:ifUnchangedSince:timeout:)``.
+        public func setStandby(_ id: NodeID, _ isStandby: Bool = true, timeout: Duration? = nil) async throws(RaftError)
+        {
+            try await complete(.standby(.mark(id, isStandby)), false, false, nil, timeout)
+        }
+
+        /// Sets how long a voter must be silent before a standby replaces it: 1 second to 30 days.
+        public func setStandbyDelay(_ delay: Duration, timeout: Duration? = nil) async throws(RaftError) {
+            try await complete(.standby(.delay(delay)), false, false, nil, timeout)
+        }
+
+        /// Forbids standbys to replace voters, or allows it again.
+        public func pauseStandbys(_ isPaused: Bool = true, timeout: Duration? = nil) async throws(RaftError) {
+            try await complete(.standby(.pause(isPaused)), false, false, nil, timeout)
+        }
+
         /// Performs any of these changes, given as a value.
         ///
         /// - Parameter forced: Make the change even if too few of the new voters or of the zones answer, instead of

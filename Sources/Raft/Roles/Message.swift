@@ -26,6 +26,8 @@ enum Message: Sendable {
     case unreachable(NodeID, at: String, reason: String)
     /// This member was not found at its configured address, but at the one in ``Configuration/addresses``.
     case foundElsewhere(NodeID, at: String)
+    /// This member has set its data aside, and asks to return as this incarnation.
+    case rejoining(NodeID, Incarnation)
 
     // From this node's own disk, state machine and streams.
     case durable(WriteID)

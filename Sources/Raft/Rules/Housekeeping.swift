@@ -44,8 +44,8 @@ enum Housekeeping {
             return .become(.stopped(nil))
         case .unreachable(let member, let address, let reason):
             state.unreachable.note(member, at: address, reason)
-        case .foundElsewhere:
-            break  // The leader writes the new address into the log.
+        case .foundElsewhere, .rejoining:
+            break  // The leader changes the configuration.
         case .reply(.readIndex, _), .read:
             return nil
         case .reply, .streamStarted, .streamEnded, .appendRead:

@@ -120,7 +120,8 @@ extension SessionTable {
         var rest = ByteReader(bytes[...], of: "table of sessions")
         let version = try rest.take(UInt8.self)
         guard version == Self.version else {
-            throw RaftError(.corrupt, "table of sessions: version \(version); this program supports \(Self.version)")
+            throw RaftError(
+                .unknownFormat, "table of sessions: version \(version); this program supports \(Self.version)")
         }
         let count = try rest.take(UInt32.self)
         var rows: [SessionRecord] = []

@@ -245,8 +245,11 @@ struct NodeState: ~Copyable, Sendable {
 
     /// Why there is no leader. Nil while this node knows one, or no reason.
     var noLeaderReason: String? {
+        if settings.isRejoining, leader == nil, membership.current == nil {
+            return "it has set its data aside, and waits until a leader takes it back; that needs a majority without it"
+        }
         // A witness does not campaign, so it remembers the last leader.
-        outdatedCandidates.text(self) ?? (leader == nil ? unreachable.text(membership.current) : nil)
+        return outdatedCandidates.text(self) ?? (leader == nil ? unreachable.text(membership.current) : nil)
     }
 
     /// The error for calls that only a leader can serve.

@@ -36,6 +36,7 @@ final class NodeHandle: PeerReceiver, Sendable {
             configuration: .zero)
         hello.versions = settings.versions
         hello.isWitness = settings.isWitness
+        hello.isRejoining = settings.isRejoining
         published = Locked(
             Published(hello: hello, status: NodeStatus(notStarted: settings.id, cluster: settings.cluster)))
     }
@@ -226,6 +227,14 @@ final class NodeHandle: PeerReceiver, Sendable {
             )
         }
         guard let configuration, let member = configuration.member(hello.node) else { return .accepted }
+        if hello.isRejoining, member.incarnation != hello.incarnation,
+            member.incarnation != nil || configuration.isVoter(hello.node)
+        {
+            _ = mailbox.offer(.rejoining(hello.node, hello.incarnation), headroom: Self.peerHeadroom)
+            guard hello.configuration > mine.configuration else {
+                return .refused("node \(hello.node) has set its data aside, and its old incarnation is not removed yet")
+            }
+        }
         // Members that were bootstrapped a second time also have newer configurations, but those belong to another
         // history.
         let isOfThisHistory =

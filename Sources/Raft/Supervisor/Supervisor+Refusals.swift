@@ -13,7 +13,7 @@ extension Supervisor {
         case .triggerSnapshot(let call), .pushSnapshot(_, let call): call.fail(error)
         case .request, .reply, .durable, .writeFailed, .logRoom, .applied, .digested, .applyFailed, .streamStarted,
             .streamEnded, .appendRead, .removed, .connectionBroke, .found, .unreachable, .foundElsewhere, .tick,
-            .campaign,
+            .campaign, .rejoining,
             .overslept,
             .snapshotBuilt, .snapshotFailed, .snapshotUnreadable, .snapshotPiece,
             .snapshotInstalled:

@@ -212,7 +212,7 @@ actor Supervisor: Activated {
             executor.perform(effects.takeAll())
         }
         let first: NextRole = state.passiveRole
-        if let initialConfiguration, state.isPristine {
+        if let initialConfiguration, state.isPristine, !settings.isRejoining {
             state.inbox.append(.initialize(initialConfiguration, PendingCompletion { _ in }))
         }
         startRole(first, state)

@@ -154,6 +154,8 @@ public struct Hello: Hashable, Sendable {
     public var versions = SupportedVersions()
     /// Whether the node is a witness. A leader must know that before it counts anything that the node acknowledges.
     public var isWitness = false
+    /// Whether the node has set the data of an earlier incarnation aside, and asks for its place.
+    package var isRejoining = false
     public init(
         cluster: String, node: NodeID, incarnation: Incarnation, bootstrap: UInt64?, configuration: LogID,
         history: ClusterHistory? = nil

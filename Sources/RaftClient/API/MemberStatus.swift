@@ -17,6 +17,8 @@ public struct MemberStatus: Hashable, Sendable {
         public var zone: String?
         /// Whether the member is a witness: it votes, but keeps no data and never leads.
         public var isWitness = false
+        /// Whether the learner replaces a silent voter of its zone.
+        public var isStandby = false
         public init(
             id: NodeID, address: String, isVoter: Bool, incarnation: Incarnation? = nil,
             preference: LeadershipPreference = .ordinary, isPromotedWhenReady: Bool = false
@@ -155,6 +157,8 @@ public struct MemberStatus: Hashable, Sendable {
     public var failureTolerance: Int?
     /// On which disks the acknowledged writes are. Set only by the leader of a cluster in which a witness votes.
     public var copies: CopyStatus?
+    /// What the leader does about standbys and members that rejoin, or why it waits. Set only by a leader.
+    public var repairs: [String] = []
     /// The leadership transfer in progress; nil if there is none. Set only by a leader.
     public var transfer: Transfer?
     /// The members whose state differs from that of most others, although they have applied the same entries. Set only

@@ -19,11 +19,12 @@ extension MemberStatus {
 
     private func nodeFields() -> [UInt8] {
         let addresses = members.reduce(0) { $0 + $1.address.utf8.count + ($1.zone?.utf8.count ?? 0) + 160 }
+        let repairLines = repairs.joined(separator: "\n")
         let reasons =
             [release, stopReason, logShortage, noLeaderReason, backups?.problem] + peers.map(\.failure)
             + peers.map(\.incompatibility) + peers.map(\.stall)
         let texts = reasons.reduce(certificates?.byteCount ?? 0) { $0 + ($1?.utf8.count ?? 0) }
-        let arena = MessageArena(budget: addresses + peers.count * 160 + 16_384 + texts)
+        let arena = MessageArena(budget: addresses + peers.count * 160 + 16_384 + texts + repairLines.utf8.count)
         var message = Raft__Admin__V1__StatusResponse()
         raft__admin__v1__status_response__init(&message)
         message.id = id.rawValue
@@ -42,6 +43,7 @@ extension MemberStatus {
         message.no_leader_reason = arena.string(noLeaderReason ?? "")
         message.configuration_term = configuration.term.rawValue
         message.configuration_index = configuration.index.rawValue
+        message.repairs = arena.string(repairLines)
         message.is_joint = isJoint ? 1 : 0
         message.is_removed = isRemoved ? 1 : 0
         message.failure_tolerance = Int32(clamping: failureTolerance ?? 0)
@@ -62,6 +64,7 @@ extension MemberStatus {
                 field.promoted_when_ready = member.isPromotedWhenReady ? 1 : 0
                 field.zone = arena.string(member.zone ?? "")
                 field.is_witness = member.isWitness ? 1 : 0
+                field.is_standby = member.isStandby ? 1 : 0
                 return field
             })
         message.n_peers = peers.count
@@ -92,6 +95,8 @@ extension MemberStatus {
         policy.version = UInt32(self.policy.version.rawValue)
         policy.application_version = self.policy.applicationVersion
         policy.lease_window = leaseWindow.map(wireNanoseconds) ?? 0
+        policy.standby_delay = wireNanoseconds(self.policy.standbyDelay)
+        policy.standbys_paused = self.policy.areStandbysPaused ? 1 : 0
         message.policy = arena.one(policy)
         message.supported_version = UInt32(supportedVersion.rawValue)
         message.release = arena.string(release ?? "")
@@ -138,6 +143,7 @@ extension MemberStatus {
                             isPromotedWhenReady: $0.pointee.promoted_when_ready != 0)
                         member.zone = ProtobufCodec.text($0.pointee.zone)
                         member.isWitness = $0.pointee.is_witness != 0
+                        member.isStandby = $0.pointee.is_standby != 0
                         return member
                     }
                 },
@@ -170,6 +176,7 @@ extension MemberStatus {
                 stopReason: ProtobufCodec.text(message.stop_reason),
                 certificates: message.certificates.map { Certificates($0.pointee) })
             status.noLeaderReason = ProtobufCodec.text(message.no_leader_reason)
+            status.repairs = ProtobufCodec.string(message.repairs).split(separator: "\n").map(String.init)
             if let policy = message.policy?.pointee {
                 status.policy = Self.policy(policy)
                 status.leaseWindow = policy.lease_window > 0 ? duration(wireNanoseconds: policy.lease_window) : nil
@@ -203,6 +210,8 @@ extension MemberStatus {
                     wireNanoseconds: message.least_election_timeout)...duration(
                         wireNanoseconds: message.greatest_election_timeout))
         }
+        if message.standby_delay > 0 { policy.standbyDelay = duration(wireNanoseconds: message.standby_delay) }
+        policy.areStandbysPaused = message.standbys_paused != 0
         return policy
     }
 }

@@ -29,7 +29,7 @@ package struct ChangeMembershipRequest: Hashable, Sendable {
             case .membership(.add(_, let address, _)), .membership(.changeAddress(_, let address)): address.utf8.count
             case .add(_, let address, _, let zone, _): address.utf8.count + (zone?.utf8.count ?? 0)
             case .zone(_, let zone), .preferredZone(let zone): zone?.utf8.count ?? 0
-            case .membership, .durableZones, .version: 0
+            case .membership, .durableZones, .version, .standby: 0
             }
         let arena = MessageArena(budget: textBytes + 1024)
         var message = Raft__Admin__V1__ChangeMembershipRequest()
@@ -60,6 +60,22 @@ package struct ChangeMembershipRequest: Hashable, Sendable {
         case .durableZones(let count):
             message.change_case = RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE_DURABLE_ZONES
             message.durable_zones = UInt32(clamping: count)
+            return ProtobufCodec.encode(message)
+        case .standby(.mark(let id, true)):
+            message.change_case = RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE_MARK_STANDBY
+            message.mark_standby = id.rawValue
+            return ProtobufCodec.encode(message)
+        case .standby(.mark(let id, false)):
+            message.change_case = RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE_UNMARK_STANDBY
+            message.unmark_standby = id.rawValue
+            return ProtobufCodec.encode(message)
+        case .standby(.delay(let delay)):
+            message.change_case = RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE_STANDBY_DELAY
+            message.standby_delay = wireNanoseconds(delay)
+            return ProtobufCodec.encode(message)
+        case .standby(.pause(let isOn)):
+            message.change_case = RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE_PAUSE_STANDBYS
+            message.pause_standbys = isOn ? 1 : 0
             return ProtobufCodec.encode(message)
         case .version(let version, _):
             message.change_case = RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE_VERSION
@@ -229,6 +245,14 @@ package struct ChangeMembershipRequest: Hashable, Sendable {
                 request = .durableZones(Int(message.durable_zones))
             case RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE_VERSION:
                 request = .version(ClusterVersion(rawValue: UInt16(clamping: message.version)))
+            case RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE_MARK_STANDBY:
+                request = .standby(.mark(NodeID(message.mark_standby), true))
+            case RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE_UNMARK_STANDBY:
+                request = .standby(.mark(NodeID(message.unmark_standby), false))
+            case RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE_STANDBY_DELAY:
+                request = .standby(.delay(duration(wireNanoseconds: message.standby_delay)))
+            case RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE_PAUSE_STANDBYS:
+                request = .standby(.pause(message.pause_standbys != 0))
             default: throw RPCStatus(.invalidArgument, "the request contains no change that this node supports")
             }
             return ChangeMembershipRequest(

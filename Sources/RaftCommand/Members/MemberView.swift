@@ -29,10 +29,12 @@ struct MemberView: Hashable {
         var isWitness = false
         /// Why the member does not catch up although it answers; nil if it does, or without a leader.
         var stall: String?
+        var isStandby = false
 
         var state: String {
             if isLeader { return "leader" }
             if isVoter { return isWitness ? "witness" : "voter" }
+            if isStandby, !isPromotedWhenReady { return isWitness ? "standby witness" : "standby" }
             return (isWitness ? "witness without a vote" : "learner")
                 + (isPromotedWhenReady ? ", voter when ready" : "")
         }
@@ -94,7 +96,7 @@ struct MemberView: Hashable {
                 isPromotedWhenReady: member.isPromotedWhenReady,
                 incarnation: member.incarnation.map { "\($0)" }, failure: peer?.failure,
                 incompatibility: peer?.incompatibility, zone: member.zone, roundTrip: peer?.roundTrip,
-                isWitness: member.isWitness, stall: peer?.stall)
+                isWitness: member.isWitness, stall: peer?.stall, isStandby: member.isStandby)
         }
     }
 
@@ -126,6 +128,11 @@ struct MemberView: Hashable {
         var notes: [String] = []
         if policy.durableZones > 1 {
             notes.append("a write is acknowledged when it is on disk in \(policy.durableZones) zones")
+        }
+        if policy.hasStandbySettings || rows.contains(where: \.isStandby) {
+            let pause = policy.areStandbysPaused ? ", but standbys are paused" : ""
+            notes.append(
+                "a standby replaces a voter after \(ClusterStatus.age(policy.standbyDelay)) of silence\(pause)")
         }
         if let leaseWindow {
             notes.append("reads with --lease are allowed: the leader's lease lasts \(leaseWindow.formatted)")
@@ -236,9 +243,12 @@ struct MemberView: Hashable {
                             .init("incompatibility", .string(row.incompatibility)), .init("zone", .string(row.zone)),
                             .init(
                                 "roundTripMicroseconds", .number(row.roundTrip.map { UInt64($0 / .microseconds(1)) })),
+                            .init("standby", .bool(row.isStandby)),
                         ])
                     })),
             .init("copies", copies?.json ?? .null),
+            .init("standbyMilliseconds", .number(policy.standbyDelay.wholeMilliseconds)),
+            .init("standbysPaused", .bool(policy.areStandbysPaused)),
         ])
     }
 }

@@ -161,6 +161,7 @@ struct ClusterStatus: Hashable {
                                 .init("release", .string(node.status?.release)),
                             ])
                         })),
+                .init("repairs", .array((leading?.repairs ?? []).map { .string($0) })),
                 .init("copies", leading?.copies?.json ?? .null),
             ] + (leading?.application?.fields ?? []))
     }
@@ -246,6 +247,7 @@ struct ClusterStatus: Hashable {
             notes.append("\(list): the state differs from that of the other members; see the leader's log")
         }
         notes += leading?.application?.notes ?? []
+        notes += leading?.repairs ?? []
         notes += MemberView(self).zoneProblems
         if let held = Self.note(ofHolders: holders) { notes.append(held) }
         if let releaseNote { notes.append(releaseNote) }

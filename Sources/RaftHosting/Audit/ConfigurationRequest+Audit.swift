@@ -11,6 +11,9 @@ extension ConfigurationRequest {
         case .preferredZone(let zone): "set the leader's zone to \(zone ?? "none")"
         case .durableZones(let count): "require copies in \(count) zones"
         case .version(let version, _): "raise the cluster's version to \(version)"
+        case .standby(.mark(let id, let isOn)): "\(isOn ? "mark" : "unmark") member \(id) as a standby"
+        case .standby(.delay(let delay)): "let standbys replace voters after \(delay)"
+        case .standby(.pause(let isOn)): "\(isOn ? "pause" : "resume") standbys"
         }
     }
 }

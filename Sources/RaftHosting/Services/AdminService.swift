@@ -224,6 +224,7 @@ extension MemberStatus {
                     isPromotedWhenReady: member.isPromotedWhenReady)
                 shown.zone = member.zone
                 shown.isWitness = member.isWitness
+                shown.isStandby = member.isStandby
                 return shown
             } ?? [],
             configuration: status.configurationID, isJoint: configuration?.isJoint ?? false,
@@ -242,6 +243,7 @@ extension MemberStatus {
             transfer: status.transfer.map { Transfer(target: $0.target, isTold: $0.isTold, lag: $0.lag) },
             logShortage: status.logShortage?.message, stopReason: status.stopReason?.message)
         copies = status.copies
+        repairs = status.repairs
         differingMembers = status.differingMembers
         comparedIndex = status.comparedIndex
         noLeaderReason = status.noLeaderReason

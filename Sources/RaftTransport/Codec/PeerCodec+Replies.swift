@@ -212,6 +212,7 @@ extension PeerCodec {
         message.version = UInt32(hello.versions.cluster.rawValue)
         message.application_version = hello.versions.application
         message.is_witness = hello.isWitness ? 1 : 0
+        message.is_rejoining = hello.isRejoining ? 1 : 0
         message.is_history_committed = hello.history?.isCommitted == true ? 1 : 0
         return ProtobufCodec.encode(message)
     }
@@ -239,6 +240,7 @@ extension PeerCodec {
                 cluster: max(ClusterVersion(rawValue: UInt16(clamping: message.version)), .first),
                 application: message.application_version)
             hello.isWitness = message.is_witness != 0
+            hello.isRejoining = message.is_rejoining != 0
             return hello
         }
     }

@@ -124,6 +124,7 @@ extension LeaderRules {
             for at in progress.indices { status.peers[at].stall = stall(of: progress[at], copies, state) }
             status.failureTolerance = failureTolerance(configuration, copies, status.copies, state)
         }
+        status.repairs = membershipWork.repairs
         status.comparedIndex = max(states.comparedIndex, codedStates.comparedIndex)
         if !states.differing.isEmpty || !codedStates.differing.isEmpty || !status.differingMembers.isEmpty {
             status.differingMembers = Set(states.differing + codedStates.differing).sorted()

@@ -157,6 +157,8 @@ struct LeaderRules: RoleRules {
             return .handOver(state.passiveRole)
         case .removed, .connectionBroke, .found, .unreachable, .campaign:
             break  // A leader relies on its quorum and on its replication streams instead.
+        case .rejoining(let peer, let incarnation):
+            noteRejoining(peer, incarnation, state)
         case .foundElsewhere(let peer, let address):
             membershipWork.found[peer] = address
         case .stop(let call):
@@ -360,6 +362,7 @@ struct LeaderRules: RoleRules {
         noteCopies(state, &effects)
         promoteReady(&state, &effects)
         writeNewAddresses(&state, &effects)
+        repairMembers(&state, &effects)
         adaptToPlaces(&state, &effects)
         // Much shorter timers must not run out before the next heartbeat, which was planned with the old ones.
         nextHeartbeat = min(nextHeartbeat, state.now + state.timing.electionTimeout.lowerBound / 2)

@@ -125,6 +125,9 @@ extension ConfigurationRequest {
         case .preferredZone(let zone): configuration.policy.preferredZone == zone
         case .durableZones(let count): configuration.policy.durableZones == count
         case .version(let version, _): configuration.policy.version >= version
+        case .standby(.mark(let id, let isOn)): configuration.member(id)?.isStandby == isOn
+        case .standby(.delay(let delay)): configuration.policy.standbyDelay == delay
+        case .standby(.pause(let isOn)): configuration.policy.areStandbysPaused == isOn
         }
     }
 }

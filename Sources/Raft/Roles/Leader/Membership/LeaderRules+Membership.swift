@@ -91,6 +91,9 @@ extension LeaderRules {
 
     private func refusal(of order: PendingMembershipChange, _ state: borrowing NodeState) -> RaftError? {
         if let refusal = order.request.refusalOfText(needsPorts: state.settings.needsPorts) { return refusal }
+        if case .standby = order.request, state.settings.share != nil {
+            return RaftError(.invalidConfiguration, "groups on hosts have no standbys; use `raft group replace-host`")
+        }
         if let transfer {
             return RaftError(
                 .notLeader, "node \(state.me) is transferring leadership to node \(transfer.target); try again there",

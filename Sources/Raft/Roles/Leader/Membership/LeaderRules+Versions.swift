@@ -22,7 +22,7 @@ extension LeaderRules {
         _ policy: inout ClusterConfiguration.Policy, _ configuration: ClusterConfiguration, _ state: borrowing NodeState
     ) {
         guard let common = commonVersions(configuration, state) else { return }
-        policy.version = max(policy.version, common.cluster)
+        policy.version = max(policy.version, min(common.cluster, .bytes))
         if state.settings.dataForm?.isNeeded != true {
             policy.version = min(policy.version, max(configuration.policy.version, .places))
         }

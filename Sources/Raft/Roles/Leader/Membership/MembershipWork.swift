@@ -58,6 +58,10 @@ struct MembershipWork: Sendable {
     var successor: NodeID?
     /// Whether it has asked any member to start an election since then.
     var hasRequestedElection = false
+    /// See ``NodeStatus/repairs``.
+    var repairs: [String] = []
+    /// The latest use of a standby in this term.
+    var replacement: (voter: NodeID, standby: NodeID)?
 
     /// Whether no membership change is in progress or waiting, and this leader keeps its vote.
     var isIdle: Bool { change == nil && deferredChange == nil && requestedVoters == nil && stepDownDeadline == nil }

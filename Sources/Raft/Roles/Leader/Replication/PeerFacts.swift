@@ -10,9 +10,12 @@ struct PeerFacts: Sendable {
     var isIncompatible = false
     /// Whether the peer's log has no room for more entries; nil until it has reported that in this term.
     var isFull: Bool?
+    /// The incarnation that has asked to rejoin in the peer's place, until another one answers.
+    var successor: Incarnation?
 
     mutating func streamStarted(_ incarnation: Incarnation, _ versions: SupportedVersions?) {
         if incarnation.rawValue != 0 { self.incarnation = incarnation }
+        if successor != incarnation { successor = nil }
         self.versions = versions
     }
 }
