@@ -126,7 +126,8 @@ final class DurableNode<Machine: StateMachine>: Sendable {
         var wanted = HostSettings(start, directory: settings.directory, listen: settings.listen, tls: tls)
         (wanted.metrics, wanted.health, wanted.audit) = (options.metrics, options.health, options.audit)
         (wanted.backup, wanted.limits) = (options.backup, options.limits)
-        let host = try await NodeHost(wanted, logger: settings.logger)
+        wanted.maximumRejoinCount = options.rejoins ? options.maximumRejoinCount : nil
+        let host = try await NodeHost.open(wanted, logger: settings.logger)
         // On a full disk the node must start all the same; `raft` can also tell by the data.
         if !configuration.isWitness { try? ProgramMark(in: settings.directory).leave("\(Served.self)") }
         if !Machine.makesSnapshots {
@@ -170,6 +171,16 @@ final class DurableNode<Machine: StateMachine>: Sendable {
         await host.close { for loop in [clientLoop, agendaLoop] { loop.withLock { $0.take() }?.stop() } }
     }
 
+    /// Closes everything after an error, and lets the next start rejoin if damage has ended the node.
+    func closeAfterFailure() async throws(RaftError) {
+        await close()
+        let status = node.status
+        guard let reason = status.stopReason,
+            try host.rejoins(after: reason, hadStarted: status.incarnation.rawValue != 0)
+        else { return }
+        throw RaftError(reason.code, "node \(status.id) rejoins at its next start, because: \(reason.message)")
+    }
+
     /// Runs the node for as long as `body` takes, and closes everything.
     func run<Value: Sendable>(_ body: @escaping @Sendable (RaftNode<Machine>) async throws -> Value) async throws
         -> Value
@@ -180,7 +191,7 @@ final class DurableNode<Machine: StateMachine>: Sendable {
             await close()
             return value
         } catch {
-            await close()
+            try await closeAfterFailure()
             throw error
         }
     }

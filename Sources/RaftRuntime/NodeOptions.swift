@@ -16,6 +16,11 @@ public struct NodeOptions<Machine: StateMachine>: Sendable {
     public var audit: String?
     /// Limits for connections and messages.
     public var limits = TransportLimits()
+    /// Whether a node with damage that it cannot repair sets its data aside, and returns as a new incarnation in its former
+    /// role. That needs a leader that can commit without it. If the damage stops the node, its next start does this.
+    public var rejoins = false
+    /// How often the node may rejoin within a day, at least 1. Further damage stops it, because its disk is probably failing.
+    public var maximumRejoinCount = 3
 
     public init() {}
 }

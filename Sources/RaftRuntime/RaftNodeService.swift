@@ -108,7 +108,7 @@ extension DurableNode {
         do {
             try await RaftService(node).run()
         } catch {
-            await close()
+            try await closeAfterFailure()
             throw error
         }
         await close()

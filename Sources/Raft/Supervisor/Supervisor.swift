@@ -119,7 +119,7 @@ actor Supervisor: Activated {
         loops.loop.post(
             AwaitedBlock { [self] in
                 onLoop {
-                    $0.begin(initialConfiguration: initialConfiguration) { result in
+                    $0.begin(initialConfiguration: $0.settings.isRejoining ? nil : initialConfiguration) { result in
                         switch result {
                         case .success: call.succeed()
                         case .failure(let error): call.fail(error)
@@ -212,7 +212,7 @@ actor Supervisor: Activated {
             executor.perform(effects.takeAll())
         }
         let first: NextRole = state.passiveRole
-        if let initialConfiguration, state.isPristine, !settings.isRejoining {
+        if let initialConfiguration, state.isPristine {
             state.inbox.append(.initialize(initialConfiguration, PendingCompletion { _ in }))
         }
         startRole(first, state)

@@ -246,9 +246,9 @@ struct MemberView: Hashable {
                             .init("standby", .bool(row.isStandby)),
                         ])
                     })),
-            .init("copies", copies?.json ?? .null),
             .init("standbyMilliseconds", .number(policy.standbyDelay.wholeMilliseconds)),
             .init("standbysPaused", .bool(policy.areStandbysPaused)),
+            .init("copies", copies?.json ?? .null),
         ])
     }
 }

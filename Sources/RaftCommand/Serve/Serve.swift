@@ -67,16 +67,22 @@ struct Serve: AsyncParsableCommand {
             running.withLock { $0.service = nil }
             guard let reason else { return logger.notice("stopped") }
             rebuilds = rebuilds.filter { $0.duration(to: .now) < .seconds(3600) } + [.now]
-            guard service.hasDamagedState, !running.withLock({ $0.isStopping }) else {
+            // The next start finds out whether files are damaged.
+            let mayRejoin = configuration.rejoins && [.corrupt, .storage].contains(reason.code)
+            guard service.hasDamagedState || mayRejoin, !running.withLock({ $0.isStopping }) else {
                 throw Failure(.refused, "node \(configuration.id) stopped: \(reason.message)")
             }
-            guard rebuilds.count <= Self.maximumRebuildCount else {
+            guard
+                rebuilds.count <= Self.maximumRebuildCount
+                    + (configuration.rejoins ? configuration.maximumRejoinCount : 0)
+            else {
                 throw Failure(
                     .refused,
-                    "node \(configuration.id) stopped: its state was damaged \(rebuilds.count) times within an hour; replace its disk or its memory"
+                    "node \(configuration.id) stopped: its state was damaged \(rebuilds.count) times within an hour; replace its disk or its memory. \(reason.message)"
                 )
             }
-            logger.notice("starting again, to rebuild the key-value state")
+            logger.notice(
+                "starting again, to \(service.hasDamagedState ? "rebuild the key-value state" : "check the data")")
         }
     }
 

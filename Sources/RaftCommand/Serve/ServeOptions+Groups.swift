@@ -26,6 +26,17 @@ extension ServeOptions {
                 a third place, either data center can fail. Always start it so.  [RAFT_WITNESS=1]
                 """)
         var witness = false
+        @Flag(
+            help: """
+                After damage that the node cannot repair, set its data aside and return to the cluster in its former role. \
+                That needs a majority without this node.  [RAFT_REJOIN=1]
+                """)
+        var rejoin = false
+        @Option(
+            help: ArgumentHelp(
+                "Stop instead of rejoining more often than this within a day. Default: 3.  [RAFT_MAX_REJOINS]",
+                valueName: "n"))
+        var maxRejoins: String?
     }
 
     struct FirstStart: ParsableArguments {

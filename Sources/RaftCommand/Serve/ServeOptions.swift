@@ -90,6 +90,13 @@ struct ServeOptions: ParsableArguments {
         configuration.compressesForDistantMembers = try !values.flag(leading.noCompression, "--no-compression")
         configuration.raisesClusterVersion = try !values.flag(leading.holdClusterVersion, "--hold-cluster-version")
         configuration.isWitness = try values.flag(node.witness, "--witness")
+        configuration.rejoins = try values.flag(node.rejoin, "--rejoin")
+        if let count = try values.integer(node.maxRejoins, "--max-rejoins", 1...10_000) {
+            guard configuration.rejoins else {
+                throw Failure(.usage, "--max-rejoins has no effect without --rejoin; add it")
+            }
+            configuration.maximumRejoinCount = count
+        }
         configuration.health = values.optional(monitoring.health, "--health")
         configuration.backup = try backup(values, isWitness: configuration.isWitness)
         configuration.promotesLearners = try values.flag(leading.promoteLearners, "--promote-learners")

@@ -15,6 +15,8 @@ package struct HostSettings {
     /// The address for metrics, the socket for health checks and the audit log; each nil for none.
     package var metrics, health, audit: String?
     package var backup: BackupSettings?
+    /// How often within a day the node may set damaged data aside and rejoin; nil for never.
+    package var maximumRejoinCount: Int?
     /// Whether they are those of a ``GroupServer``.
     var hasGroups = false
     /// Returns the size of the log's segments, given the path of the open directory; nil for the default.

@@ -36,11 +36,29 @@ package final class NodeHost: Sendable {
     private let activity = NodeActivity()
     private let backup: BackupSettings?
     private let logger: Logger
+    private let rejoiner: Rejoiner
     private let running = Locked<(tasks: [RepeatedTask], backups: RegularBackups?)>(([], nil))
+
+    /// Opens the host. If the settings allow it, a damaged directory is replaced by that of a new incarnation.
+    package static func open(_ settings: HostSettings, logger: Logger) async throws(RaftError) -> NodeHost {
+        do throws(RaftError) { return try await NodeHost(settings, logger: logger) } catch {
+            guard try Rejoiner(settings, logger: logger).begin(after: error, hadStarted: false) else { throw error }
+            return try await NodeHost(settings, logger: logger)
+        }
+    }
+
+    /// Returns whether the next start rejoins because of the error that ended the node. Call it after ``close(_:)``.
+    ///
+    /// - Throws: why the node does not rejoin although its data is damaged.
+    package func rejoins(after error: RaftError, hadStarted: Bool) throws(RaftError) -> Bool {
+        try rejoiner.begin(after: error, hadStarted: hadStarted)
+    }
 
     /// First checks everything that can be checked without creating anything. After an error nothing is left open.
     package init(_ settings: HostSettings, logger: Logger) async throws(RaftError) {
         var start = settings.start
+        rejoiner = try Rejoiner(settings, logger: logger)
+        try rejoiner.prepare(&start)
         let mode = try start.directoryMode()
         try settings.backup?.validate()
         if let path = settings.audit { try LineFile.check(path, of: AuditLog.contents) }
@@ -160,6 +178,13 @@ package final class NodeHost: Sendable {
         server.serve(.admin, admin.table(besides: own))
         // At once, because whoever has just started the node wants to know whether the folder is wrong.
         if let maker = backups?.maker { every(maker.interval, atOnce: true) { maker.check() } }
+        if rejoiner.isEnabled || configuration.isRejoining {
+            every(Rejoiner.interval) { [preparation, rejoiner] in
+                preparation.post(Block { rejoiner.check(node.status) })
+            }
+        } else {
+            rejoiner.forgetMembers()
+        }
         every(AuditLog.tick) { [audit] in audit.check() }
         certificates.start { [weak node] in node?.announceCertificates($0, isUsed: $1) }
         listeners.metrics?.open({ node.status }, server, tls, directory, backups?.maker, gauges)
@@ -187,6 +212,7 @@ package final class NodeHost: Sendable {
             return running
         }
         for task in tasks { task.cancel() }
+        rejoiner.close()
         backups?.stop()
         certificates.stop()
         await listeners.stop()

@@ -77,8 +77,9 @@ public final class NodeService: Sendable {
             configuration.metrics, configuration.health, configuration.audit
         )
         wanted.segmentBytes = { DiskBudget(of: $0).segmentBytes }
+        wanted.maximumRejoinCount = configuration.rejoins ? configuration.maximumRejoinCount : nil
         let host: NodeHost
-        do throws(RaftError) { host = try await NodeHost(wanted, logger: logger) } catch {
+        do throws(RaftError) { host = try await NodeHost.open(wanted, logger: logger) } catch {
             await loops.shutDown()
             throw error
         }
@@ -93,7 +94,9 @@ public final class NodeService: Sendable {
                 await traces?.close()
                 await loops.shutDown()
             }
-            throw RaftError(error, or: .storage)
+            let failure = RaftError(error, or: .storage)
+            guard try host.rejoins(after: failure, hadStarted: false) else { throw failure }
+            return try await start(configuration, logger: logger)
         }
     }
 
@@ -223,6 +226,11 @@ public final class NodeService: Sendable {
         await host.close {
             await traces?.close()
             await loops.shutDown()
+        }
+        if let reason = node.status.stopReason {
+            do throws(RaftError) { _ = try host.rejoins(after: reason, hadStarted: true) } catch {
+                return RaftError(.stopped, error.message)
+            }
         }
         return damage.error ?? node.status.stopReason
     }

@@ -57,6 +57,11 @@ public struct ServerConfiguration: Sendable {
     /// leader writes the new ones to the log. So members find each other again even if all of them have new addresses.
     public var members: ClusterConfiguration?
     public var firstStart = FirstStart.refuse
+    /// Whether a node with damage that it cannot repair sets its data aside, and returns as a new incarnation in its former
+    /// role. That needs a leader that can commit without it. If the damage stops the node, its next start does this.
+    public var rejoins = false
+    /// How often the node may rejoin within a day, at least 1. Further damage stops it, because its disk is probably failing.
+    public var maximumRejoinCount = 3
     /// See ``Configuration/electionTimeout``: without a value of yours, the leader derives the timers from the round trips.
     public var electionTimeout: ClosedRange<Duration> = .milliseconds(1000)...(.milliseconds(2000)) {
         didSet { hasOwnTiming = true }

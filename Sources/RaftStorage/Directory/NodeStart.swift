@@ -77,6 +77,15 @@ package struct NodeStart {
         }
     }
 
+    /// - Throws: `.corrupt` if the directory is empty although this node has had data there.
+    package func checkIsNotLost() throws(RaftError) {
+        guard case .empty = try DataDirectory.contents(of: path), try mark.isThere() else { return }
+        throw RaftError(
+            .corrupt, "there is no data in \(path), but \(hadData); to begin a new cluster instead, remove both")
+    }
+
+    package mutating func note(isRejoining: Bool) { settings.isRejoining = isRejoining }
+
     private func checkInitialMembers() throws(RaftError) {
         guard let members else { return }
         guard members.isVoter(id) else {

@@ -32,7 +32,8 @@ public protocol FileSystem: Sendable {
     /// Returns what `path` names, or nil when it does not exist.
     func kind(of path: String) throws(RaftError) -> FileKind?
     func open(_ path: String, _ mode: OpenMode) throws(RaftError) -> any FileHandle
-    /// Renames a file, and atomically replaces `newPath` if it exists. Both paths are in the same directory.
+    /// Renames a file, and atomically replaces `newPath` if it exists. Only a member that rejoins also renames directories,
+    /// and moves names from one directory to another.
     func rename(_ path: String, to newPath: String) throws(RaftError)
     /// Removes a file, or an empty directory.
     func remove(_ path: String) throws(RaftError)

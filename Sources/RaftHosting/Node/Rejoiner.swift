@@ -1,0 +1,84 @@
+internal import Glibc
+internal import Logging
+internal import Raft
+internal import RaftStorage
+
+/// Decides when a node sets its data aside, and when that data is deleted.
+///
+/// Only a start judges the files, because it reads all of them and repairs what it can. A running node that meets damage stops.
+final class Rejoiner: Sendable {
+    static let interval = Duration.seconds(1)
+
+    private struct State {
+        var hasDiscarded = false
+        var isClosed = false
+        var lastFailure: RaftError?
+    }
+
+    private let data: DamagedData
+    /// Nil if the node does not rejoin. It still completes what an earlier start has begun.
+    private let maximumCount: Int?
+    private let logger: Logger
+    private let state = Locked(State())
+    private var now: Int64 { Int64(time(nil)) }
+    var isEnabled: Bool { maximumCount != nil }
+
+    init(_ settings: HostSettings, logger: Logger) throws(RaftError) {
+        if let count = settings.maximumRejoinCount, count < 1 {
+            throw RaftError(.invalidConfiguration, "maximumRejoinCount is \(count); it must be at least 1")
+        }
+        let node = settings.start.settings
+        data = DamagedData(in: settings.directory, cluster: node.cluster, node: node.id)
+        maximumCount = settings.maximumRejoinCount
+        self.logger = logger
+    }
+
+    /// Called before the directory is opened.
+    func prepare(_ start: inout NodeStart) throws(RaftError) {
+        var generator = SystemRandomNumberGenerator()
+        if let kept = try data.finish(now: now, using: &generator) {
+            logger.warning(
+                "rejoining as a new incarnation; the old data stays in \(kept) until this node has caught up")
+        }
+        start.note(isRejoining: try data.isRejoining())
+        guard isEnabled else { return }
+        try data.check()
+        try start.checkIsNotLost()
+    }
+
+    /// Returns whether the next start sets the data aside because of this error. The directory must be closed.
+    func begin(after error: RaftError, hadStarted: Bool) throws(RaftError) -> Bool {
+        guard let maximumCount, hadStarted ? error.corruption == .lostEntries : DamagedData.isDamage(error) else {
+            return false
+        }
+        try data.begin(after: error, maximumCount: maximumCount, now: now)
+        logger.error("this node sets its data aside and rejoins by itself, because: \(error.message)")
+        return true
+    }
+
+    /// Deletes data that is replaced, and records whether the node is alone. Blocks on files.
+    func check(_ status: NodeStatus) {
+        state.withLock { state in
+            guard !state.isClosed, status.role != .stopped else { return }
+            do throws(RaftError) {
+                if !state.hasDiscarded {
+                    let wasRejoining = try data.isRejoining()
+                    state.hasDiscarded = try data.discard(ifReplacedBy: status, now: now)
+                    if state.hasDiscarded, wasRejoining {
+                        logger.notice("this node has rejoined; its old data is deleted")
+                    }
+                }
+                try data.note(isSole: isEnabled && status.role == .leader && status.configuration?.members.count == 1)
+            } catch {
+                if state.lastFailure != error { logger.warning("\(error.message)") }
+                state.lastFailure = error
+            }
+        }
+    }
+
+    /// Called if there will be no checks, so that nothing outdated stays on disk.
+    func forgetMembers() { try? data.note(isSole: false) }
+
+    /// Returns when no check uses the directory any more.
+    func close() { state.withLock { $0.isClosed = true } }
+}
