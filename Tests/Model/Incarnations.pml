@@ -7,7 +7,11 @@
 #else
 
 #define BINDING(entry) ((entry) & (BINDS_FIRST | BINDS_SECOND))
+#ifdef TRUNCATES_AND_VOTES
+#define TRUE_BINDING BINDS_FIRST
+#else
 #define TRUE_BINDING (isDiskLost -> BINDS_SECOND : BINDS_FIRST)
+#endif
 #define ADMITS(entry, n) (n != LOSES_DISK || BINDING(entry) == 0 || BINDING(entry) == TRUE_BINDING)
 
 // The node's own decision. An unbound node has no vote once its log began with entries from a leader.
@@ -37,7 +41,9 @@ inline loseDisk() {
     printf("node %d loses its disk\n", LOSES_DISK);
     stepDown(LOSES_DISK);
     truncate(LOSES_DISK, 0);
+#ifndef TRUNCATES_AND_VOTES
     node[LOSES_DISK].currentTerm = 0;
+#endif
     isDiskLost = true
 }
 

@@ -1,7 +1,7 @@
 // What must hold. Each property is computed from the real logs, the true zones and the true outages.
 
 mtype = {
-    OneLeaderPerTerm, CommittedEntriesStay, WritesOnEnoughDisks, WritesInTwoZones,
+    OneLeaderPerTerm, CommittedEntriesStay, WritesOnEnoughDisks, WritesInTwoZones, VotersKeepPlaces,
     ElectableWithAllUp, ElectableAfterFailure, ElectableAfterZoneLoss, ElectableWithAllWrites, WitnessKnowsOnlyCommits
 };
 mtype violated;
@@ -41,8 +41,15 @@ inline checkCommit(l, index) {
         findDisks(l, index);
 #ifdef LOSES_DISK
         reachedIf((CURRENT(l) & BINDS_SECOND) && !IS_QUORUM(disks & OTHERS, CURRENT(l)), secondIncarnationCounted);
+        // The first incarnation's acknowledgement was true when it was sent.
+        disks = disks | ((CURRENT(l) & BINDS_FIRST) && node[l].matchIndex[LOSES_DISK] >= index -> SET(LOSES_DISK) : 0);
 #else
         require(WritesOnEnoughDisks, IS_ON_DISKS_OF(l, OLD(CURRENT(l))) && IS_ON_DISKS_OF(l, NEW(CURRENT(l))));
+#endif
+#ifdef STANDBYS
+        require(VotersKeepPlaces, KEEPS_PLACES(OLD(CURRENT(l))));
+        reachedIf(OLD(CURRENT(l)) != VOTERS, standbyVotes);
+        reachedIf(OLD(CURRENT(l)) & ~VOTERS & ~disks, swappedWithoutStandby);
 #endif
         require(WritesInTwoZones, COPIES == 1 || mayHaveOneCopy || ZONE_COUNT(disks) >= 2);
         reachedIf(node[l].currentTerm == TERMS, committedInLastTerm);
@@ -118,7 +125,7 @@ inline checkElections() {
             !HAS(WITNESSES, i) || isCommitUnderWay || CURRENT(i) == committed[node[i].lastIndex])
     };
 #endif
-#if WITNESSES != 0 && !defined(VOTER_SETS)
+#if WITNESSES != 0 && !defined(VOTER_SETS) && !defined(LOSES_DISK)
     // Any majority elects a leader if one of its voters has the data of every commit, whatever outages there were.
     disks = 0;
     EACH(i) { disks = disks | (node[i].log[committedCount] == committed[committedCount] -> SET(i) : 0) };
@@ -141,7 +148,7 @@ inline checkElections() {
         fi
     };
 #endif
-#if COPIES == 2 && !defined(VOTER_SETS) && VOTERS == EVERYBODY && UNRECORDED == 0
+#if COPIES == 2 && !defined(VOTER_SETS) && !defined(LOSES_DISK) && VOTERS == EVERYBODY && UNRECORDED == 0
     // With two copies a zone may fail at any time, whatever outages there were before. That needs every member to
     // be a voter: a learner may hold the only copy in its zone, and it cannot be elected.
     findElectable(ZONE_A);

@@ -9,6 +9,7 @@
 #include "TakingBack.pml"
 #include "Copies.pml"
 #include "Witness.pml"
+#include "Repairs.pml"
 #include "Properties.pml"
 
 // A leader appends nothing more once the end of its own vote is committed.
@@ -223,7 +224,7 @@ end:
 #endif
             }
 #endif
-#if COPIES == 2
+#if COPIES == 2 && !defined(REJOINS) && !defined(STANDBYS)
         :: d_step { CAN_APPEND(me) && (CURRENT(me) & TWO_COPIES) -> relax(me); appendChange(me) }
         :: d_step {
             CAN_APPEND(me) && IS_SETTLED(me) && NOT_RECORDED(CURRENT(me)) != 0 -> recordZones(me); appendChange(me)
@@ -237,6 +238,10 @@ end:
 #endif
 #ifdef LOSES_DISK
         :: d_step { me == LOSES_DISK && !isDiskLost -> loseDisk() }
+#endif
+#ifdef REJOINS
+        :: d_step { CAN_APPEND(me) && IS_SETTLED(me) && HAS_REJOIN_STEP(me) -> takeRejoinStep(me); appendChange(me) }
+#elif defined(LOSES_DISK)
         :: d_step { CAN_APPEND(me) && IS_SETTLED(me) && HAS_RETURN_STEP(me) -> takeReturnStep(me); appendChange(me) }
 #endif
         fi;
@@ -280,7 +285,7 @@ init {
 #ifdef LOSES_DISK
             // The log begins with a configuration in which that node is the only voter, and is not bound yet.
             committed[1] = WITH_VOTERS(1, SET(LOSES_DISK), 0);
-            committed[2] = WITH_VOTERS(1, VOTERS, 0) | BINDS_FIRST;
+            committed[2] = WITH_VOTERS(1, VOTERS, 0) | BINDS_FIRST | (COPIES == 2 -> TWO_COPIES : 0);
             committedCount = 2;
 #else
             committed[1] = WITH_VOTERS(1, VOTERS, 0) | (COPIES == 2 -> TWO_COPIES : 0);

@@ -16,7 +16,11 @@
 
 inline changeVoters(l, set) {
     reachedIf(NEW(CURRENT(l)) != 0, redirected);
+#ifdef SWAPS_IN_ONE_STEP
+    next = WITH_VOTERS(CURRENT(l), set, 0)
+#else
     next = WITH_VOTERS(CURRENT(l), NEWEST_VOTERS(l), set)
+#endif
 }
 
 inline finishChange(l) {
