@@ -10,8 +10,14 @@ struct OneRun {
     func print(trace: Bool, shrink: Bool, saving file: String?) throws {
         let lines = LastLines(limit: trace ? 0 : 200)
         let onLine: @Sendable (String) -> Void = { if trace { Swift.print($0) } else { lines.add($0) } }
-        if run.profile == .hosts {
-            do { return Swift.print(describe(try HostSimulation(seed: run.seed, onLine: onLine).run())) } catch {
+        if run.profile == .hosts || run.profile == .repairs {
+            do {
+                let report =
+                    try run.profile == .hosts
+                    ? HostSimulation(seed: run.seed, onLine: onLine).run()
+                    : RepairSimulation(seed: run.seed, onLine: onLine).run()
+                return Swift.print(describe(report))
+            } catch {
                 for line in lines.all + ["\(run.line): \(error)"] { Swift.print(line) }
                 throw ExitCode(1)
             }

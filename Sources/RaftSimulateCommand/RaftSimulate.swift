@@ -105,8 +105,9 @@ struct RaftSimulate: AsyncParsableCommand {
         if save != nil, profile == .application {
             throw ValidationError("a run of an application cannot be saved; keep its seed")
         }
-        if profile == .hosts, shrink || nodes != nil || events != 10_000 {
-            throw ValidationError("a run of hosts depends on its seed alone; leave out --shrink, --nodes and --events")
+        if profile == .hosts || profile == .repairs, shrink || nodes != nil || events != 10_000 {
+            throw ValidationError(
+                "a run of \(profile.rawValue) depends on its seed alone; leave out --shrink, --nodes and --events")
         }
         if let minutes, minutes <= 0 { throw ValidationError("--minutes \(minutes) is not above zero") }
     }

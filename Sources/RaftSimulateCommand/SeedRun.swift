@@ -42,13 +42,14 @@ struct SeedRun: Hashable, Sendable {
     var virtualTime: Duration? { profile.name == .long || profile.name == .idle ? .seconds(1800) : nil }
 
     var features: Set<SimulationProfile.Feature> {
-        guard profile != .hosts else { return [] }
+        guard profile != .hosts, profile != .repairs else { return [] }
         let drawn = SimulationProfile(ofRun: seed, nodeCount: nodes, name: profile.name)
         return Set(SimulationProfile.Feature.allCases.filter(drawn.has))
     }
 
     func run() throws -> SimulationReport {
         guard profile != .hosts else { return try HostSimulation(seed: seed).run() }
+        guard profile != .repairs else { return try RepairSimulation(seed: seed).run() }
         return try simulation().run(events: events, virtualTime: virtualTime)
     }
 

@@ -1,5 +1,5 @@
 /// What `--profile` chooses: a ``SimulationProfile/Name``, `application`, which has the faults of `keyvalue`,
-/// or `hosts` for a ``HostSimulation``.
+/// `hosts` for a ``HostSimulation``, or `repairs` for a ``RepairSimulation``.
 package struct RunKind: RawRepresentable, CaseIterable, Hashable, Sendable {
     package let name: SimulationProfile.Name
     package let rawValue: String
@@ -10,7 +10,8 @@ package struct RunKind: RawRepresentable, CaseIterable, Hashable, Sendable {
     package static let keyvalue = RunKind(.keyvalue)
     package static let application = RunKind(.keyvalue, "application")
     package static let hosts = RunKind(.calm, "hosts")
-    package static let allCases = SimulationProfile.Name.allCases.map { RunKind($0) } + [application, hosts]
+    package static let repairs = RunKind(.calm, "repairs")
+    package static let allCases = SimulationProfile.Name.allCases.map { RunKind($0) } + [application, hosts, repairs]
 
     package init(_ name: SimulationProfile.Name, _ rawValue: String? = nil) {
         self.name = name

@@ -128,7 +128,9 @@ struct ScenarioTests {
         }
         let names = lines.map { $0[0] } + Self.unnoticed.keys
         // Scenarios run single nodes with a plain state machine. The other rules have kept seeds.
-        let there = DeclaredMutant.all.filter { $0.needs == nil && ![.application, .hosts].contains($0.profile) }.map(
+        let there = DeclaredMutant.all.filter {
+            $0.needs == nil && ![.application, .hosts, .repairs].contains($0.profile)
+        }.map(
             \.name)
         #expect(names.sorted() == there.sorted())
     }

@@ -26,6 +26,8 @@ struct SimulatedDisk {
         /// Renames a particular file. If another file had the old name before and was removed, a crash does not restore
         /// it because of this change.
         case rename(String, String, Int)
+        /// Renames a directory with everything in it.
+        case move(String, String)
     }
 
     static let sectorSize = 512
@@ -174,12 +176,28 @@ struct SimulatedDisk {
 
     mutating func rename(_ path: String, to newPath: String) throws(RaftError) {
         guard let inode = names[path] else { throw Self.failed("rename", path, "no such file") }
-        precondition(Self.parent(path) == Self.parent(newPath), "a file can be renamed only within its directory")
         try beginChange("\(path) renamed to \(Self.name(newPath))")
+        if inodes[inode].isDirectory { return move(path, to: newPath) }
         names[path] = nil
         names[newPath] = inode
         pendingNames.append((Self.parent(path), .rename(path, newPath, inode)))
         noteName()
+    }
+
+    /// Pending changes are kept by path, so those in the directory become durable first.
+    private mutating func move(_ path: String, to newPath: String) {
+        func isInside(_ name: String) -> Bool { (name + "/").hasPrefix(path + "/") }
+        for (directory, change) in pendingNames where isInside(directory) { apply(change) }
+        pendingNames.removeAll { isInside($0.directory) }
+        Self.move(path, to: newPath, in: &names)
+        pendingNames.append((Self.parent(path), .move(path, newPath)))
+        noteName()
+    }
+
+    private static func move(_ path: String, to newPath: String, in names: inout [String: Int]) {
+        for name in names.keys.filter({ ($0 + "/").hasPrefix(path + "/") }) {
+            names[newPath + name.dropFirst(path.count)] = names.removeValue(forKey: name)
+        }
     }
 
     private mutating func noteName() {
@@ -190,6 +208,9 @@ struct SimulatedDisk {
 
     mutating func remove(_ path: String) throws(RaftError) {
         guard names[path] != nil else { throw Self.failed("remove", path, "no such file") }
+        if node(path)?.isDirectory == true, names.keys.contains(where: { $0.hasPrefix(path + "/") }) {
+            throw Self.failed("remove", path, "it is not empty")
+        }
         try beginChange("\(path) removed")
         names[path] = nil
         pendingNames.append((Self.parent(path), .remove(path)))
@@ -241,6 +262,7 @@ struct SimulatedDisk {
     private mutating func apply(_ change: NameChange) {
         switch change {
         case .add(let path, let inode): durableNames[path] = inode
+        case .move(let path, let newPath): Self.move(path, to: newPath, in: &durableNames)
         case .remove(let path): durableNames[path] = nil
         case .rename(let path, let newPath, let inode):
             // A crash may lose the creation of this file, and the removal of another one with the same name.

@@ -43,7 +43,7 @@ package struct DeclaredMutant: Sendable, Hashable {
         all.first { $0.number == wanted || $0.name == wanted }
     }
 
-    package static let all = ofRaft + ofAddedRules + ofApplications + ofHosts
+    package static let all = ofRaft + ofAddedRules + ofApplications + ofHosts + ofRepairs
 
     private static let ofRaft: [DeclaredMutant] = [
         .init(

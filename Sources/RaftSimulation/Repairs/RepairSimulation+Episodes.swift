@@ -1,0 +1,139 @@
+internal import Raft
+internal import RaftStorage
+
+// What happens to one member. Each episode ends with all processes running.
+
+extension RepairSimulation {
+    func damage() throws { try damage(pick(voters + world.nodes)) }
+
+    private func damage(_ node: SimulatedNode) throws {
+        stop(node)
+        let file = pick(["identity", "vote"] + node.files.filter { $0.hasSuffix(".segment") }.suffix(1))
+        world.say("\(file) of node \(node.id) is damaged")
+        node.damage(file, at: pick([0, 20, 33]), bit: pick([0, 1, 5]))
+        if file == "vote" || (file == "identity" && pick([true, false])) {
+            node.fileSystem.setContents(of: "\(node.path)/\(file)", to: nil)
+        }
+        do { try node.damagedData.check() } catch { return try rejoin(node, after: error) }
+        node.start()
+        try wait("I21", "node \(node.id) neither runs nor stops") { !node.isUp || node.role != .stopped }
+        if let reason = node.stopReason { return try rejoin(node, after: reason) }
+        node.isRotten = false
+    }
+
+    /// Does what a host does, while the power fails at any point. The node keeps its initial members.
+    private func rejoin(_ node: SimulatedNode, after damage: RaftError) throws {
+        guard DamagedData.isDamage(damage) else {
+            throw world.failed("M1", "node \(node.id) does not rejoin: \(damage)")
+        }
+        try node.damagedData.begin(after: damage, maximumCount: 10, now: 0)
+        for _ in 0..<pick([0, 1, 3]) {
+            node.fileSystem.stop(afterChanges: Int(random.next() % 50))
+            _ = try? node.damagedData.finish(now: 0, using: &random)
+            node.fileSystem.crash(using: &random)
+        }
+        _ = try node.damagedData.finish(now: 0, using: &random)
+        node.settings.isRejoining = try node.damagedData.isRejoining()
+        node.isRotten = false
+        world.checker.beganAnew(node.id)
+        node.start()
+        try wait("I21", "node \(node.id) did not start") { node.role != .stopped }
+        guard node.node?.status.last == .zero else {
+            throw world.failed("M4", "node \(node.id) has begun a second cluster")
+        }
+    }
+
+    private func stop(_ node: SimulatedNode) {
+        world.say("node \(node.id) stops")
+        node.crash(losingPower: pick([true, false]))
+        outages[node.id] = (outages[node.id]?.since ?? now, nil)
+    }
+
+    private func start(_ node: SimulatedNode) {
+        node.start()
+        if !node.settings.isRejoining { outages[node.id]?.until = now }
+    }
+
+    /// M5: an old copy is noticed, also by a leader that has never heard from the node.
+    func restoreOldCopy() throws {
+        let (node, checker, strays) = (pick(voters), world.checker, world.network.profile.strayPerMille)
+        // A node that has caught up before the first heartbeat arrives lacks nothing.
+        (leaderCrashCount, world.network.profile.strayPerMille) = (0, 0)
+        try wait("L4", "node \(node.id) always writes") { !node.isWriting }
+        let (files, snapshots) = (node.fileSystem.snapshot(), checker.snapshots[node.id])
+        let copy = SafetyChecker.Mirror(hardState: checker.mirrors[node.id]?.hardState ?? HardState())
+        copy.entries = checker.mirrors[node.id]?.entries ?? []
+        try wait("L2", "nothing is written") { checker.committed.count > copy.entries.count + 2 }
+        try pass(.seconds(1))
+        stop(node)
+        try wait("L1", "no leader") { world.leader(of: world.nodes.filter(\.isUp)) != nil }
+        try pass(.milliseconds(500))
+        world.say("node \(node.id) starts from an old copy")
+        node.fileSystem.settle()
+        for path in Set(node.fileSystem.snapshot().keys).union(files.keys).sorted() {
+            node.fileSystem.setContents(of: path, to: files[path])
+        }
+        checker.lostDisk(node.id)
+        let newest = checker.lost[node.id]
+        (checker.mirrors[node.id], checker.snapshots[node.id], node.isRotten) = (copy, snapshots, true)
+        node.start()
+        try wait("M5", "node \(node.id) runs on an old copy") { node.stopReason?.corruption == .lostEntries }
+        (checker.mirrors[node.id], world.network.profile.strayPerMille) = (newest, strays)
+        if let reason = node.stopReason { try rejoin(node, after: reason) }
+    }
+
+    func silence() throws {
+        let (node, isPaused) = (pick(voters), pick([true, false, false]))
+        if isPaused { try ask(.standby(.pause(true))) { $0.policy.areStandbysPaused } }
+        stop(node)
+        defer { start(node) }
+        try pass(isPaused ? Self.delay * 2 : .seconds(1))
+        if isPaused {
+            try ask(.standby(.pause(false))) { !$0.policy.areStandbysPaused }
+        } else if pick([true, false, false]) {
+            return
+        }
+        try awaitReplacement(of: node)
+    }
+
+    private func awaitReplacement(of node: SimulatedNode) throws {
+        guard !node.settings.isWitness else { return try pass(Self.delay * 2) }
+        if pick([true, false]) {
+            var chosen: SimulatedNode?
+            try wait("M1", "no standby replaces node \(node.id)") {
+                guard let next = leader?.node?.withStatus(\.configuration), next.member(node.id)?.isStandby == true
+                else { return false }
+                chosen = world.nodes.first { $0.isUp && next.isVoter($0.id) && next.member($0.id)?.isStandby == true }
+                return true
+            }
+            if let chosen {
+                try pass(.milliseconds(pick([0, 1, 3])))
+                stop(chosen)
+                try pass(pick([.seconds(1), Self.delay * 2]))
+                start(chosen)
+            }
+        }
+        try wait("M1", "no standby has replaced node \(node.id)") {
+            members?.isJoint == false && voters.count(where: \.isUp) == world.profile.nodeCount
+        }
+    }
+
+    func dieWhileRejoining() throws {
+        let node = pick(voters)
+        try damage(node)
+        try pass(.milliseconds(pick([100, 400, 800])))
+        stop(node)
+        try awaitReplacement(of: node)
+        start(node)
+    }
+
+    /// M4: a removal is final, whenever it comes.
+    func removeWhileRejoining() throws {
+        let node = pick(voters)
+        try damage(node)
+        try pass(.milliseconds(pick([0, 200, 400, 800])))
+        try ask(.membership(.remove(node.id))) { !$0.contains(node.id) }
+        removed.insert(node.id)
+        try pass(Self.delay * 2)
+    }
+}
