@@ -236,6 +236,33 @@ struct RaftRuntimeTests {
         }
     }
 
+    @Test("A node that has lost its vote file rejoins as a voter, although it names the initial members")
+    func rejoins() async throws {
+        let (lab, addresses) = (try RuntimeLab(nodes: 1...3), try freeAddresses(3))
+        let members = InitialMembers((1...3).map { (NodeID(UInt64($0)), addresses[$0 - 1]) })
+        var options = NodeOptions<Counter>()
+        options.rejoins = true
+        for run in 1...2 {
+            if run == 2 { try FileManager.default.removeItem(atPath: lab.data(3) + "/vote") }
+            var nodes: [RaftNodeService<Counter>] = []
+            for (id, address) in zip([1, 2, 3] as [NodeID], addresses) {
+                nodes.append(
+                    try await RaftNodeService(
+                        id: id, directory: lab.data(id), machine: Counter(), listen: address, tls: lab.files(id),
+                        members: members, options: options, configure: { $0.steadyInterval = .milliseconds(100) },
+                        logger: lab.logger))
+            }
+            try await withThrowingTaskGroup(of: Void.self) { group in
+                for node in nodes { group.addTask { try await node.run() } }
+                while !nodes.allSatisfy(\.node.status.hasRejoined) { try await Task.sleep(for: .milliseconds(20)) }
+                #expect(nodes[2].node.status.configuration?.voters == [1, 2, 3])
+                #expect(nodes[2].node.status.configuration?.removed.count == run - 1)
+                group.cancelAll()
+                try await group.waitForAll()
+            }
+        }
+    }
+
     /// Addresses of this machine that nobody listens on now.
     private func freeAddresses(_ count: Int) throws -> [String] {
         var sockets: [Int32] = []

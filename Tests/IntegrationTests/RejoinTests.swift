@@ -1,0 +1,86 @@
+import Foundation
+import TestSupport
+import Testing
+
+@Suite("Members that rejoin, and standbys", .long, .processes, .serialized)
+struct RejoinTests {
+    private func start(_ id: Int, _ cluster: ServedCluster) async throws {
+        try await cluster.start(
+            id, data: "data-\(id)", "--bootstrap", "--members", cluster.list([1, 2, 3]), "--rejoin", "--steady-after",
+            "200ms")
+    }
+
+    private func write(_ value: String, _ cluster: ServedCluster) async throws {
+        try await cluster.putUntilDone("key", value)
+        try await eventually("node 3 has \(value)") {
+            try await cluster.run("get", "key", "--local", "--context", "only-3.json").text == value
+        }
+    }
+
+    @Test("A member rejoins after a lost vote, a lost identity and an old copy, and then reaches its limit")
+    func rejoins() async throws {
+        let (cluster, files) = (try await ServedCluster(3), FileManager.default)
+        let data = cluster.file("data-3")
+        func untilRejoined(_ count: Int) async throws {
+            try await eventually("node 3 has rejoined \(count) times") {
+                let names = (try? files.subpathsOfDirectory(atPath: data + "/damaged")) ?? []
+                return names.count == count && names.allSatisfy { $0.hasSuffix(".replaced") }
+            }
+            try await write("\(count)", cluster)
+            #expect(try await !cluster.require("member", "list").contains("learner"))
+        }
+        for id in 1...3 { try await start(id, cluster) }
+        try await write("0", cluster)
+        try await cluster.stop(3, SIGKILL)
+        try files.removeItem(atPath: data + "/vote")
+        try await start(3, cluster)
+        try await untilRejoined(1)
+
+        try await cluster.stop(3, SIGKILL)
+        try files.removeItem(atPath: data + "/identity")
+        try await start(3, cluster)
+        try await untilRejoined(2)
+
+        try await cluster.stop(3)
+        try files.copyItem(atPath: data, toPath: data + "-copy")
+        try await start(3, cluster)
+        for value in 1...5 { try await write("later \(value)", cluster) }
+        try await cluster.stop(3)
+        try files.removeItem(atPath: data)
+        try files.moveItem(atPath: data + "-copy", toPath: data)
+        #expect(try await cluster.failure(3, data: "data-3").errors.contains("is an old copy"))
+        try await start(3, cluster)
+        try await untilRejoined(3)
+
+        try await cluster.stop(3)
+        try files.removeItem(atPath: data + "/log")
+        #expect(try await cluster.failure(3, data: "data-3", "--rejoin").errors.contains("has done so 3 times"))
+    }
+
+    @Test("A standby replaces a dead voter once it is resumed, and the status says why it waits")
+    func standby() async throws {
+        let cluster = try await ServedCluster(4)
+        func run(_ verb: String, _ argument: String = "--timeout=10s") async throws {
+            try await eventually("standby \(verb)") { try await cluster.run("standby", verb, argument).code == 0 }
+        }
+        for id in 1...3 { try await start(id, cluster) }
+        try await cluster.start(4, data: "data-4", "--join")
+        try await eventually("node 4 is added") {
+            try await cluster.run("member", "add", "4", cluster.addresses[4]!).code == 0
+        }
+        try await run("mark", "4")
+        try await run("pause")
+        try await run("after", "1s")
+        try await cluster.stop(3, SIGKILL)
+        try await eventually("the status names the pause") {
+            try await cluster.run("status").text.contains("it is not replaced while standbys are paused")
+        }
+        try await run("resume")
+        try await eventually("node 3 is the standby") {
+            try await cluster.run("status").text.contains("standby 3 is not ready")
+        }
+        try await cluster.putUntilDone("key", "1")
+        try await cluster.stop(2, SIGKILL)
+        try await cluster.putUntilDone("key", "2")
+    }
+}

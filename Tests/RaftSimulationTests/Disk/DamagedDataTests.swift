@@ -1,0 +1,91 @@
+import Raft
+import RaftSimulation
+import RaftStorage
+import Testing
+
+@Suite("Setting damaged data aside")
+struct DamagedDataTests {
+    private final class Member {
+        let files = SimulatedFileSystem()
+        var random: RandomSource
+        var data: DamagedData { DamagedData(in: "/data", cluster: "c", node: 1, fileSystem: files) }
+
+        init(seed: Int = 0) throws {
+            random = RandomSource(seed: UInt64(seed))
+            _ = try open(.create)
+        }
+
+        func open(_ mode: DataDirectory.Mode = .existing) throws -> Incarnation {
+            let directory = try DataDirectory.open(
+                "/data", cluster: "c", node: 1, mode: mode, fileSystem: files, using: &random)
+            defer { directory.close() }
+            return directory.identity.incarnation
+        }
+
+        func begin(at now: Int64 = 7) throws {
+            try data.begin(after: RaftError(.corrupt, "bad"), maximumCount: 2, now: now)
+        }
+        func finish() throws { _ = try data.finish(now: 7, using: &random) }
+    }
+
+    @Test(
+        "After a crash at any point, the old files are whole, and the directory has a new incarnation",
+        arguments: [true, false])
+    func crashes(losesPower: Bool) throws {
+        for count in 0..<200 {
+            let member = try Member(seed: count)
+            let (old, before) = (try member.open(), member.files.snapshot())
+            member.files.setContents(of: "/data/audit.log", to: [1])
+            try member.begin()
+            member.files.stop(afterChanges: count)
+            let isDone = (try? member.finish()) != nil
+            if losesPower { member.files.crash(using: &member.random) } else { member.files.killProcess() }
+            try member.finish()
+            #expect(try member.open() != old && member.data.isRejoining())
+            #expect(member.files.contents(of: "/data/audit.log") == [1])
+            for (path, bytes) in before where path != "/data/lock" {
+                #expect(member.files.contents(of: "/data/damaged/7" + path.dropFirst(5)) == bytes)
+            }
+            if isDone { return }
+        }
+        Issue.record("it never finished")
+    }
+
+    @Test("A flipped bit anywhere in the identity is damage")
+    func identity() throws {
+        let member = try Member()
+        for offset in try #require(member.files.contents(of: "/data/identity")).indices {
+            member.files.damage("/data/identity", at: offset, mask: 2)
+            #expect(#expect(throws: RaftError.self) { try member.data.check() }.map(DamagedData.isDamage) == true)
+            member.files.damage("/data/identity", at: offset, mask: 2)
+        }
+        try member.data.check()
+    }
+
+    @Test("The data of a newer release is not damage")
+    func newer() {
+        let error = #expect(throws: RaftError.self) { try ClusterConfiguration(decoding: [99]) }
+        #expect(error.map(DamagedData.isDamage) == false)
+    }
+
+    @Test("The limit counts a day's rejoins, and all that were never completed")
+    func limit() throws {
+        let member = try Member()
+        for _ in 1...2 {
+            try member.begin()
+            try member.finish()
+        }
+        #expect(throws: RaftError.self) { try member.begin(at: 100_000) }
+        try member.files.rename("/data/damaged/7", to: "/data/damaged/7.replaced")
+        #expect(throws: RaftError.self) { try member.begin(at: 1000) }
+        try member.begin(at: 100_000)
+    }
+
+    @Test("The only member keeps its data in place")
+    func sole() throws {
+        let member = try Member()
+        try member.data.note(isSole: true)
+        #expect(throws: RaftError.self) { try member.begin() }
+        #expect(try !member.data.isBegun())
+    }
+}
