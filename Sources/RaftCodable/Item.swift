@@ -2,7 +2,7 @@
 ///
 /// Numbers have the shortest head, lengths come first, and the keys of a map are text in ascending order. So equal values have
 /// equal bytes in every process, and any CBOR tool can read them.
-enum Item {
+enum Item: Sendable {
     case null
     case bool(Bool)
     /// Zero or above.
