@@ -9,6 +9,13 @@ final class LogReader: Sendable {
         self.loop = loop
     }
 
+    /// Reads on the calling thread. Only for a start, when nothing else runs.
+    func readNow(from first: LogIndex, through last: LogIndex, maximumBytes: Int) throws(RaftError) -> EntryBatch {
+        do { return try store.read(from: first, through: last, maximumBytes: maximumBytes) } catch {
+            throw RaftError(error, or: .storage, "entries from \(first) on could not be read: ")
+        }
+    }
+
     /// Reads from `first` through at most `last`, and calls `completion` on the reader's loop.
     func read(
         from first: LogIndex, through last: LogIndex, maximumBytes: Int,

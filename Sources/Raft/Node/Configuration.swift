@@ -47,6 +47,11 @@ public struct Configuration: Sendable {
     /// reports members that differ, and does nothing else about them. Turn it off if members encode different values on
     /// purpose.
     public var comparesCodableStates = true
+    /// Whether a node of RaftRuntime starts, with a warning, although its log leads to another state than in its last run.
+    /// Members whose snapshots cover the changed entries keep the earlier state.
+    public var acceptsChangedReplay = false
+    /// Nil if replays are not checked, and a stop makes no snapshot.
+    package var replayCheck: ReplayCheck?
     /// The newest cluster version that this node reads and writes. A simulation lowers it to play an older release.
     package var supportedVersion = ClusterVersion.newest
     /// Whether tasks that wait for ``RaftNode/propose(_:options:)`` are continued in batches. That is several times faster with

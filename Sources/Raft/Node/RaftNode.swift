@@ -252,7 +252,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
     /// Like ``stop()``, with a completion handler.
     public func stop(completion: @escaping @Sendable (Result<Void, RaftError>) -> Void) {
         let call = PendingCompletion(completion)
-        if !mailbox.post(.stop(call)) { supervisor.succeedAtEnd(call) }
+        afterLastSnapshot { [mailbox, supervisor] in if !mailbox.post(.stop(call)) { supervisor.succeedAtEnd(call) } }
     }
 }
 

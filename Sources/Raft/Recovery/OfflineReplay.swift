@@ -84,7 +84,7 @@ package enum OfflineReplay {
 }
 
 /// A loop that runs on its user's own thread when told to. It has no clock, because nothing in a replay waits for time.
-private final class OfflineLoop: Loop, @unchecked Sendable {
+final class OfflineLoop: Loop, @unchecked Sendable {
     // @unchecked: created, used and released in one call on one thread.
     private var units: [any Activated] = []
 

@@ -55,7 +55,10 @@ extension Applier {
         sessions.keepsChanges = Machine.sessions == .kept
         let run = try SessionRun(entries, &sessions, isSupported: codec != nil)
         var changes: [SessionRecord]?
-        try machine.apply(CommandBatch(entries, applying: run.applying, failure: failedCommand), into: &outputs) {
+        try machine.apply(
+            CommandBatch(entries, applying: run.applying, failure: failedCommand, version: applicationVersion),
+            into: &outputs
+        ) {
             outputs in
             if changes == nil {
                 record(run, outputs)

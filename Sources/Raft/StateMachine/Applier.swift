@@ -14,7 +14,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
     private nonisolated let mailbox: MessageQueue<ApplierMessage>
     let loop: any Loop
     let node: MessageQueue<Message>
-    private let reader: LogReader
+    let reader: LogReader
     private let maximumBytes: Int
 
     // Exclusivity is not checked at run time: no access here overlaps another, and a state machine never sees its
@@ -22,9 +22,12 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
     @exclusivity(unchecked) var machine: Machine
     let builder: SnapshotBuilder?
     @exclusivity(unchecked) private var lastApplied: LogIndex = 0
-    @exclusivity(unchecked) private var lastAppliedID: LogID = .zero
+    @exclusivity(unchecked) private(set) var lastAppliedID: LogID = .zero
     /// The configuration that was in force at `lastApplied`.
-    private(set) var configuration: (id: LogID, configuration: ClusterConfiguration)?
+    private(set) var configuration: (id: LogID, configuration: ClusterConfiguration)? {
+        didSet { applicationVersion = configuration?.configuration.policy.applicationVersion ?? 0 }
+    }
+    @exclusivity(unchecked) private(set) var applicationVersion: UInt32 = 0
     /// What a restore must not take from the state machine.
     var localProperties = LocalProperties<Machine>()
     private var clusterGenerationID: UInt64?
@@ -43,9 +46,9 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
     /// Whether it has posted itself a message to continue with the waiting runs.
     private var hasPostedContinuation = false
     private var waitingLists: [(index: LogIndex, done: @Sendable ([SessionSummary]) -> Void)] = []
-    private var failure: RaftError?
+    private(set) var failure: RaftError?
     private var isOpen = false
-    private var isClosed = false
+    private(set) var isClosed = false
     @exclusivity(unchecked) private var incoming: [ApplierMessage] = []
     @exclusivity(unchecked) var outputs: [Machine.Output] = []
     @exclusivity(unchecked) var traced: [TracedEntry] = []
@@ -162,9 +165,11 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
             lastAppliedID = applied ?? .zero
             configuration = start.configurations.last { $0.id.index <= lastApplied }
             clusterGenerationID = start.clusterGenerationID
+            try checkReplay(start)
+            markRegularly()
             digest()
             settings.applyObserver?.began(machine, at: lastApplied, settings)
-            done(.success(applied))
+            done(.success(lastApplied == 0 ? applied : lastAppliedID))
         } catch {
             failure = error
             done(.failure(error))
@@ -234,6 +239,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
         clusterGenerationID = manifest.bootstrap ?? clusterGenerationID
         digest()
         settings.applyObserver?.began(machine, at: lastApplied, settings)
+        markState(isReplaced: true)
         node.post(.snapshotInstalled(manifest))
     }
 
@@ -262,7 +268,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
 
     /// The last entry of a run that begins at `first`. Limited by the apply pace, and by the next entry after which
     /// members compare their states.
-    private func runEnd(from first: LogIndex) -> LogIndex {
+    func runEnd(from first: LogIndex) -> LogIndex {
         if settings.applyObserver != nil { return first }
         let spacing = StateDigest.spacing
         let next = (first.previous.rawValue / spacing + 1).multipliedReportingOverflow(by: spacing)
@@ -306,7 +312,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
         }
     }
 
-    private func apply(_ given: [EntryBatch], calls all: [(index: LogIndex, call: PendingCall)]) {
+    func apply(_ given: [EntryBatch], calls all: [(index: LogIndex, call: PendingCall)]) {
         let (entries, calls) = settings.skippedEntries.isEmpty ? (given, all) : leaveOut(given, all)
         guard let first = entries.first, first.firstIndex == lastApplied.next else {
             fail(
@@ -330,7 +336,8 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
                 run = try applyWithSessions(entries)
             } else {
                 try machine.apply(
-                    CommandBatch<Machine.Command>(entries, applying: [], failure: failedCommand), into: &outputs)
+                    CommandBatch<Machine.Command>(
+                        entries, applying: [], failure: failedCommand, version: applicationVersion), into: &outputs)
             }
         } catch {
             for (_, call) in calls { call.fail(unknown) }
@@ -426,6 +433,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
         applyTime = .zero
         maximumApplyTime = .seconds(1)
         applyAll()
+        if isOpen { markState() }
         isClosed = true
         for run in runs { failCallers(of: run) }
         runs.removeAll()

@@ -7,6 +7,8 @@ public struct CommandBatch<Command: ReplicatedCommand>: Sendable {
     /// The session commands of the run that must be applied, in order. The others were applied before, or are refused.
     @usableFromInline let applying: [LogIndex]
     @usableFromInline let failure: FailedCommand?
+    /// The cluster's ``Configuration/applicationVersion`` before the run.
+    package let applicationVersion: UInt32
 
     /// Creates a run in which session commands are skipped. Only a node can apply those, because only it knows which
     /// ones were applied before.
@@ -15,7 +17,8 @@ public struct CommandBatch<Command: ReplicatedCommand>: Sendable {
     public init(_ entries: [EntryBatch]) { self.init(entries, applying: []) }
 
     /// - Parameter failure: Records the command at which the run threw an error.
-    init(_ entries: [EntryBatch], applying: [LogIndex], failure: FailedCommand? = nil) {
+    init(_ entries: [EntryBatch], applying: [LogIndex], failure: FailedCommand? = nil, version: UInt32 = 0) {
+        applicationVersion = version
         self.failure = failure
         precondition(!entries.isEmpty, "a run of committed entries has at least one")
         self.entries = entries
@@ -25,6 +28,13 @@ public struct CommandBatch<Command: ReplicatedCommand>: Sendable {
 
     /// The maximum number of commands in the run. Entries that are not commands are counted, too.
     public var maximumCount: Int { entries.reduce(0) { $0 + $1.count } }
+
+    /// The versions that the configurations in the run set, in order.
+    package var versionChanges: [(index: LogIndex, version: UInt32)] {
+        entries.flatMap(\.configurations).compactMap { entry in
+            (try? ClusterConfiguration(decoding: entry.payload)).map { (entry.id.index, $0.policy.applicationVersion) }
+        }
+    }
 
     /// Calls `body` for each command, in order.
     ///

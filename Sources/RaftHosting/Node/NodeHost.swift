@@ -35,8 +35,9 @@ package final class NodeHost: Sendable {
     private let certificates: CertificateWatcher
     private let activity = NodeActivity()
     private let backup: BackupSettings?
-    private let logger: Logger
     private let rejoiner: Rejoiner
+    let logger: Logger
+    let replayMark: ReplayMarkFile
     private let running = Locked<(tasks: [RepeatedTask], backups: RegularBackups?)>(([], nil))
 
     /// Opens the host. If the settings allow it, a damaged directory is replaced by that of a new incarnation.
@@ -108,6 +109,7 @@ package final class NodeHost: Sendable {
         }
         (configuration, snapshot, tls, backup) = (completed, start.snapshot, settings.tls, settings.backup)
         snapshots = SnapshotDirectory(directory: directory)
+        replayMark = ReplayMarkFile(in: directory.path, of: recovered.incarnation)
         certificates = CertificateWatcher(settings.tls, on: resources.certificates, logger: logger)
         transport = TLSTransport(
             server: listeners.server, tls: settings.tls, loop: loop, bulk: resources.loops.bulk, limits: settings.limits
@@ -214,6 +216,7 @@ package final class NodeHost: Sendable {
         for task in tasks { task.cancel() }
         rejoiner.close()
         backups?.stop()
+        try? replayMark.flush()
         certificates.stop()
         await listeners.stop()
         await resources.close(last)

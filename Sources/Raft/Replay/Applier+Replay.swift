@@ -1,0 +1,61 @@
+// Marks the state regularly, and checks at the next start that the log still leads to it.
+
+extension Applier {
+    /// Applies the log through the marked entry, which is committed because it was applied.
+    ///
+    /// This is part of the start. So a program that is refused has not voted, raised a version or made a snapshot, and the
+    /// earlier one can take its place.
+    func checkReplay(_ start: ApplierStart) throws(RaftError) {
+        guard let check = settings.replayCheck, let mark = check.earlier, machine.lastApplied == nil else { return }
+        let (first, last) = (lastAppliedID.index.next, mark.entry.index)
+        guard first <= last, last <= start.logEnd.index,
+            !settings.skippedEntries.contains(where: { (first...last).contains($0.index) }),
+            try reader.readNow(from: last, through: last, maximumBytes: 1).last == mark.entry
+        else { return }
+        let before = check.fingerprint(machine)
+        while lastAppliedID.index < last {
+            let next = lastAppliedID.index.next
+            let batch = try reader.readNow(
+                from: next, through: min(last, runEnd(from: next)), maximumBytes: settings.maximumApplyBytes)
+            apply([batch], calls: [])
+            if let failure { throw failure }
+        }
+        let fields = check.fingerprint(machine).differences(from: mark.state, start: before)
+        check.state.withLock { $0.compared = mark.entry }
+        guard !fields.isEmpty else { return }
+        let names = fields.prefix(8).map { $0.isEmpty ? "the state" : $0 }.joined(separator: ", ")
+        let finding =
+            "entries \(first) to \(last) lead to another state in this program (version \(settings.applicationVersion)) than they did before (version \(mark.version)); it differs in: \(names)"
+        // A refusal would keep all members down after a power cut, and there is no earlier program to go back to.
+        if !check.build.isEmpty, check.build == mark.build, settings.applicationVersion == mark.version {
+            let advice = "The program is the same, so `apply` is not deterministic; TestCluster names the command"
+            return start.findings.withLock { $0.warnings.append("\(finding). \(advice)") }
+        }
+        guard !settings.acceptsChangedReplay else { return start.findings.withLock { $0.warnings.append(finding) } }
+        throw RaftError(
+            .stateMachine,
+            "\(finding). Either `apply` has changed for old entries, or it is not deterministic. Nothing was changed, so the earlier program still starts. To accept the new state, set acceptsChangedReplay, or remove the file `applied` from the data directory: see docs/library/change-your-program.md"
+        )
+    }
+
+    /// Marks the state every second, or as often as half a percent of the time allows.
+    func markRegularly() {
+        guard settings.replayCheck != nil, failure == nil, !isClosed else { return }
+        let began = loop.now
+        markState()
+        let pause = min(max(.seconds(1), (loop.now - began) * 200), .seconds(300))
+        loop.after(pause, Block { [weak self] in self?.onLoop { $0.markRegularly() } })
+    }
+
+    /// - Parameter isReplaced: whether the state has come from a snapshot, perhaps of an entry that is marked already.
+    func markState(isReplaced: Bool = false) {
+        guard let check = settings.replayCheck, failure == nil else { return }
+        let entry = lastAppliedID
+        guard check.state.withLock({ exchange(&$0.marked, with: entry) }) != entry || isReplaced else { return }
+        // A state in files is not replayed.
+        let state = machine.lastApplied == nil ? check.fingerprint(machine) : nil
+        check.state.withLock { $0.isSmall = state?.valueCount ?? .max <= ReplayCheck.maximumValueCount }
+        guard let state, !state.fields.isEmpty, entry != .zero else { return }
+        check.save(ReplayMark(entry: entry, version: settings.applicationVersion, build: check.build, state: state))
+    }
+}

@@ -1,0 +1,18 @@
+extension RaftNode {
+    /// Calls `stop` once, after a snapshot if that is cheap. The next program then has little to replay.
+    func afterLastSnapshot(_ stop: @escaping @Sendable () -> Void) {
+        guard let check = settings.replayCheck, settings.snapshotPolicy != .manual,
+            check.state.withLock({ !exchange(&$0.isStopping, with: true) && $0.isSmall }),
+            let store = (applier as? Applier<Machine>)?.builder?.store,
+            withStatus({ $0.stopReason == nil && $0.snapshot?.byteCount ?? 0 <= ReplayCheck.maximumSnapshotBytes })
+        else { return stop() }
+        let waiting = Locked<Block?>(Block(stop))
+        loop.after(ReplayCheck.maximumStopDelay, Block { waiting.withLock { $0.take() }?.activate() })
+        triggerSnapshot { result in
+            guard let stop = waiting.withLock({ $0.take() }) else { return }
+            // Otherwise only a purge removes old snapshots, and a short log is not purged.
+            if case .success = result { try? store.prune(endingBefore: 0) }
+            stop.activate()
+        }
+    }
+}

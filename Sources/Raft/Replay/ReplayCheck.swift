@@ -1,0 +1,44 @@
+/// The state that a node had after an entry.
+package struct ReplayMark: Equatable, Sendable {
+    package var entry: LogID
+    /// The ``Configuration/applicationVersion`` of the program.
+    package var version: UInt32
+    /// Tells programs of one version apart. Empty if it is not known.
+    package var build: String
+    package var state: StateFingerprint
+
+    package init(entry: LogID, version: UInt32, build: String = "", state: StateFingerprint) {
+        self.build = build
+        self.entry = entry
+        self.version = version
+        self.state = state
+    }
+}
+
+/// What a node with a state in memory needs to notice that its log leads to another state than in its last run.
+package final class ReplayCheck: Sendable {
+    /// Limits for the snapshot at a clean stop.
+    static let maximumValueCount = 1_000_000
+    static let maximumSnapshotBytes: UInt64 = 16 << 20
+    static let maximumStopDelay = Duration.seconds(2)
+
+    let earlier: ReplayMark?
+    let build: String
+    let fingerprint: @Sendable (_ machine: Any) -> StateFingerprint
+    let save: @Sendable (ReplayMark) -> Void
+    let state = Locked((marked: LogID?.none, isSmall: false, isStopping: false, compared: LogID?.none))
+
+    /// - Parameter save: called on the state machine's loop, so it must not block.
+    package init(
+        earlier: ReplayMark?, build: String = "", fingerprint: @escaping @Sendable (_ machine: Any) -> StateFingerprint,
+        save: @escaping @Sendable (ReplayMark) -> Void
+    ) {
+        self.earlier = earlier
+        self.build = build
+        self.fingerprint = fingerprint
+        self.save = save
+    }
+
+    /// The entry after which the start has compared the states; nil if it could not.
+    package var compared: LogID? { state.withLock { $0.compared } }
+}

@@ -1,0 +1,52 @@
+/// Applies a stopped node's data to a state machine, as a start would. Writes nothing.
+package struct TrialReplay {
+    private let log: any LogStore
+    private let store: any SnapshotStore
+    private let recovery: SnapshotRecovery
+
+    package init(log: any LogStore, recovered: RecoveredLog, store: any SnapshotStore) throws {
+        self.log = log
+        self.store = store
+        recovery = try SnapshotRecovery(recovered, store.open().manifests)
+    }
+
+    package var last: LogID { recovery.log.last }
+    package var applicationVersion: UInt32 { recovery.membership.current?.policy.applicationVersion ?? 0 }
+    package var newest: SnapshotManifest? { recovery.snapshots.first }
+    /// The snapshot with which the longest replay begins; nil for the empty state.
+    package var oldest: SnapshotManifest? { recovery.log.purged == .zero ? nil : recovery.snapshots.last }
+
+    /// Returns the state after `end`, and the warnings of the start.
+    package func run<Machine: StateMachine>(
+        _ machine: sending Machine, from snapshot: SnapshotManifest?, through end: LogIndex, settings: Configuration
+    ) throws(RaftError) -> (state: Machine, warnings: [String]) {
+        let loop = OfflineLoop()
+        let mailbox = MessageQueue<Message>(loop: loop)
+        let applier = Applier<Machine>(
+            machine: machine, loop: loop, node: mailbox, reader: LogReader(store: log, loop: loop),
+            maximumBytes: settings.maximumApplyBytes, builder: SnapshotBuilder(store: store, builds: loop, reads: loop),
+            settings: settings)
+        defer { applier.abandon() }
+        let start = ApplierStart(
+            logEnd: last, purged: recovery.log.purged, snapshots: snapshot.map { [$0] } ?? [],
+            configurations: recovery.configurations, clusterGenerationID: recovery.membership.clusterGenerationID)
+        let opened = Locked<Result<LogID?, RaftError>?>(nil)
+        applier.open(start) { result in opened.withLock { $0 = result } }
+        loop.run()
+        let applied = try opened.withLock { $0 }?.get()?.index ?? 0
+        let findings = start.findings.withLock { $0 }
+        // This node could start from its whole log, but a member with a purged one could not.
+        guard findings.unusable.isEmpty else {
+            throw RaftError(.stateMachine, findings.warnings.joined(separator: "; "))
+        }
+        if applied < end { applier.apply(CommittedRun(first: applied.next, through: end, entries: nil, calls: [])) }
+        loop.run()
+        if let failure = applier.onLoop({ $0.failure }) { throw failure }
+        return (applier.onLoop { Taken(machine: $0.machine) }.machine, findings.warnings)
+    }
+
+    private struct Taken<Machine>: @unchecked Sendable {
+        // @unchecked: the Applier runs on the caller's thread, and is not used again.
+        let machine: Machine
+    }
+}

@@ -1,0 +1,70 @@
+package import Raft
+
+/// The file `applied` in a data directory. If it is lost or damaged, the next start does not check its replay.
+package final class ReplayMarkFile: Sendable {
+    /// Another way to hash needs another title.
+    private static let title = Array("RAFTAPL1".utf8)
+
+    private let path: String
+    private let incarnation: Incarnation
+    private let fileSystem: any FileSystem = POSIXFileSystem()
+    private let waiting = Locked<ReplayMark?>(nil)
+    private let writing = Locked(())
+
+    package init(in directory: String, of incarnation: Incarnation) {
+        path = withoutTrailingSlashes(directory) + "/applied"
+        self.incarnation = incarnation
+    }
+
+    /// Returns nil if there is no file, or it is that of another incarnation.
+    package func read() throws -> ReplayMark? {
+        guard try fileSystem.kind(of: path) != nil else { return nil }
+        let file = try fileSystem.open(path, .read)
+        defer { file.close() }
+        let bytes = try file.bytes(0..<min(try file.size(), 16 << 20))
+        guard bytes.starts(with: Self.title), Self.sealed(Array(bytes.dropLast(4))) == bytes else {
+            throw RaftError(.corrupt, "\(path) differs from what this release writes")
+        }
+        var rest = ByteReader(bytes.dropFirst(Self.title.count).dropLast(4), of: "mark of the applied state")
+        guard try rest.take(UInt64.self) == incarnation.rawValue else { return nil }
+        func text() throws -> String {
+            String(decoding: try rest.take(count: Int(rest.take(UInt32.self))), as: UTF8.self)
+        }
+        var mark = ReplayMark(
+            entry: LogID(term: Term(try rest.take(UInt64.self)), index: LogIndex(try rest.take(UInt64.self))),
+            version: try rest.take(UInt32.self), build: try text(), state: StateFingerprint(fields: [:]))
+        while !rest.rest.isEmpty {
+            let name = try text()
+            mark.state.fields[name] = try rest.take(UInt64.self)
+        }
+        return mark
+    }
+
+    /// Sets what ``flush()`` writes. Never waits for the disk.
+    package func set(_ mark: ReplayMark) { waiting.withLock { $0 = mark } }
+
+    package func flush() throws {
+        try writing.withLock { _ in
+            guard let mark = waiting.withLock({ $0.take() }) else { return }
+            var bytes = Self.title
+            for number in [incarnation.rawValue, mark.entry.term.rawValue, mark.entry.index.rawValue] {
+                bytes.put(number)
+            }
+            bytes.put(mark.version)
+            bytes.put(UInt32(mark.build.utf8.count))
+            bytes += mark.build.utf8
+            for (name, hash) in mark.state.fields.sorted(by: { $0.key < $1.key }) {
+                bytes.put(UInt32(name.utf8.count))
+                bytes += name.utf8
+                bytes.put(hash)
+            }
+            try fileSystem.replace(path, with: Self.sealed(bytes))
+        }
+    }
+
+    private static func sealed(_ contents: [UInt8]) -> [UInt8] {
+        var bytes = contents
+        bytes.put(contents.withUnsafeBytes { Format.checksum($0) })
+        return bytes
+    }
+}
