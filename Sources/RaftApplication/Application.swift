@@ -44,8 +44,8 @@ public protocol Application: StateMachine where Output: ReplicatedOutput {
     /// The ``Configuration/applicationVersion`` in which a plain state machine became this application; 0 (the default) if
     /// it always was one.
     ///
-    /// Until every member has that version, commands and snapshots are written as before. So only commands with at least
-    /// this ``ReplicatedCommand/requiredVersion`` may use the time, the caller, timers and effects.
+    /// Until every member has that version, commands and snapshots are written as before. So a command that existed before
+    /// may use the time, the caller, timers and effects only if ``ApplicationContext/hasTime``.
     static var firstVersion: UInt32 { get }
 }
 

@@ -6,7 +6,23 @@ public struct ApplicationContext<Machine: Application>: Sendable {
     public private(set) var entry = LogID.zero
     /// The time at which the leader accepted the entry. It is the same on every member, and never goes backwards
     /// unless an operator resets it.
-    public private(set) var now = LeaderTime(sinceEpoch: .zero)
+    ///
+    /// The node stops if this is read for an entry without a time: see ``hasTime``.
+    public private(set) var now: LeaderTime {
+        get {
+            misuse?.note("reads the time")
+            return time
+        }
+        set { time = newValue }
+    }
+    /// The ``Configuration/applicationVersion`` that the cluster had when the entry was written. It is the same on every
+    /// member and in every replay, so `if context.version >= 2` changes what a command does for new entries only.
+    ///
+    /// A new cluster has version 0 until the leader has heard from all members.
+    public internal(set) var version: UInt32 = 0
+    /// False for a command that was written before ``Application/firstVersion``. The node stops if such a command reads the
+    /// time, sets a timer or requests an effect, because members with the earlier program have done none of that.
+    public var hasTime: Bool { misuse == nil }
     /// The identity of the client that has sent the command, such as `raft://prod/client/shop`. Nil for a timer, and for a
     /// command of the program itself.
     public private(set) var caller: String?
@@ -15,12 +31,18 @@ public struct ApplicationContext<Machine: Application>: Sendable {
     /// They follow from the entry's index and time, so they can be guessed. Put a secret into the command instead.
     public var random = RandomSource(seed: 0)
 
+    private var time = LeaderTime(sinceEpoch: .zero)
+    /// Set while an entry without a time is applied.
+    var misuse: ContextMisuse?
     var timers = TimerTable<Machine.Timer>()
     var effects = PendingEffects<Machine.Effect>()
     private var requestCount: UInt32 = 0
 
     /// Sets a timer, or moves it if it is set. It never fires early, and fires late while there is no leader.
-    public mutating func setTimer(_ timer: Machine.Timer, at time: LeaderTime) { timers.set(timer, at: time) }
+    public mutating func setTimer(_ timer: Machine.Timer, at time: LeaderTime) {
+        misuse?.note("sets a timer")
+        timers.set(timer, at: time)
+    }
 
     /// Sets a timer for `delay` after ``now``.
     public mutating func setTimer(_ timer: Machine.Timer, after delay: Duration) { setTimer(timer, at: now + delay) }
@@ -37,6 +59,7 @@ public struct ApplicationContext<Machine: Application>: Sendable {
     /// - Returns: the id that every attempt gets.
     @discardableResult
     public mutating func request(_ effect: Machine.Effect) -> EffectID {
+        misuse?.note("requests an effect")
         let id = EffectID(index: entry.index, number: requestCount)
         requestCount += 1
         effects.append(effect, id)

@@ -42,6 +42,33 @@ struct PendingEffects<Effect: Codable & Sendable>: Sendable {
     /// - Parameter id: nil for the first of all.
     func first(after id: EffectID?) -> EffectID? { slots[(id.map(position) ?? 0)...].first { $0.effect != nil }?.id }
 
+    mutating func replace(_ id: EffectID, with effect: Effect) {
+        if self[id] != nil { slots[position(after: id) - 1].effect = effect }
+    }
+
+    func ids(ofEntries range: ClosedRange<UInt64>, maximumCount: Int = .max) -> [EffectID] {
+        let end = { position(after: EffectID(index: LogIndex($0), number: .max)) }
+        var ids: [EffectID] = []
+        for at in (range.lowerBound == 0 ? 0 : end(range.lowerBound - 1))..<end(range.upperBound) {
+            if slots[at].effect != nil { ids.append(slots[at].id) }
+            if ids.count == maximumCount { break }
+        }
+        return ids
+    }
+
+    /// Ids on both sides of `id` between which only `finished` effects are pending; nil if that holds to the end.
+    func neighbours(of id: EffectID, besides finished: Set<EffectID>) -> (before: EffectID?, after: EffectID?) {
+        let middle = position(after: id)
+        // The limit keeps a long row of removed slots from being searched for each report.
+        let isEnd = { (at: Int) in
+            abs(at - middle) > 2048 || slots[at].effect != nil && !finished.contains(slots[at].id)
+        }
+        return (
+            (0..<middle).last(where: isEnd).map { slots[$0].id },
+            (middle..<slots.count).first(where: isEnd).map { slots[$0].id }
+        )
+    }
+
     private func position(after id: EffectID) -> Int {
         var (low, high) = (0, slots.count)
         while low < high {

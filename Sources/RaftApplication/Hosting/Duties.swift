@@ -52,7 +52,7 @@ final class Duties<Machine: Application>: Sendable {
         self.clock = clock
         self.logger = logger
         loop = node.loop
-        maximumReportCount = min(max((maximumCommandBytes - 16) / 12, 1), 1000)
+        maximumReportCount = min(max((maximumCommandBytes - 16) / 24, 1), 1000)
         node.onLeadershipChange { [self] change in
             let term: Term? = if case .gained(let term) = change { term } else { nil }
             state.withLock { ($0.term, $0.rules, $0.counts) = (term, nil, (0, 0, 0)) }
@@ -148,7 +148,9 @@ final class Duties<Machine: Application>: Sendable {
         }
         guard let step else { return }
         if let wake = step.wake { loop.after(wake, Block { [self] in woke(for: now + wake) }) }
-        if let report = step.upkeep { propose(report, in: term) }
+        if let report = step.upkeep {
+            propose(report, noted: context.effects.report(report, through: context.entry.index), in: term)
+        }
         for attempt in step.start {
             guard let effect = context.effects[attempt.id] else { continue }
             performer?.perform(effect, attempt.id, EffectAttempt(number: attempt.number, term: term)) { [self] in
@@ -195,9 +197,9 @@ final class Duties<Machine: Application>: Sendable {
             })
     }
 
-    private func propose(_ report: [EffectID], in term: Term) {
+    private func propose(_ report: [EffectID], noted: [EffectID], in term: Term) {
         let command = HostedCommand<Machine.Command>(
-            .upkeep(.unstamped, done: report), requiredVersion: Machine.firstVersion)
+            .upkeep(.unstamped, done: noted), requiredVersion: Machine.firstVersion)
         node?.propose(command, options: ProposalOptions(term: term)) { [self] result in
             let (isApplied, now) = ((try? result.get()) != nil, loop.now)
             state.withLock { if $0.term == term { $0.rules?.proposed(report, isApplied: isApplied, now: now) } }

@@ -39,13 +39,23 @@ public struct HostedApplication<Machine: Application>: StateMachine {
 
     // MARK: Entries
 
+    public mutating func apply(
+        _ batch: CommandBatch<HostedCommand<Machine.Command>>, into outputs: inout [HostedOutput<Machine.Output>]
+    ) throws {
+        let changes = batch.versionChanges
+        try batch.forEachCommand { entry, id in
+            context.version = changes.last { $0.index < id.index }?.version ?? batch.applicationVersion
+            outputs.append(try apply(entry, at: id))
+        }
+    }
+
     public mutating func apply(_ entry: HostedCommand<Machine.Command>, at id: LogID) throws -> HostedOutput<
         Machine.Output
     > {
         switch entry.content {
         case .bare(let command):
             context.begin(id, at: context.now, for: nil)
-            return HostedOutput(content: .bare(try application.apply(command, in: &context)))
+            return HostedOutput(content: .bare(try context.withoutTime { try application.apply(command, in: &$0) }))
         case .command(let command, let time, let caller):
             context.begin(id, at: time, for: caller)
             return HostedOutput(content: .output(try application.apply(command, in: &context), caller: caller))
@@ -55,7 +65,7 @@ public struct HostedApplication<Machine: Application>: StateMachine {
             return HostedOutput(content: .upkeep)
         case .upkeep(let time, let done):
             context.begin(id, at: time, for: nil)
-            for id in done { context.effects.remove(id) }
+            context.effects.finish(done)
             // A timer that is set now waits for the next entry, so none can keep this one from ending.
             let mark = context.timers.mark
             for _ in 0..<Self.maximumTimersPerEntry {

@@ -28,7 +28,7 @@ package struct ProgramEntry {
             content = Self.content(of: command.bytes)
             (self.time, self.caller) = (time, caller)
         case .upkeep(let time, let done):
-            let ids = done.map(\.description).joined(separator: " ")
+            let ids = done.filter { EffectNote($0) == nil }.map(\.description).joined(separator: " ")
             content = .own("fire the due timers" + (done.isEmpty ? "" : "; effects done: \(ids)"))
             self.time = time
         case .repair(let time, let repair):

@@ -40,6 +40,8 @@ public struct ReplicatedState<Machine>: Sendable where Machine: SendableMetatype
 
     package let add: @Sendable (StateWait, _ condition: @escaping Condition) -> Void
 
+    package init(add: @escaping @Sendable (StateWait, _ condition: @escaping Condition) -> Void) { self.add = add }
+
     func part<Part>(_ part: @escaping @Sendable (borrowing Machine) -> Part) -> ReplicatedState<Part> {
         ReplicatedState<Part> { wait, condition in add(wait) { condition(part($0), $1) } }
     }

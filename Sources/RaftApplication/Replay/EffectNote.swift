@@ -1,0 +1,103 @@
+internal import Raft
+internal import RaftCodable
+
+/// What a leader adds to the ids of finished effects, for a program that requests other effects for the same entries. An id
+/// is only a position, so such a program would forget the wrong effect and run the finished one again.
+///
+/// Each note has the form of an id that no effect has, so 0.3.0 ignores it. It changes nothing for the leader's own program.
+enum EffectNote {
+    /// These entries have no effect left.
+    case settled(ClosedRange<UInt64>)
+    /// Describes the effect before this note, whose entry has others left.
+    case described(content: UInt64, kind: UInt32, isUnique: Bool)
+
+    private static let mask = UInt64.max >> 2
+
+    init?(_ id: EffectID) {
+        let value = id.index.rawValue & Self.mask
+        switch id.index.rawValue >> 62 {
+        case 2: self = .settled(value - min(value, UInt64(id.number))...value)
+        case 3: self = .described(content: value, kind: id.number >> 1, isUnique: id.number & 1 == 1)
+        default: return nil
+        }
+    }
+
+    var id: EffectID {
+        switch self {
+        case .settled(let range):
+            EffectID(
+                index: LogIndex(2 << 62 | range.upperBound),
+                number: UInt32(clamping: range.upperBound - range.lowerBound))
+        case .described(let content, let kind, let isUnique):
+            EffectID(index: LogIndex(3 << 62 | content), number: kind << 1 | (isUnique ? 1 : 0))
+        }
+    }
+}
+
+extension PendingEffects {
+    /// Returns the ids of finished effects, each followed by at most one note.
+    ///
+    /// - Parameter applied: the last entry whose effects are known.
+    func report(_ done: [EffectID], through applied: LogIndex) -> [EffectID] {
+        let finished = Set(done)
+        var report: [EffectID] = []
+        // The nearest effects on both sides that stay.
+        var gap: (before: EffectID?, after: EffectID?)?
+        var isNoted = false
+        for id in done.sorted() {
+            report.append(id)
+            guard self[id] != nil else { continue }
+            if gap == nil || gap?.after ?? id < id { (gap, isNoted) = (neighbours(of: id, besides: finished), false) }
+            let (first, last) = (gap?.before?.index.next ?? 0, gap?.after?.index.previous ?? applied)
+            if first <= id.index, id.index <= last {
+                if !exchange(&isNoted, with: true) {
+                    report.append(EffectNote.settled(first.rawValue...last.rawValue).id)
+                }
+            } else if let (content, kind) = hashes(id) {
+                report.append(EffectNote.described(content: content, kind: kind, isUnique: isUnique(id, content)).id)
+            }
+        }
+        return report
+    }
+
+    /// Forgets the effects of a ``report(_:through:)``.
+    mutating func finish(_ report: [EffectID]) {
+        for (at, id) in report.enumerated() {
+            switch (EffectNote(id), at + 1 < report.count ? EffectNote(report[at + 1]) : nil) {
+            case (.settled(let range), _): for id in ids(ofEntries: range) { remove(id) }
+            case (.described, _): break
+            case (nil, .described(let content, let kind, let isUnique)): finish(id, content, kind, isUnique: isUnique)
+            case (nil, _): remove(id)
+            }
+        }
+    }
+
+    private func isUnique(_ id: EffectID, _ content: UInt64) -> Bool {
+        let others = ids(ofEntries: id.index.rawValue...id.index.rawValue, maximumCount: 17)
+        return others.count < 17 && others.allSatisfy { $0 == id || hashes($0)?.content != content }
+    }
+
+    private func hashes(_ id: EffectID) -> (content: UInt64, kind: UInt32)? {
+        self[id].flatMap { Fingerprinter.hashes(of: $0) }.map { ($0.content >> 2, UInt32($0.kind >> 33)) }
+    }
+
+    /// Removes the effect of the same entry that the leader has meant. A second report of it must change nothing.
+    private mutating func finish(_ id: EffectID, _ content: UInt64, _ kind: UInt32, isUnique: Bool) {
+        if hashes(id)?.content == content { return remove(id) }
+        let candidates = [id] + ids(ofEntries: id.index.rawValue...id.index.rawValue)
+        let same = candidates.first { hashes($0)?.content == content }
+        guard let other = self[id] else {
+            if isUnique, let same { remove(same) }
+            return
+        }
+        guard let meant = same ?? candidates.first(where: { hashes($0)?.kind == kind }) else { return }
+        replace(meant, with: other)
+        remove(id)
+    }
+}
+
+extension HostedApplication {
+    package var unfinishedEffects: [(effect: Machine.Effect, id: EffectID)] {
+        context.effects.ids(ofEntries: 0...UInt64.max).compactMap { id in context.effects[id].map { ($0, id) } }
+    }
+}
