@@ -52,7 +52,7 @@ final class DurableNode<Machine: StateMachine>: Sendable {
         let host = try await makeHost(settings, options, configure) { machine }
         do throws(RaftError) {
             let (node, snapshots) = try host.makeNode(
-                machine, host.configuration, members: settings.members.configuration)
+                machine, host.checkingReplay(StateFingerprint.of), members: settings.members.configuration)
             let clients = table(options.clients, of: node, host) {
                 node.state
             } propose: { command, _, options, completion in
@@ -75,7 +75,7 @@ final class DurableNode<Machine: StateMachine>: Sendable {
         do throws(RaftError) {
             var made: SnapshotReads?
             let node = try ApplicationNode<Hosted>(
-                host.configuration, on: host.loop, wallClock: wallClock, logger: settings.logger
+                host.checkingReplay(StateFingerprint.of), on: host.loop, wallClock: wallClock, logger: settings.logger
             ) {
                 configuration throws(RaftError) in
                 let (node, snapshots) = try host.makeNode(

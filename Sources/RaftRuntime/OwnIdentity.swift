@@ -1,3 +1,4 @@
+internal import Glibc
 internal import Raft
 internal import RaftTransport
 
@@ -16,8 +17,14 @@ extension TLSContext {
 }
 
 extension Configuration {
-    /// Applies a program's changes, and validates the result.
+    /// Whether this value of `RAFT_HOLD_CLUSTER_VERSION` holds. An unclear one does, because raising cannot be undone.
+    static func holdsVersion(_ value: String?) -> Bool {
+        !["", "0", "false", "no", "off"].contains((value ?? "").lowercased().filter { $0.isLetter || $0.isNumber })
+    }
+
+    /// Applies the environment and then a program's changes, and validates the result.
     mutating func change(by configure: (inout Configuration) -> Void, for principal: Principal) throws(RaftError) {
+        raisesClusterVersion = !Self.holdsVersion(getenv("RAFT_HOLD_CLUSTER_VERSION").map { String(cString: $0) })
         configure(&self)
         guard id == principal.node, cluster == principal.cluster else {
             throw RaftError(

@@ -1,4 +1,3 @@
-internal import Glibc
 public import Logging
 public import Raft
 internal import RaftApplication
@@ -66,10 +65,6 @@ public func withRaftHost<Machine: StateMachine, Value: Sendable>(
     try check(hosts, of: id)
     let context = try TLSContext(tls, ofNode: id)
     var template = Configuration(onHost: id, cluster: context.principal.cluster)
-    let hold = getenv("RAFT_HOLD_CLUSTER_VERSION").map {
-        String(cString: $0).lowercased().filter { $0.isLetter || $0.isNumber }
-    }
-    template.raisesClusterVersion = ["", "0", "false", "no", "off"].contains(hold ?? "")
     try template.change(by: configure, for: context.principal)
     guard template.skippedEntries.isEmpty else {
         throw RaftError(

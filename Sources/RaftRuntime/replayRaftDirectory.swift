@@ -1,0 +1,80 @@
+public import Raft
+public import RaftApplication
+internal import RaftStorage
+
+/// What this program makes of a node's data: see ``replayRaftDirectory(_:configure:machine:)``.
+public struct RaftReplay<Machine: StateMachine> {
+    /// The state after the last entry of the log, which need not be committed.
+    public let state: Machine
+    /// The number of entries that were applied.
+    public let entryCount: Int
+    /// The entry after which the state was compared with that of the earlier program. Nil if the directory has no record of
+    /// a state that the replay has passed.
+    public let comparedEntry: LogID?
+    /// What a start would log, such as a difference that ``Configuration/acceptsChangedReplay`` allows.
+    public let warnings: [String]
+    fileprivate var effects: Any?
+}
+
+extension RaftReplay where Machine: Application {
+    /// The effects that this program would run as leader.
+    public var pendingEffects: [(effect: Machine.Effect, id: EffectID)] {
+        effects as? [(effect: Machine.Effect, id: EffectID)] ?? []
+    }
+}
+
+/// Tries this program on a copy of a node's data directory, without a cluster. Changes no data, and blocks until it is done.
+///
+/// It restores the newest snapshot. Then it replays as much of the log as the directory allows, and compares the result with
+/// the state that the earlier program has recorded.
+///
+/// - Parameters:
+///   - directory: that of a stopped node, or a copy of it.
+///   - configure: as for the node. It must set the program's ``Configuration/applicationVersion``.
+///   - machine: returns the state before the first command. Called up to twice.
+/// - Throws: ``RaftError/Code/stateMachine`` with the snapshot, entry or fields at which the program fails;
+///   ``RaftError/Code/wrongDirectory``, also for a version that is too old; ``RaftError/Code/corrupt``;
+///   ``RaftError/Code/storage``.
+@discardableResult
+public func replayRaftDirectory<Machine: StateMachine>(
+    _ directory: String, configure: (inout Configuration) -> Void = { _ in }, machine: () -> sending Machine
+) throws -> RaftReplay<Machine> {
+    let source = try OfflineDirectory(directory)
+    defer { source.close() }
+    let (replay, recorded, skipped) = try source.trial()
+    var settings = Configuration(id: source.survivor.node, cluster: source.survivor.cluster)
+    configure(&settings)
+    try settings.validate()
+    settings.skippedEntries.formUnion(skipped)
+    guard settings.applicationVersion >= replay.applicationVersion else {
+        throw RaftError(
+            .wrongDirectory,
+            "the cluster of \(directory) has version \(replay.applicationVersion), and this program \(settings.applicationVersion); set its applicationVersion in `configure`"
+        )
+    }
+    var mark = recorded
+    if let newest = replay.newest, newest != replay.oldest {
+        let state = try replay.run(machine(), from: newest, through: newest.last.index, settings: settings).state
+        if mark?.entry.index ?? 0 < newest.last.index {
+            mark = ReplayMark(entry: newest.last, version: replay.applicationVersion, state: .of(state))
+        }
+    }
+    let check = ReplayCheck(earlier: mark, fingerprint: StateFingerprint.of) { _ in }
+    settings.replayCheck = check
+    let (state, warnings) = try replay.run(
+        machine(), from: replay.oldest, through: replay.last.index, settings: settings)
+    return RaftReplay(
+        state: state, entryCount: Int(clamping: replay.last.index.rawValue - (replay.oldest?.last.index.rawValue ?? 0)),
+        comparedEntry: check.compared, warnings: warnings)
+}
+
+/// The same for an ``Application``. No effect runs, and only the timers fire that have fired before.
+@discardableResult
+public func replayRaftDirectory<Machine: Application>(
+    _ directory: String, configure: (inout Configuration) -> Void = { _ in }, machine: () -> sending Machine
+) throws -> RaftReplay<Machine> {
+    let hosted = try replayRaftDirectory(directory, configure: configure) { HostedApplication(machine()) }
+    return RaftReplay(
+        state: hosted.state.application, entryCount: hosted.entryCount, comparedEntry: hosted.comparedEntry,
+        warnings: hosted.warnings, effects: hosted.state.unfinishedEffects)
+}
