@@ -19,7 +19,7 @@ public import RaftApplication
 /// The error names the command and the field. ``Configuration/comparesCodableStates`` turns this off.
 public final class TestCluster<Machine: StateMachine> {
     private let simulation: Simulation
-    private let guest: TestGuest<Machine>
+    let guest: TestGuest<Machine>
     private var faults: FaultPlan
     private var random: RandomSource
     private var isolated: Set<NodeID> = []
@@ -49,15 +49,7 @@ public final class TestCluster<Machine: StateMachine> {
         machine: @escaping () -> sending Machine
     ) throws where Machine: Application {
         let guest = TestGuest<Machine> { parts, guest in
-            let node = try parts.makeNode(application: machine()) { [unowned guest] in guest.now }
-            node.setPerformer(
-                EffectPerformer(maximumConcurrent: 16) {
-                    [unowned guest, loop = parts.loops.loop] effect, id, _, ended in
-                    let error = guest.perform(effect, id)
-                    // Meanwhile the leader may fail, and the next one repeats the effect.
-                    loop.after(.milliseconds(20), Block { ended(error) })
-                })
-            return SimulatedMember(node)
+            try SimulatedMember(parts, application: machine(), in: TestSurroundings(guest))
         }
         try self.init(
             seed, nodeCount,
@@ -67,7 +59,7 @@ public final class TestCluster<Machine: StateMachine> {
             }, guest)
     }
 
-    private init(
+    init(
         _ seed: UInt64, _ nodeCount: Int, _ configure: (inout Configuration) -> Void, _ guest: TestGuest<Machine>
     ) throws {
         guard (1...7).contains(nodeCount) else {
@@ -164,7 +156,7 @@ public final class TestCluster<Machine: StateMachine> {
         throw RaftError(.deadlineExceeded, "the nodes have not applied the same entries within a minute")
     }
 
-    private func call<Value: Sendable>(
+    func call<Value: Sendable>(
         _ node: NodeID?,
         _ begin: (SimulatedMember<Machine>, @escaping @Sendable (Result<Value, RaftError>) -> Void) -> Void
     ) throws -> Value {
@@ -204,7 +196,7 @@ public final class TestCluster<Machine: StateMachine> {
         var isOver = false
         simulation.scheduler.schedule(after: min(max(duration, .zero), .seconds(1 << 30)).nanoseconds) { isOver = true }
         while !isOver, determinism.failure == nil, !isDone() { try simulation.step() }
-        if let failure = determinism.failure { throw failure }
+        if let failure = determinism.failure ?? guest.upgrade?.failure { throw failure }
     }
 
     // MARK: Faults

@@ -9,6 +9,8 @@ final class TestGuest<Machine: StateMachine>: SimulationGuest, @unchecked Sendab
     private(set) var members: [NodeID: SimulatedMember<Machine>] = [:]
     private(set) var effects: [(Any, EffectID)] = []
     var onEffect: (Any, EffectID) throws -> Void = { _, _ in }
+    /// Nil if there is only one release.
+    var upgrade: TestUpgrade?
     /// How far the wall clocks were moved.
     var skipped = Duration.zero
 

@@ -68,7 +68,7 @@ package struct SimulationWorld {
 
 /// The parts from which a guest creates a node.
 package struct NodeParts {
-    package let configuration: Configuration
+    package var configuration: Configuration
     package let store: any LogStore
     package let transport: any Transport
     package let loops: NodeLoops

@@ -1,0 +1,56 @@
+public import Raft
+public import RaftApplication
+internal import RaftCodable
+
+/// One version of your program, for a ``TestCluster`` that runs two.
+public struct TestRelease<Machine: StateMachine> {
+    let version: UInt32
+    let machine: () -> sending Machine
+    let makeMember: (NodeParts, TestSurroundings) throws -> SimulatedMember<Machine>
+    /// Returns an effect of another release as one of this release.
+    var adopt: (Any) throws -> Any = { $0 }
+
+    /// - Parameters:
+    ///   - version: its ``Configuration/applicationVersion``.
+    ///   - machine: returns the state before the first command.
+    public init(version: UInt32, machine: @escaping () -> sending Machine) {
+        self.version = version
+        self.machine = machine
+        makeMember = { parts, _ in try SimulatedMember(parts, machine: machine()) }
+    }
+
+    /// The same for an application.
+    public init(version: UInt32, machine: @escaping () -> sending Machine) where Machine: Application {
+        self.version = version
+        self.machine = machine
+        makeMember = { try SimulatedMember($0, application: machine(), in: $1) }
+        adopt = { effect in
+            guard let effect = effect as? any Encodable else { return effect }
+            return try CodedValue.message(Machine.Effect.self, from: CodedValue.message(effect), isStrict: true)
+        }
+    }
+}
+
+/// What an application of a ``TestCluster`` sees of the world.
+struct TestSurroundings {
+    var now: @Sendable () -> LeaderTime
+    var perform: @Sendable (Any, EffectID) -> (any Error)?
+
+    init(_ guest: TestGuest<some StateMachine>) {
+        now = { [unowned guest] in guest.now }
+        perform = { [unowned guest] in guest.perform($0, $1) }
+    }
+}
+
+extension SimulatedMember where Machine: Application {
+    init(_ parts: NodeParts, application: sending Machine, in world: TestSurroundings) throws {
+        let node = try parts.makeNode(application: application, wallClock: world.now)
+        node.setPerformer(
+            EffectPerformer(maximumConcurrent: 16) { [loop = parts.loops.loop] effect, id, _, ended in
+                let error = world.perform(effect, id)
+                // Meanwhile the leader may fail, and the next one repeats the effect.
+                loop.after(.milliseconds(20), Block { ended(error) })
+            })
+        self.init(node)
+    }
+}

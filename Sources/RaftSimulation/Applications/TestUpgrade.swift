@@ -1,0 +1,102 @@
+internal import Raft
+internal import RaftApplication
+
+/// Which nodes of a ``TestCluster`` run the later of two releases, and whether both reach the same states.
+final class TestUpgrade: @unchecked Sendable {
+    // @unchecked: used only by the thread that runs the scheduler.
+    var upgraded: Set<NodeID> = []
+    private(set) var failure: RaftError?
+    private var marks: [NodeID: ReplayMark] = [:]
+
+    func makeMember<Old, New>(
+        _ parts: NodeParts, _ guest: TestGuest<New>, old: TestRelease<Old>, new: TestRelease<New>
+    ) throws -> SimulatedMember<New> {
+        var (parts, world) = (parts, TestSurroundings(guest))
+        let id = parts.configuration.id
+        let (isNew, isCompared) = (upgraded.contains(id), !parts.configuration.acceptsChangedReplay)
+        parts.configuration.applicationVersion = isNew ? new.version : old.version
+        parts.configuration.replayCheck = ReplayCheck(
+            earlier: marks[id], build: isNew ? "new" : "old", fingerprint: StateFingerprint.of
+        ) { [self] in
+            marks[id] = $0
+            if isCompared { compare($0, of: id) }
+        }
+        if isNew { return try new.makeMember(parts, world) }
+        nonisolated(unsafe) let new = new
+        world.perform = { [self, perform = world.perform] effect, id in
+            do { return perform(try new.adopt(effect), id) } catch {
+                failure = RaftError(.stateMachine, "the later release cannot read the effect \(effect): \(error)")
+                return error
+            }
+        }
+        return SimulatedMember(try old.makeMember(parts, world), version: old.version, seenAs: new)
+    }
+
+    private func compare(_ mark: ReplayMark, of id: NodeID) {
+        for (other, known) in marks.sorted(by: { $0.key < $1.key })
+        where known.entry == mark.entry && known.build != mark.build && failure == nil {
+            let fields = mark.state.differences(from: known.state, start: StateFingerprint(fields: [:]))
+            guard !fields.isEmpty else { continue }
+            failure = RaftError(
+                .stateMachine,
+                "after entry \(mark.entry.index), node \(id) (version \(mark.version)) and node \(other) (version \(known.version)) differ in: \(fields.joined(separator: ", ")). Use requiredVersion or context.version for what is new"
+            )
+        }
+    }
+}
+
+extension SimulatedMember {
+    /// Shows a member of an earlier release through the types of a later one, by way of their encodings.
+    fileprivate init<Old>(_ old: SimulatedMember<Old>, version: UInt32, seenAs release: TestRelease<Machine>) {
+        // The simulation has one thread.
+        nonisolated(unsafe) let release = release
+        node = old.node
+        state = ReplicatedState { [state = old.state] wait, condition in
+            state.add(wait) { machine, index in
+                do { return condition(try Self.state(of: copy machine, version, at: index, as: release), index) } catch
+                {
+                    wait.fail(
+                        RaftError(.stateMachine, "the later release cannot read the earlier one's state: \(error)"))
+                    return true
+                }
+            }
+        }
+        propose = { command, caller, done in
+            guard command.requiredVersion <= version else {
+                let reason = "the command needs version \(command.requiredVersion), and the leader runs \(version)"
+                return done(.failure(RaftError(.unsupportedByMembers, reason)))
+            }
+            var bytes: [UInt8] = []
+            command.encode(into: &bytes)
+            do {
+                old.propose(try Old.Command(decoding: bytes[...]), caller) { done($0.flatMap { Self.output($0) }) }
+            } catch {
+                let reason = "version \(version) cannot read the command; give it a higher requiredVersion: \(error)"
+                done(.failure(RaftError(.corrupt, reason)))
+            }
+        }
+    }
+
+    private static func state<Old: StateMachine>(
+        of old: consuming Old, _ version: UInt32, at index: LogIndex, as release: TestRelease<Machine>
+    ) throws -> Machine {
+        typealias Stored = StateMachineSession<Machine>.Stored
+        let (bytes, last) = (try Stored.bytes(of: old.snapshot(for: version)), LogID(term: 1, index: index))
+        var (machine, contents) = (release.machine(), SnapshotContents(try Stored(bytes, through: 0).reader(last)))
+        try machine.restore(&contents, through: last)
+        return machine
+    }
+
+    private static func output(_ old: some Sendable) -> Result<Machine.Output, RaftError> {
+        if let same = old as? Machine.Output { return .success(same) }
+        var bytes: [UInt8] = []
+        (old as? any ReplicatedOutput)?.encode(into: &bytes)
+        guard let read = try? (Machine.Output.self as? any ReplicatedOutput.Type)?.init(decoding: bytes[...]),
+            let output = read as? Machine.Output
+        else {
+            return .failure(
+                RaftError(.corrupt, "the output \(old) cannot be read as \(Machine.Output.self)", outcome: .unknown))
+        }
+        return .success(output)
+    }
+}
