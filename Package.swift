@@ -279,6 +279,8 @@ let package = Package(
             name: "JobQueueExample", dependencies: ["RaftRuntime"], path: "Examples/JobQueue", packageAccess: false),
         .executableTarget(
             name: "BankExample", dependencies: ["RaftRuntime"], path: "Examples/Bank", packageAccess: false),
+        .executableTarget(
+            name: "UpgradeExample", dependencies: ["RaftRuntime"], path: "Examples/Upgrade", packageAccess: false),
         .systemLibrary(name: "CSQLite", pkgConfig: "sqlite3", providers: [.apt(["libsqlite3-dev"])]),
         .executableTarget(
             name: "SQLiteExample", dependencies: ["CSQLite", "Raft", "RaftStorage"], path: "Examples/SQLite",
@@ -464,7 +466,7 @@ let package = Package(
                 "Raft", "RaftClient", "RaftCommand", "RaftSimulation", "RaftTransport", "TestSupport",
                 "CounterExample", "DiscoveryExample", "DurableExample", "ElectionExample", "InMemoryExample",
                 "BankExample", "JobQueueExample", "LedgerExample",
-                "LockExample", "SQLiteExample",
+                "LockExample", "SQLiteExample", "UpgradeExample",
                 "ReleasedCounter", "ReleasedDiscovery", "ReleasedDurable", "ReleasedElection", "ReleasedLedger",
                 "ReleasedLock", "ReleasedSQLite", "ReleasedJobQueue", "ReleasedBank",
                 nioPosix,

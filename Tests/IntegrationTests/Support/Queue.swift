@@ -9,10 +9,11 @@ final class Queue {
     let directory: TemporaryDirectory
     /// The program of the nodes and clients that are started next.
     var program = "JobQueueExample"
+    var environment: [String: String] = [:]
     private let port: Int
-    private var nodes: [Int: RunningProgram] = [:]
+    private(set) var nodes: [Int: RunningProgram] = [:]
     /// Every node that was started.
-    private var started: [RunningProgram] = []
+    private(set) var started: [RunningProgram] = []
 
     init() async throws {
         directory = try TemporaryDirectory()
@@ -58,7 +59,8 @@ final class Queue {
 
     func example(_ arguments: [String]) throws -> RunningProgram {
         try RaftProgram.start(
-            arguments, program: program, environment: ["CERTIFICATES": ".", "PORT": "\(port)"],
+            arguments, program: program,
+            environment: ["CERTIFICATES": ".", "PORT": "\(port)"].merging(environment) { $1 },
             in: directory.path)
     }
 

@@ -1,0 +1,1 @@
+// with: Examples/Upgrade/FirstShop.swift
