@@ -31,7 +31,9 @@ extension Applier {
             let advice = "The program is the same, so `apply` is not deterministic; TestCluster names the command"
             return start.findings.withLock { $0.warnings.append("\(finding). \(advice)") }
         }
-        guard !settings.acceptsChangedReplay else { return start.findings.withLock { $0.warnings.append(finding) } }
+        guard !settings.acceptsChangedReplay, settings.comparesCodableStates else {
+            return start.findings.withLock { $0.warnings.append(finding) }
+        }
         throw RaftError(
             .stateMachine,
             "\(finding). Either `apply` has changed for old entries, or it is not deterministic. Nothing was changed, so the earlier program still starts. To accept the new state, set acceptsChangedReplay, or remove the file `applied` from the data directory: see docs/library/change-your-program.md"
