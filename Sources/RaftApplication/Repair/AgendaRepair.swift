@@ -50,9 +50,11 @@ extension ApplicationContext {
             }
         case .skippedUpkeep(let done):
             var ids = ByteReader(done[...], of: "skipped entry")
+            var report: [EffectID] = []
             while !ids.rest.isEmpty {
-                effects.remove(EffectID(index: LogIndex(try ids.take(UInt64.self)), number: try ids.take(UInt32.self)))
+                report.append(EffectID(index: LogIndex(try ids.take(UInt64.self)), number: try ids.take(UInt32.self)))
             }
+            effects.finish(report)
             let mark = timers.mark
             for _ in 0..<HostedApplication<Machine>.maximumTimersPerEntry {
                 guard let timer = timers.takeDue(at: now, setBefore: mark) else { break }

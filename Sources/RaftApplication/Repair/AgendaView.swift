@@ -64,7 +64,7 @@ package struct AgendaView<Machine: Application>: Sendable {
             guard let id = effectIDs.first(where: { $0.description == text }) else {
                 throw Self.refusal("no effect \(text) is pending; `raft effect list` shows the ids")
             }
-            return .upkeep(.unstamped, done: [id])
+            return .upkeep(.unstamped, done: context.effects.report([id], through: context.entry.index))
         case .dropTimer(let id): repair = .dropTimer(encoded: try timer(id).bytes)
         case .resumeTimer(nil):
             guard context.timers.heldCount > 0 else { throw Self.refusal("no timer is held") }
