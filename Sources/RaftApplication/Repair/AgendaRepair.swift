@@ -11,7 +11,7 @@ enum AgendaRepair: ReplicatedCommand, Codable {
     /// all are held.
     case skippedUpkeep(done: [UInt8])
 
-    static let clusterVersion = ClusterVersion(rawValue: 4)
+    static let clusterVersion = ClusterVersion.standbys
 }
 
 extension LeaderTime {
