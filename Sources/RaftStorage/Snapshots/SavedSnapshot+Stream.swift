@@ -10,7 +10,8 @@ extension SavedSnapshot {
         _ write: @escaping @Sendable ([UInt8]) throws(RaftError) -> Void
     ) throws(RaftError) -> any SnapshotWriter {
         try SnapshotFileWriter(
-            temporary: "stream", in: ".", fileSystem: ByteStream(write), name: { _ in "stream" }, onCommit: { _ in })
+            temporary: "stream", in: ".", fileSystem: ByteStream(write), isReadable: false, name: { _ in "stream" },
+            onCommit: { _ in })
     }
 }
 

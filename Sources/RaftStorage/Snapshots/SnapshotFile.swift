@@ -129,6 +129,8 @@ final class SnapshotFileWriter: SnapshotWriter, @unchecked Sendable {
     private var number: UInt64 = 0
     private var position = SnapshotFile.headerSize
     private let gathers: Int
+    /// False for a pipe, whose receiver verifies the snapshot.
+    private let isReadable: Bool
     private var synced = 0
     /// All bytes before this offset have been written back from the cache.
     private var writtenBack = 0
@@ -141,7 +143,7 @@ final class SnapshotFileWriter: SnapshotWriter, @unchecked Sendable {
     ///   - name: returns the name of the complete file.
     init(
         temporary: String, in directory: String, fileSystem: any FileSystem, lock: DirectoryLock? = nil,
-        gathers: Int = 0,
+        gathers: Int = 0, isReadable: Bool = true,
         name: @escaping (SnapshotManifest) -> String = SnapshotFile.name,
         onCommit: @escaping @Sendable (SnapshotManifest) -> Void
     ) throws(RaftError) {
@@ -149,6 +151,7 @@ final class SnapshotFileWriter: SnapshotWriter, @unchecked Sendable {
         self.directory = directory
         self.lock = lock
         self.gathers = gathers
+        self.isReadable = isReadable
         self.name = name
         self.onCommit = onCommit
         file = try fileSystem.open(directory + "/" + temporary, .createEmpty)
@@ -219,6 +222,8 @@ final class SnapshotFileWriter: SnapshotWriter, @unchecked Sendable {
         try file.write(end, at: position)
         try file.sync()
         let path = file.path
+        // The log, an older snapshot or a state will be deleted because this one exists.
+        if isReadable { try SnapshotFileReader(path, isNamed: false, fileSystem: fileSystem).verify() }
         file.close()
         isOver = true
         try fileSystem.rename(path, to: directory + "/" + name(manifest))
