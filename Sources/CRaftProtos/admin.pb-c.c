@@ -2960,7 +2960,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__copies__descriptor =
   (ProtobufCMessageInit) raft__admin__v1__copies__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__status_response__field_descriptors[37] =
+static const ProtobufCFieldDescriptor raft__admin__v1__status_response__field_descriptors[38] =
 {
   {
     "id",
@@ -3395,6 +3395,18 @@ static const ProtobufCFieldDescriptor raft__admin__v1__status_response__field_de
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "unavailable_reason",
+    80,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__StatusResponse, unavailable_reason),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "application",
     85,
     PROTOBUF_C_LABEL_NONE,
@@ -3409,7 +3421,7 @@ static const ProtobufCFieldDescriptor raft__admin__v1__status_response__field_de
 };
 static const unsigned raft__admin__v1__status_response__field_indices_by_name[] = {
   30,   /* field[30] = activity */
-  36,   /* field[36] = application */
+  37,   /* field[37] = application */
   9,   /* field[9] = applied_index */
   31,   /* field[31] = backups */
   24,   /* field[24] = certificates */
@@ -3445,15 +3457,17 @@ static const unsigned raft__admin__v1__status_response__field_indices_by_name[] 
   21,   /* field[21] = transfer_is_told */
   22,   /* field[22] = transfer_lag */
   20,   /* field[20] = transfer_target */
+  36,   /* field[36] = unavailable_reason */
 };
-static const ProtobufCIntRange raft__admin__v1__status_response__number_ranges[5 + 1] =
+static const ProtobufCIntRange raft__admin__v1__status_response__number_ranges[6 + 1] =
 {
   { 1, 0 },
   { 40, 25 },
   { 48, 30 },
   { 65, 35 },
-  { 85, 36 },
-  { 0, 37 }
+  { 80, 36 },
+  { 85, 37 },
+  { 0, 38 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__status_response__descriptor =
 {
@@ -3463,10 +3477,10 @@ const ProtobufCMessageDescriptor raft__admin__v1__status_response__descriptor =
   "Raft__Admin__V1__StatusResponse",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__StatusResponse),
-  37,
+  38,
   raft__admin__v1__status_response__field_descriptors,
   raft__admin__v1__status_response__field_indices_by_name,
-  5,  raft__admin__v1__status_response__number_ranges,
+  6,  raft__admin__v1__status_response__number_ranges,
   (ProtobufCMessageInit) raft__admin__v1__status_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };

@@ -1618,7 +1618,7 @@ const ProtobufCMessageDescriptor raft__peer__v1__append_reply__descriptor =
   (ProtobufCMessageInit) raft__peer__v1__append_reply__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_request__field_descriptors[14] =
+static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_request__field_descriptors[16] =
 {
   {
     "term",
@@ -1788,6 +1788,30 @@ static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_request__field_d
     0 | PROTOBUF_C_FIELD_FLAG_PACKED,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "outvoted_index",
+    40,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__HeartbeatRequest, outvoted_index),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "outvoted_digest",
+    41,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_FIXED64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__HeartbeatRequest, outvoted_digest),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__peer__v1__heartbeat_request__field_indices_by_name[] = {
   11,   /* field[11] = asks_who_is_reached */
@@ -1796,6 +1820,8 @@ static const unsigned raft__peer__v1__heartbeat_request__field_indices_by_name[]
   6,   /* field[6] = fresh_mark */
   1,   /* field[1] = leader */
   5,   /* field[5] = leader_commit */
+  15,   /* field[15] = outvoted_digest */
+  14,   /* field[14] = outvoted_index */
   12,   /* field[12] = rests */
   3,   /* field[3] = round */
   8,   /* field[8] = snapshot_for */
@@ -1805,10 +1831,11 @@ static const unsigned raft__peer__v1__heartbeat_request__field_indices_by_name[]
   2,   /* field[2] = stream */
   0,   /* field[0] = term */
 };
-static const ProtobufCIntRange raft__peer__v1__heartbeat_request__number_ranges[1 + 1] =
+static const ProtobufCIntRange raft__peer__v1__heartbeat_request__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 0, 14 }
+  { 40, 14 },
+  { 0, 16 }
 };
 const ProtobufCMessageDescriptor raft__peer__v1__heartbeat_request__descriptor =
 {
@@ -1818,14 +1845,14 @@ const ProtobufCMessageDescriptor raft__peer__v1__heartbeat_request__descriptor =
   "Raft__Peer__V1__HeartbeatRequest",
   "raft.peer.v1",
   sizeof(Raft__Peer__V1__HeartbeatRequest),
-  14,
+  16,
   raft__peer__v1__heartbeat_request__field_descriptors,
   raft__peer__v1__heartbeat_request__field_indices_by_name,
-  1,  raft__peer__v1__heartbeat_request__number_ranges,
+  2,  raft__peer__v1__heartbeat_request__number_ranges,
   (ProtobufCMessageInit) raft__peer__v1__heartbeat_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_reply__field_descriptors[15] =
+static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_reply__field_descriptors[16] =
 {
   {
     "term",
@@ -1972,6 +1999,18 @@ static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_reply__field_des
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "needed_state",
+    40,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__HeartbeatReply, needed_state),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "coded_digest_index",
     80,
     PROTOBUF_C_LABEL_NONE,
@@ -2009,28 +2048,30 @@ static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_reply__field_des
   },
 };
 static const unsigned raft__peer__v1__heartbeat_reply__field_indices_by_name[] = {
-  12,   /* field[12] = coded_digest_index */
+  13,   /* field[13] = coded_digest_index */
   7,   /* field[7] = digest */
   6,   /* field[6] = digest_index */
-  13,   /* field[13] = digest_scope */
+  14,   /* field[14] = digest_scope */
   5,   /* field[5] = is_full */
   3,   /* field[3] = is_rejected */
   10,   /* field[10] = is_witness */
   4,   /* field[4] = mark */
+  12,   /* field[12] = needed_state */
   11,   /* field[11] = reached */
   2,   /* field[2] = round */
   1,   /* field[1] = stream */
   9,   /* field[9] = takes_passed_on */
   0,   /* field[0] = term */
-  14,   /* field[14] = wall_clock */
+  15,   /* field[15] = wall_clock */
   8,   /* field[8] = zone */
 };
-static const ProtobufCIntRange raft__peer__v1__heartbeat_reply__number_ranges[3 + 1] =
+static const ProtobufCIntRange raft__peer__v1__heartbeat_reply__number_ranges[4 + 1] =
 {
   { 1, 0 },
-  { 80, 12 },
-  { 85, 14 },
-  { 0, 15 }
+  { 40, 12 },
+  { 80, 13 },
+  { 85, 15 },
+  { 0, 16 }
 };
 const ProtobufCMessageDescriptor raft__peer__v1__heartbeat_reply__descriptor =
 {
@@ -2040,10 +2081,10 @@ const ProtobufCMessageDescriptor raft__peer__v1__heartbeat_reply__descriptor =
   "Raft__Peer__V1__HeartbeatReply",
   "raft.peer.v1",
   sizeof(Raft__Peer__V1__HeartbeatReply),
-  15,
+  16,
   raft__peer__v1__heartbeat_reply__field_descriptors,
   raft__peer__v1__heartbeat_reply__field_indices_by_name,
-  3,  raft__peer__v1__heartbeat_reply__number_ranges,
+  4,  raft__peer__v1__heartbeat_reply__number_ranges,
   (ProtobufCMessageInit) raft__peer__v1__heartbeat_reply__init,
   NULL,NULL,NULL    /* reserved[123] */
 };

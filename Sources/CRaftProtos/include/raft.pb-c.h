@@ -275,10 +275,15 @@ struct  Raft__Peer__V1__HeartbeatRequest
    */
   size_t n_stored;
   uint64_t *stored;
+  /*
+   * A digest of the receiver that differs from that of a majority of the voters; index 0 for none.
+   */
+  uint64_t outvoted_index;
+  uint64_t outvoted_digest;
 };
 #define RAFT__PEER__V1__HEARTBEAT_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__peer__v1__heartbeat_request__descriptor) \
-    , 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0,NULL }
+    , 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0,NULL, 0, 0 }
 
 
 struct  Raft__Peer__V1__HeartbeatReply
@@ -330,10 +335,14 @@ struct  Raft__Peer__V1__HeartbeatReply
    * The wall clock of a witness or of a member with an application, in nanoseconds since 1970; otherwise 0.
    */
   int64_t wall_clock;
+  /*
+   * If the node's state is outvoted: it asks for a snapshot that includes this entry. Otherwise 0.
+   */
+  uint64_t needed_state;
 };
 #define RAFT__PEER__V1__HEARTBEAT_REPLY__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__peer__v1__heartbeat_reply__descriptor) \
-    , 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0, 0, 0,NULL, 0 }
+    , 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0, 0, 0,NULL, 0, 0 }
 
 
 struct  Raft__Peer__V1__TimeoutNowRequest

@@ -86,6 +86,8 @@ enum Effect: Sendable {
     case sweepSessions
     /// Takes a digest of the state, which members compare. Posts `.digested` if the state machine provides one.
     case digestState
+    /// Changes when the node serves.
+    case setGate(ServingGate.Setting)
     /// Answers these reads once the state machine has applied the entries through `index`.
     case serveReads([PendingCall], at: LogIndex)
     case fail([PendingCall], RaftError)
@@ -145,7 +147,7 @@ struct Effects: Sendable {
                 .buildSnapshot, .abortBuild,
                 .installSnapshot,
                 .sendSnapshot, .endSnapshot, .receiveSnapshot, .endReceipt, .discardSnapshot, .pruneSnapshots,
-                .sweepSessions, .digestState, .trace:
+                .sweepSessions, .digestState, .setGate, .trace:
                 nil
             }
         }

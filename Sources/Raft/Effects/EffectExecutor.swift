@@ -118,6 +118,8 @@ final class EffectExecutor: Sendable {
             case .sweepSessions:
                 apply()
                 applier.sweepSessions()
+            case .setGate(let setting):
+                applier.gate.set(setting)
             case .digestState:
                 apply()
                 applier.digestState()

@@ -148,6 +148,15 @@ public struct Configuration: Sendable {
     /// Until it has applied this entry or its whole log, this node leads only if no other member does. For a state machine
     /// that is being rebuilt.
     package var leadsAfterApplying: LogIndex = 0
+    /// What the data directory says about the node's earlier runs.
+    package var past = StateFloor.Past.withinLog
+    /// Whether the program's own ``ReadConsistency/local`` and ``ReadConsistency/atLeast(_:)`` reads fail with
+    /// ``RaftError/Code/unavailable`` until the node has applied what it had before its start, or what the cluster had when
+    /// it joined. The reads of remote clients always do.
+    public var refusesReadsUntilCaughtUp = false
+    /// Whether a node whose ``StateMachine/stateDigest`` differs from that of a majority of the voters stops serving, and
+    /// replaces its state with the leader's snapshot. Set it only if every build of the program computes the same digest.
+    public var replacesOutvotedState = false
     /// Nil unless the node is one of many groups on a host.
     package var share: HostShare?
     /// Hooks for simulations. Nil in production.

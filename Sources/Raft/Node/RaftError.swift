@@ -33,6 +33,8 @@ public struct RaftError: Error, Hashable, Sendable, CustomStringConvertible {
         /// This node cannot prove that its state is as recent as the read requires. Nothing happened; ask the leader or
         /// another node.
         public static let tooStale = Code("tooStale")
+        /// This node serves nothing until it has caught up, or has replaced a wrong state. Nothing happened; ask another node.
+        public static let unavailable = Code("unavailable")
         /// The command was only for a certain term, and the node leads in another one. Nothing happened.
         public static let leaderChanged = Code("leaderChanged")
         /// The original caller of a forwarded write is not allowed to make it. Nothing happened.

@@ -37,6 +37,11 @@ extension RaftNode {
     /// Begins an election at once, if the cluster has never had one.
     package func campaignFirst() { mailbox.post(.campaign) }
 
+    /// Makes the node build a snapshot in place of one that cannot be read.
+    package func replaceSnapshot(_ id: SnapshotID, because error: RaftError) {
+        mailbox.post(.snapshotUnreadable(id, error))
+    }
+
     /// Calls `body` once the node has stopped.
     package func onEnd(_ body: @escaping @Sendable () -> Void) {
         supervisor.succeedAtEnd(PendingCompletion { _ in body() })

@@ -13,6 +13,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
     let handle: NodeHandle
     let mailbox: MessageQueue<Message>
     let applier: any ApplierProtocol
+    package let gate: ServingGate
     private let bootstrap: ClusterConfiguration?
     package let loop: any Loop
     let deadlines: Deadlines
@@ -78,6 +79,8 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
             builder: snapshots.map { SnapshotBuilder(store: $0, builds: loops.builds, reads: loops.reads) },
             settings: configuration)
         self.applier = applier
+        gate = applier.gate
+        gate.begin(bootstrap == nil ? configuration.past : .founding)
         supervisor = Supervisor(
             settings: configuration, loops: loops, store: store, transport: transport, mailbox: mailbox,
             applier: applier, reader: reader, peers: peers, snapshots: snapshots, seed: seed, deadlines: deadlines,
@@ -121,7 +124,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
     ///   - body: Reads the state machine. Its result is returned.
     /// - Throws: The error that `body` throws, or a ``RaftError``: ``RaftError/Code/notLeader``,
     ///   ``RaftError/Code/tooStale``, ``RaftError/Code/deadlineExceeded``, ``RaftError/Code/overloaded``,
-    ///   ``RaftError/Code/stopped``, ``RaftError/Code/cancelled``.
+    ///   ``RaftError/Code/unavailable``, ``RaftError/Code/stopped``, ``RaftError/Code/cancelled``.
     public func read<Value: Sendable>(
         _ consistency: ReadConsistency = .linearizable, timeout: Duration? = nil,
         _ body: @escaping @Sendable (borrowing Machine) throws -> Value
@@ -158,6 +161,11 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
     }
 
     func post(_ call: PendingStateRead<Machine>, _ consistency: ReadConsistency, _ timeout: Duration?) {
+        if !gate.isOpen, gate.isOutvoted || settings.refusesReadsUntilCaughtUp,
+            let error = gate.refusal(of: consistency)
+        {
+            return call.fail(error)
+        }
         if consistency == .local {
             applier.serve([call], at: .zero)
         } else {
@@ -172,6 +180,10 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
         status.sessions = applier.sessionCounts
         return status
     }
+
+    /// Why the node serves no clients at the moment; nil once it has caught up. See
+    /// ``Configuration/refusesReadsUntilCaughtUp``.
+    public var unavailableReason: String? { settings.isWitness ? nil : gate.reason }
 
     /// Ends the node as if its process had been killed: nothing is closed, and callers get no answer. Call it only
     /// after the node's loops have ended.

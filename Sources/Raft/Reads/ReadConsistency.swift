@@ -31,7 +31,7 @@ public enum ReadConsistency: Sendable, Hashable {
     /// writes at any node. Waits until the entry is applied here, or fails with ``RaftError/Code/deadlineExceeded``
     /// after the timeout.
     case atLeast(LogIndex)
-    /// Reads the current state of this node, which may lag behind by any amount of time. Every node can always serve
-    /// this.
+    /// Reads the current state of this node, which may lag behind by any amount of time. It needs no leader. After a
+    /// start it may show an older state than before, unless ``Configuration/refusesReadsUntilCaughtUp`` is set.
     case local
 }

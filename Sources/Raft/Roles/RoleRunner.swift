@@ -86,6 +86,7 @@ final class RoleRunner<Rules: RoleRules> {
         }
         state.serveIndexReads(&effects)
         state.keepHistoryID(&effects)
+        if state.floor != nil { state.seekFloor(&effects) }
         if !state.traces.isEmpty { state.noteTraces(&effects) }
         var bug: String?
         if let violation = before.violation(state) {

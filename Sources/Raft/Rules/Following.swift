@@ -114,7 +114,7 @@ enum Following {
             return .stay
         }
         if contradicts(manifest, from: request.leader, state, &effects) { return .stay }
-        if commitIfHeld(manifest, &state, &effects) {
+        if !state.isRepaired(by: manifest), commitIfHeld(manifest, &state, &effects) {
             if state.snapshots.receiver.id == manifest.id {
                 state.snapshots.receiver.end(manifest.id)
                 effects.add(.endReceipt(manifest.id))
@@ -185,8 +185,12 @@ enum Following {
             if contradicts(manifest, from: nil, state, &effects) {
                 effects.add(.discardSnapshot(manifest.id))
             } else if commitIfHeld(manifest, &state, &effects) {
-                // The log has caught up with the snapshot meanwhile.
-                state.record(manifest)
+                if state.isRepaired(by: manifest) {
+                    state.replaceState(with: manifest, &effects)
+                } else {
+                    // The log has caught up with the snapshot meanwhile.
+                    state.record(manifest)
+                }
                 answerPosition(
                     manifest.id, piece.stream, piece.path, isRelayed: piece.isRelayed, &state, &effects)
             } else {
@@ -267,6 +271,8 @@ enum Following {
         }
         if path.isReusable { state.leaderPath = (request.stream, path) }
         if request.rests, state.settings.share != nil { state.restTerm = state.currentTerm }
+        state.floor?.leaderCommit = request.leaderCommit
+        if let digest = request.outvoted { state.noteOutvoted(digest, &effects) }
         relaySnapshot(request, &state, &effects)
         state.freshness.heard(request.freshMark, index: request.freshIndex)
         state.compareState(&effects)
@@ -277,6 +283,7 @@ enum Following {
             zone: state.membership.current?.zone(of: state.me) == nil ? state.settings.zone : nil,
             takesPassedOn: path.isReusable)
         reply.isWitness = state.settings.isWitness
+        reply.neededState = state.neededState
         if request.asksWhoIsReached, state.isVoter {
             var probe = state.reach
             probe.ask(state, &effects)
@@ -291,7 +298,7 @@ enum Following {
     private static func relaySnapshot(_ request: HeartbeatRequest, _ state: inout NodeState, _ effects: inout Effects) {
         guard request.snapshotFor != state.snapshotRecipient else { return }
         state.stopRelayingSnapshot(&effects)
-        guard let recipient = request.snapshotFor, state.snapshots.isEnabled else { return }
+        guard let recipient = request.snapshotFor, state.snapshots.isEnabled, state.repair == nil else { return }
         guard let newest = state.snapshots.newest, state.snapshots.damaged == nil,
             newest.last.index >= recipient.least
         else {

@@ -28,6 +28,7 @@ enum Snapshotting {
             effects.alarm("snapshot \(id) cannot be read and is being replaced: \(error.message)")
         case .snapshotInstalled(let manifest):
             effects.info("the state machine continues from \(manifest)")
+            if state.repair == .installing(manifest.id) { state.endRepair(&effects) }
         default:
             return false
         }
@@ -65,6 +66,11 @@ enum Snapshotting {
         _ state: inout NodeState, keepingLogAfter held: LogIndex?, lagging: LogIndex? = nil, _ effects: inout Effects
     ) {
         guard state.snapshots.isEnabled else { return }
+        guard case .none = state.repair else {
+            let calls = state.snapshots.takeRequests()
+            if !calls.isEmpty { effects.add(.fail(calls, unable("its state differs from that of most members"))) }
+            return
+        }
         build(&state, &effects)
         // The log is all that is left of a snapshot that cannot be read.
         if state.snapshots.damaged == nil { purge(&state, held: held, lagging: lagging, &effects) }

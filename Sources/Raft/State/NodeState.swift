@@ -70,9 +70,13 @@ struct NodeState: ~Copyable, Sendable {
     /// How recent this node's state is known to be. Every role maintains it.
     var freshness: Freshness
     var indexReads = IndexReads()
+    /// Nil once it is reached.
+    var floor: StateFloor?
 
     // MARK: State comparison
     var digests = LocalDigests()
+    /// Nil unless the state is outvoted.
+    var repair: StateRepair?
 
     // MARK: Tracing
     var traces = TracedEntries()
@@ -354,7 +358,16 @@ extension NodeState {
         membership.reset(to: manifest)
         let id = writes.begin(last: last.index, hardState: hardState, now: now)
         effects.add(.write([.reset(to: last)], id: id, replies: replies))
-        record(manifest)
+        if repair == nil { record(manifest) } else { recordRepair(manifest, &effects) }
+    }
+
+    /// Replaces an outvoted state by a snapshot whose last entry is committed here. The log stays.
+    mutating func replaceState(with manifest: SnapshotManifest, _ effects: inout Effects) {
+        recordRepair(manifest, &effects)
+        effects.add(.installSnapshot(manifest))
+        failHandedOver(&effects)
+        traces.removeAll()
+        applyOrdered = manifest.last.index
     }
 
     /// Notes that writes through `id` are durable. Returns whether more of the log is durable than before.
@@ -402,6 +415,7 @@ extension NodeState {
     mutating func orderApply(
         _ effects: inout Effects, calls: (LogIndex) -> [(index: LogIndex, call: PendingCall)] = { _ in [] }
     ) {
+        guard case .none = repair else { return }
         let through = min(commitIndex, durableIndex)
         while applyOrdered < through, applyingBytes < 2 * settings.maximumApplyBytes {
             if !applying.isEmpty, settings.shouldInject(.lateApply) { break }

@@ -21,7 +21,8 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
     // Applier.
     @exclusivity(unchecked) var machine: Machine
     let builder: SnapshotBuilder?
-    @exclusivity(unchecked) private var lastApplied: LogIndex = 0
+    @exclusivity(unchecked) private var lastApplied: LogIndex = 0 { didSet { gate.noteApplied(lastApplied) } }
+    nonisolated let gate: ServingGate
     @exclusivity(unchecked) private(set) var lastAppliedID: LogID = .zero
     /// The configuration that was in force at `lastApplied`.
     private(set) var configuration: (id: LogID, configuration: ClusterConfiguration)? {
@@ -69,6 +70,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
     ) {
         self.settings = settings
         failedCommand = FailedCommand(marks: settings.applyMarks, cluster: settings.cluster)
+        gate = ServingGate(of: settings.id)
         codec = Machine.sessions == .none ? nil : OutputCodec<Machine.Output>.found
         self.builder = Machine.makesSnapshots ? builder : nil
         let isCoded = Machine.self is any Codable.Type || Machine.self is any CodedStateHost.Type

@@ -3,6 +3,7 @@ protocol ApplierProtocol: AnyObject, Sendable {
     /// Opens the state machine and reports the last entry that it has applied. `done` is called on the Applier's loop.
     func open(_ start: ApplierStart, _ done: @escaping @Sendable (Result<LogID?, RaftError>) -> Void)
     func apply(_ order: CommittedRun)
+    var gate: ServingGate { get }
     func add(to set: inout WorkingSet)
     /// Turns a write that another member has forwarded into a proposal. `done` is called once, on any thread, with the
     /// encoded output.

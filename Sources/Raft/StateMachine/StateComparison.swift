@@ -18,6 +18,22 @@ struct StateComparison: Sendable {
     private(set) var outvoted: [NodeID: [NodeID]] = [:]
     /// The last entry after which at least two members were compared.
     private(set) var comparedIndex: LogIndex = 0
+    /// When each member was last sent a snapshot in place of its state.
+    var repairedAt: [NodeID: Instant] = [:]
+
+    /// The member's digest at the last entry on which a majority of `voters` agrees, if it has another one. One member alone
+    /// outvotes nobody.
+    func losingDigest(of member: NodeID, voters: [NodeID]) -> StateDigest? {
+        for row in rows.reversed() {
+            guard let own = row.digests.first(where: { $0.member == member })?.value else { continue }
+            for (_, value) in row.digests {
+                let group = row.digests.filter { $0.value == value }.map(\.member)
+                guard group.count > 1, 2 * group.count(where: voters.contains) > voters.count else { continue }
+                return value == own ? nil : StateDigest(index: row.index, value: own)
+            }
+        }
+        return nil
+    }
 
     /// Records a member's digest of its own state. The same digest may arrive more than once.
     ///

@@ -192,6 +192,7 @@ actor Supervisor: Activated {
                 builder: recovered.incarnation, isEnabled: snapshotStore != nil && applier.makesSnapshots,
                 newest: recovery.snapshots.first, now: loops.loop.now))
         for id in recovery.unusable { state.snapshots.noteDamage(id) }
+        applier.gate.begin(state.beginFloor(isFounding: initialConfiguration != nil))
         var status = NodeStatus(
             state, role: .learner, cluster: settings.cluster, incarnation: recovered.incarnation)
         status.role = state.isVoter ? .follower : .learner
@@ -211,11 +212,10 @@ actor Supervisor: Activated {
             _ = state.persist(state.hardState, &effects)
             executor.perform(effects.takeAll())
         }
-        let first: NextRole = state.passiveRole
         if let initialConfiguration, state.isPristine {
             state.inbox.append(.initialize(initialConfiguration, PendingCompletion { _ in }))
         }
-        startRole(first, state)
+        startRole(state.passiveRole, state)
         done(.success(()))
         run()
     }

@@ -176,6 +176,8 @@ public struct HeartbeatRequest: Hashable, Sendable {
     public var asksWhoIsReached = false
     /// Whether the leader will send no more heartbeats for as long as nothing happens.
     package var rests = false
+    /// A digest of the receiver that differs from that of a majority of the voters.
+    package var outvoted: StateDigest?
 
     /// A member that needs a snapshot.
     public struct Recipient: Hashable, Sendable {
@@ -230,6 +232,8 @@ public struct HeartbeatReply: Hashable, Sendable {
     public var reached: [NodeID] = []
     /// The sender's wall clock in nanoseconds since 1970; 0 if it does not tell.
     package var wallClock: Int64 = 0
+    /// Set if the sender's state is outvoted: it asks for a snapshot that includes this entry.
+    package var neededState: LogIndex?
     public init(
         term: Term, stream: StreamID, round: UInt64, isRejected: Bool, mark: UInt64 = 0, isFull: Bool = false,
         digest: StateDigest? = nil, zone: String? = nil, takesPassedOn: Bool = false

@@ -60,6 +60,7 @@ extension PeerCodec {
             }
             body.digest = heartbeat.digest?.value ?? 0
             body.is_witness = heartbeat.isWitness ? 1 : 0
+            body.needed_state = heartbeat.neededState?.rawValue ?? 0
             body.takes_passed_on = heartbeat.takesPassedOn ? 1 : 0
             var zone = heartbeat.zone.map { Array($0.utf8CString) } ?? []
             var reached = heartbeat.reached.map(\.rawValue)
@@ -161,6 +162,7 @@ extension PeerCodec {
                 }
                 reply.isWitness = body.is_witness != 0
                 reply.wallClock = body.wall_clock
+                if body.needed_state != 0 { reply.neededState = LogIndex(body.needed_state) }
                 guard body.n_reached <= ClusterConfiguration.maximumMemberCount else { throw refuse("reached") }
                 reply.reached = UnsafeBufferPointer(start: body.reached, count: body.n_reached).map { NodeID($0) }
                 return .heartbeat(reply)

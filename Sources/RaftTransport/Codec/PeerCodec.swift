@@ -99,6 +99,8 @@ enum PeerCodec {
             body.fresh_index = heartbeat.freshIndex.rawValue
             body.asks_who_is_reached = heartbeat.asksWhoIsReached ? 1 : 0
             body.rests = heartbeat.rests ? 1 : 0
+            body.outvoted_index = heartbeat.outvoted?.index.rawValue ?? 0
+            body.outvoted_digest = heartbeat.outvoted?.value ?? 0
             body.snapshot_for = heartbeat.snapshotFor?.node.rawValue ?? 0
             body.snapshot_stream = heartbeat.snapshotFor?.stream.rawValue ?? 0
             body.snapshot_least = heartbeat.snapshotFor?.least.rawValue ?? 0
@@ -242,6 +244,9 @@ enum PeerCodec {
                         StoredIndex(
                             node: NodeID(body.stored[at]), incarnation: Incarnation(rawValue: body.stored[at + 1]),
                             index: LogIndex(body.stored[at + 2])))
+                }
+                if body.outvoted_index != 0 {
+                    heartbeat.outvoted = StateDigest(index: LogIndex(body.outvoted_index), value: body.outvoted_digest)
                 }
                 if body.snapshot_for != 0 {
                     heartbeat.snapshotFor = .init(

@@ -30,6 +30,7 @@ enum Act: Equatable {
     case succeedSnapshot(Int, LogID)
     case sweepSessions
     case digestState
+    case setGate(ServingGate.Setting)
     case serveReads(Int, at: LogIndex)
     case fail(Int, RaftError.Code)
     case succeed
@@ -78,6 +79,7 @@ enum Act: Equatable {
         case .succeedSnapshot(let calls, let manifest): self = .succeedSnapshot(calls.count, manifest.last)
         case .sweepSessions: self = .sweepSessions
         case .digestState: self = .digestState
+        case .setGate(let setting): self = .setGate(setting)
         case .serveReads(let calls, let index): self = .serveReads(calls.count, at: index)
         case .fail(let calls, let error): self = .fail(calls.count, error.code)
         case .succeed: self = .succeed
@@ -115,6 +117,7 @@ enum Act: Equatable {
         case .apply: "apply"
         case .sweepSessions: "sweep sessions"
         case .digestState: "digest state"
+        case .setGate: "set gate"
         case .serveReads: "serve reads"
         case .buildSnapshot: "build snapshot"
         case .abortBuild: "abort build"

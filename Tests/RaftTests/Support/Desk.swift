@@ -142,6 +142,7 @@ final class Desk<Rules: RoleRules> {
             rules.end(&state, &gathered)
         }
         state.serveIndexReads(&gathered)
+        state.seekFloor(&gathered)
         if !state.traces.isEmpty { state.noteTraces(&gathered) }
         if let violation = before.violation(state) { Issue.record("invariant: \(violation)") }
         effects = gathered.takeAll()

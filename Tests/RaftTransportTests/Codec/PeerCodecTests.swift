@@ -131,6 +131,7 @@ struct PeerCodecTests {
         var heartbeat = HeartbeatRequest(
             term: 3, leader: 1, stream: StreamID(rawValue: 4), round: 5, commit: 6, leaderCommit: 7)
         heartbeat.snapshotFor = .init(node: 8, stream: StreamID(rawValue: 9), least: 0)
+        heartbeat.outvoted = StateDigest(index: 7, value: .max)
         heartbeat.asksWhoIsReached = true
         heartbeat.stored = (1...255).map {
             StoredIndex(node: NodeID($0), incarnation: Incarnation(rawValue: .max - $0), index: LogIndex($0 << 40))
@@ -145,6 +146,7 @@ struct PeerCodecTests {
                 var reply = HeartbeatReply(
                     term: 3, stream: StreamID(rawValue: 4), round: 5, isRejected: false, zone: zone,
                     takesPassedOn: flag)
+                reply.neededState = 7
                 reply.isWitness = !flag
                 reply.digest = StateDigest(index: 6, value: 7)
                 reply.digest?.scope = flag ? 8 : 0

@@ -92,6 +92,8 @@ extension LeaderRules {
     /// Whether a member's state differs from the one that most members have. It must not spread, so such a member neither
     /// sends snapshots nor is given the leadership. If nobody knows which state is right, the operator decides.
     func isOutvoted(_ id: NodeID, _ state: borrowing NodeState) -> Bool {
+        if id == state.me, state.repair != nil { return true }
+        if let at = position(of: id), progress[at].facts.neededState != nil { return true }
         guard let others = states.outvoted[id], let configuration = state.membership.current else { return false }
         return others.contains(where: configuration.contains)
     }

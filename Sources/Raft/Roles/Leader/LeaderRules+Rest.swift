@@ -74,6 +74,7 @@ extension LeaderRules {
 
     /// Whether there is nothing that a later heartbeat would do.
     private func isIdle(_ state: borrowing NodeState) -> Bool {
+        guard state.repair == nil, progress.allSatisfy({ $0.facts.neededState == nil }) else { return false }
         let last = state.log.last.index
         guard let configuration = state.membership.current, state.commitIndex == last, state.durableIndex == last,
             !configuration.isJoint, state.membership.leaseWindow == nil, state.logShortage == nil, !state.isStopping,

@@ -370,6 +370,7 @@ struct LeaderRules: RoleRules {
             state.standsBack = true
             return .become(state.passiveRole)
         }
+        repairStates(&state, &effects)
         transferToPreferred(state, &effects)
         state.compareState(&effects)
         return .stay

@@ -64,6 +64,7 @@ extension LeaderRules {
             if hasMoved, let configuration = state.membership.current { noteZones(configuration, state) }
             progress[at].marks.note(mark: reply.mark)
             progress[at].facts.isFull = reply.isFull
+            progress[at].facts.neededState = reply.neededState
             hasNewRound = true
             if let digest = reply.digest { compare(digest, of: from, &effects) }
         case .snapshot(let reply):
@@ -182,6 +183,7 @@ extension LeaderRules {
         heartbeat.asksWhoIsReached = survey.isOpen
         if tellsStored { heartbeat.stored = state.storedIndexes.list }
         heartbeat.rests = rest?.firstRound != nil
+        heartbeat.outvoted = losingDigest(of: progress[at].peer, state)
         heartbeat.snapshotFor = snapshotRecipient(of: progress[at].peer)
         progress[at].notice.told(committedThrough: heartbeat.commit)
         effects.add(.heartbeat(progress[at].peer, stream, heartbeat))

@@ -12,6 +12,8 @@ struct PeerFacts: Sendable {
     var isFull: Bool?
     /// The incarnation that has asked to rejoin in the peer's place, until another one answers.
     var successor: Incarnation?
+    /// See ``HeartbeatReply/neededState``.
+    var neededState: LogIndex?
 
     mutating func streamStarted(_ incarnation: Incarnation, _ versions: SupportedVersions?) {
         if incarnation.rawValue != 0 { self.incarnation = incarnation }

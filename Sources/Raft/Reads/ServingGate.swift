@@ -1,0 +1,78 @@
+internal import Synchronization
+
+/// Whether a node may answer from its state. Every way in asks here, on any thread.
+///
+/// The rules set the floor, and the Applier reports its progress before it answers anybody. So a caller that has seen the
+/// floor applied finds the gate open.
+package final class ServingGate: Sendable {
+    enum Setting: Hashable, Sendable {
+        /// Serve once this entry is applied.
+        case floor(LogIndex)
+        /// Serve nothing until ``repaired``.
+        case outvoted
+        case repaired
+    }
+
+    private let id: NodeID
+    private let applied = Atomic<UInt64>(0)
+    private let floor = Atomic<UInt64>(.max)
+    private let isWrong = Atomic(false)
+    private let isFounding = Atomic(false)
+    private let verdicts = LockedFunction<Bool>()
+
+    init(of id: NodeID) { self.id = id }
+
+    package var lastApplied: LogIndex { LogIndex(applied.load(ordering: .acquiring)) }
+    package var isOpen: Bool { floor.load(ordering: .acquiring) <= applied.load(ordering: .acquiring) }
+    package var isOutvoted: Bool { isWrong.load(ordering: .acquiring) }
+
+    /// The answer to every call of a client; nil if calls are accepted. An initial member accepts them from its first start,
+    /// so that they can wait for the first election. It refuses only reads that ask no leader.
+    package var refusal: RaftError? { isOpen || isFounding.load(ordering: .acquiring) ? nil : error }
+
+    /// The answer to a read; nil if it may begin. A read that asks the leader waits for an entry above the floor anyway.
+    package func refusal(of consistency: ReadConsistency) -> RaftError? {
+        guard !isOpen else { return nil }
+        switch consistency {
+        case .local, .atLeast: return error
+        case .linearizable, .lease, .noOlderThan: return isOutvoted ? error : nil
+        }
+    }
+
+    /// Why the node serves nothing; nil if it serves.
+    package var reason: String? { isOpen ? nil : obstacle }
+
+    private var obstacle: String {
+        if isOutvoted { return "its state differs from that of most members, and it waits for the leader's snapshot" }
+        let floor = floor.load(ordering: .acquiring)
+        guard floor != .max else { return "it has not caught up with a leader since it started" }
+        return "it has applied entry \(lastApplied), and must catch up through entry \(floor)"
+    }
+
+    private var error: RaftError {
+        RaftError(.unavailable, "node \(id) serves no clients: \(obstacle); ask another member, or try again soon")
+    }
+
+    /// Sets who is told when the state is outvoted, and when it has been replaced. Runs on the node's loop.
+    package func onVerdict(_ body: @escaping @Sendable (_ isOutvoted: Bool) -> Void) { verdicts.set(body) }
+
+    func noteApplied(_ index: LogIndex) { applied.store(index.rawValue, ordering: .releasing) }
+
+    func begin(_ past: StateFloor.Past) {
+        isFounding.store(past == .founding, ordering: .releasing)
+        isWrong.store(past == .outvoted, ordering: .releasing)
+    }
+
+    func set(_ setting: Setting) {
+        switch setting {
+        case .floor(let index): floor.store(index.rawValue, ordering: .releasing)
+        case .outvoted:
+            begin(.outvoted)
+            floor.store(.max, ordering: .releasing)
+            verdicts(true)
+        case .repaired:
+            verdicts(false)
+            begin(.withinLog)
+        }
+    }
+}

@@ -1,0 +1,79 @@
+/// The progress of a node that replaces its outvoted state with the leader's.
+///
+/// Its own snapshots may come from the wrong state, so it neither uses, builds nor sends any. Its log is not in doubt: it
+/// keeps every entry, acknowledges and votes. It applies nothing, so that the leader's snapshot is not behind its state.
+enum StateRepair: Hashable, Sendable {
+    case waiting
+    case installing(SnapshotID)
+
+    /// A state that goes wrong again and again must not keep the leader busy with snapshots.
+    static let pause = Duration.seconds(30)
+}
+
+extension NodeState {
+    /// - Parameter digest: the one that has lost. It is void if the state was replaced since.
+    mutating func noteOutvoted(_ digest: StateDigest, _ effects: inout Effects) {
+        guard settings.replacesOutvotedState, snapshots.isEnabled, repair == nil, digests.list.contains(digest)
+        else { return }
+        repair = .waiting
+        floor = StateFloor(.outvoted, logEnd: log.last.index)
+        effects.add(.setGate(.outvoted))
+        if snapshots.building != nil { effects.add(.abortBuild) }
+        stopRelayingSnapshot(&effects)
+        effects.alarm(
+            "the state of this node after entry \(digest.index) differs from that of most members; it serves nothing until the leader's snapshot has replaced it. If this happens again, check its build and its memory"
+        )
+    }
+
+    /// The entry that a snapshot must include to replace the state; nil if none is wanted at the moment.
+    var neededState: LogIndex? {
+        guard repair == .waiting, snapshots.building == nil else { return nil }
+        return max(applyOrdered, snapshots.newest?.last.index ?? 0, 1)
+    }
+
+    func isRepaired(by manifest: SnapshotManifest) -> Bool { neededState.map { manifest.last.index >= $0 } ?? false }
+
+    /// Records the snapshot that replaces the state, and lets all earlier ones go.
+    mutating func recordRepair(_ manifest: SnapshotManifest, _ effects: inout Effects) {
+        repair = .installing(manifest.id)
+        if let own = snapshots.newest, own.last == manifest.last, own.id != manifest.id {
+            snapshots.noteDamage(own.id)
+            effects.add(.discardSnapshot(own.id))
+        }
+        record(manifest)
+        snapshots.mayPurge(through: manifest.last.index)
+        effects.add(.pruneSnapshots(endingBefore: manifest.last.index))
+    }
+
+    mutating func endRepair(_ effects: inout Effects) {
+        repair = nil
+        let newest = digests.newest
+        digests = LocalDigests()
+        if let newest { digests.note(newest) }
+        effects.add(.setGate(.repaired))
+        // A leader orders them at the end of its step, with their callers.
+        if leader != me { orderApply(&effects) }
+    }
+}
+
+extension LeaderRules {
+    /// The digest with which a member has lost against a majority of the voters; nil if there is none.
+    func losingDigest(of member: NodeID, _ state: borrowing NodeState) -> StateDigest? {
+        guard !states.differing.isEmpty, let configuration = state.membership.current else { return nil }
+        return states.losingDigest(of: member, voters: configuration.voters.filter { !configuration.isWitness($0) })
+    }
+
+    /// Sends a snapshot to each peer that asks for one, and notices if this node needs one. Called once per heartbeat.
+    mutating func repairStates(_ state: inout NodeState, _ effects: inout Effects) {
+        if let digest = losingDigest(of: state.me, state) { state.noteOutvoted(digest, &effects) }
+        for at in progress.indices {
+            guard let needed = progress[at].facts.neededState, needed <= state.applyOrdered else { continue }
+            let (peer, now) = (progress[at].peer, state.now)
+            guard progress[at].stream != nil, !pushes.contains(where: { $0.peers.contains(peer) }),
+                states.repairedAt[peer].map({ now - $0 >= StateRepair.pause }) ?? true
+            else { continue }
+            states.repairedAt[peer] = now
+            push(to: peer, PendingSnapshot { _ in }, &state, &effects)
+        }
+    }
+}
