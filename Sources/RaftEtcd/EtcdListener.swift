@@ -37,7 +37,7 @@ extension RPCServer {
 
 enum HTTP2Pipeline {
     static func add(to channel: any Channel, _ connection: AcceptedConnection, _ services: EtcdServices) throws {
-        try services.refuseIfRemoved()
+        if services.backend.sendsAway(connection.principal) { throw EtcdError.stopped }
         try channel.pipeline.syncOperations.addHandler(HTTP2Connection(connection, services, on: channel.eventLoop))
     }
 }

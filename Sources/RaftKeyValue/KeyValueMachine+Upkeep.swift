@@ -60,6 +60,7 @@ extension KeyValueMachine {
         let applied = lastApplied?.index.rawValue ?? 0
         upkeep.isIdle = applied &- upkeep.applied <= Upkeep.idleCount
         upkeep.applied = applied
+        noteSurvival(isChecked: upkeep.check.withLock { $0.pause > 0 })
         try shrinkIndex()
         try beginCheck()
     }

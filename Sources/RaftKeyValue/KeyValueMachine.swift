@@ -7,7 +7,7 @@ internal import RaftKeyValueModel
 /// The stored state is only a cache: it can always be rebuilt from the newest snapshot and the log after it. Commits
 /// are not synced. The state survives a shutdown and a crash of the process. It is discarded and rebuilt after a power
 /// cut or a crash of the operating system, if the file system was unmounted before the state was synced, and after two
-/// starts without a clean shutdown (see ``CleanShutdownMarker``). Everything that is read is verified. After a failed
+/// crashes in quick succession (see ``CleanShutdownMarker``). Everything that is read is verified. After a failed
 /// checksum, commands fail, and the next start rebuilds the state.
 ///
 /// `lastApplied` is written in the same transaction as the values, so no command is applied twice or skipped.
@@ -30,10 +30,8 @@ public final class KeyValueMachine: StateMachine {
 
     /// Whether the state was discarded because it was damaged.
     package private(set) var wasDamaged = false
-    /// The last entry that the damaged state had applied.
-    private var rebuildsThrough: UInt64 = 0
-    /// Whether this state is older than the damaged one that it replaces, which clients may have read.
-    package var isRebuilding: Bool { lastApplied?.index.rawValue ?? 0 < rebuildsThrough }
+    /// The number of calls of ``maintain()`` before earlier crashes may be forgotten; nil once they are.
+    private var probation: Int? = 20
     /// The index of ``lastApplied``, for other threads.
     private let appliedIndex = Locked<UInt64>(0)
 
@@ -85,10 +83,22 @@ public final class KeyValueMachine: StateMachine {
         directory: String, initialMapBytes: Int = 16 << 20, maximumMapBytes: Int = 1 << 40,
         background: (any Loop)? = nil
     ) throws {
+        try self.init(
+            directory: directory, initialMapBytes: initialMapBytes, maximumMapBytes: maximumMapBytes,
+            background: background, verifySource: { _ in })
+    }
+
+    /// - Parameter verifySource: called with the reason before a state is discarded. It throws if the state could not be
+    ///   rebuilt. The state then stays, and is used if it is only suspected.
+    package convenience init(
+        directory: String, initialMapBytes: Int, maximumMapBytes: Int = 1 << 40, background: (any Loop)?,
+        verifySource: (String) throws -> Void
+    ) throws {
         try Self.makeDirectory(directory)
         try self.init(
             directory: directory, initialMapBytes: initialMapBytes, maximumMapBytes: maximumMapBytes,
-            background: background, mountID: CleanShutdownMarker.currentMountID(of: directory))
+            background: background, mountID: CleanShutdownMarker.currentMountID(of: directory),
+            verifySource: verifySource)
     }
 
     /// - Parameters:
@@ -96,7 +106,7 @@ public final class KeyValueMachine: StateMachine {
     ///   - indexRunCount: see ``PreviousRuns``. Tests pass smaller values; nil for the usual one.
     package init(
         directory: String, initialMapBytes: Int, maximumMapBytes: Int, background: (any Loop)? = nil, mountID: String?,
-        indexRunCount: Int? = nil
+        indexRunCount: Int? = nil, verifySource: (String) throws -> Void = { _ in }
     ) throws {
         self.indexRunCount = indexRunCount ?? PreviousRuns.usualCount
         self.directory = directory
@@ -111,12 +121,18 @@ public final class KeyValueMachine: StateMachine {
         } else if StateFiles(directory: directory).hasState {
             discardReason = marker.refusal()
             wasDamaged = marker.damagedAt != nil
-            rebuildsThrough = marker.damagedAt ?? 0
+        }
+        if let reason = discardReason, files.hasState {
+            do { try verifySource(reason) } catch {
+                guard !hasOlderState, marker.refusal(countsStarts: false) == nil else { throw error }
+                discardReason = nil
+            }
         }
         if discardReason != nil { try files.remove() }
         do { try openEnvironment() } catch let damage as DamagedState {
-            // The state is only a cache of the log, so nothing is lost.
-            discardReason = "the key-value state cannot be read: \(damage.reason)"
+            let reason = "the key-value state cannot be read: \(damage.reason)"
+            try verifySource(reason)
+            discardReason = reason
             wasDamaged = true
             alarm = DamageAlarm()
             try files.remove()
@@ -128,10 +144,21 @@ public final class KeyValueMachine: StateMachine {
     private var files: StateFiles { StateFiles(directory: directory) }
 
     private func watchAlarm() {
-        alarm.onFirst { [marker, onDamage, appliedIndex, rebuildsThrough] damage in
-            marker.writeDamaged(applied: max(appliedIndex.withLock { $0 }, rebuildsThrough))
+        alarm.onFirst { [marker, onDamage, appliedIndex] damage in
+            marker.writeDamaged(applied: appliedIndex.withLock { $0 })
             onDamage?(damage)
         }
+    }
+
+    /// A state that has worked for a while, and has been read completely, did not cause the last crash.
+    func noteSurvival(isChecked: Bool) {
+        guard let count = probation else { return }
+        probation = max(0, count - 1)
+        guard count == 0, isChecked else { return }
+        probation = nil
+        marker.forgetCrashes()
+        // Another thread may have written this meanwhile.
+        if alarm.damage != nil { marker.writeDamaged(applied: appliedIndex.withLock { $0 }) }
     }
 
     private static func makeDirectory(_ path: String) throws(RaftError) {
@@ -141,9 +168,13 @@ public final class KeyValueMachine: StateMachine {
     /// Discards the state if it includes entries that the log does not have, because other entries may replace them.
     ///
     /// - Parameter logEnd: the last entry of the log.
-    public func discard(ifAbove logEnd: LogID) throws {
+    public func discard(ifAbove logEnd: LogID) throws { try discard(ifAbove: logEnd) { _ in } }
+
+    package func discard(ifAbove logEnd: LogID, verifySource: (String) throws -> Void) throws {
         guard let lastApplied, lastApplied.index > logEnd.index || lastApplied.term > logEnd.term else { return }
-        discardReason = "the key-value state includes entry \(lastApplied), but the log ends at \(logEnd)"
+        let reason = "the key-value state includes entry \(lastApplied), but the log ends at \(logEnd)"
+        try verifySource(reason)
+        discardReason = reason
         environment = nil
         try files.remove()
         try openEnvironment()
@@ -287,10 +318,17 @@ public final class KeyValueMachine: StateMachine {
     /// discard it. The state must not be in use.
     public static func applied(in directory: String) throws(RaftError) -> LogIndex? {
         guard StateFiles(directory: directory).hasState else { return nil }
+        let marker = CleanShutdownMarker(
+            directory: directory, mountID: CleanShutdownMarker.currentMountID(of: directory))
+        guard marker.refusal() == nil else { return nil }
         do {
-            let machine = try KeyValueMachine(directory: directory)
+            let machine = try KeyValueMachine(directory: directory, initialMapBytes: 16 << 20, background: nil) {
+                throw DamagedState(reason: $0)
+            }
             defer { try? machine.close() }
             return machine.lastApplied?.index
+        } catch is DamagedState {
+            return nil
         } catch {
             throw RaftError(error, or: .storage)
         }

@@ -154,7 +154,7 @@ final class DurableNode<Machine: StateMachine>: Sendable {
         if let clients {
             let loop = ThreadLoop(name: "raft-clients")
             clientLoop.withLock { $0 = loop }
-            host.server.serve(.client, clients(loop))
+            host.server.serve(.client, clients(loop).behind(node.gate))
         } else {
             host.server.serve(.client, .refusingMachineCalls(at: node, isWitness: host.configuration.isWitness))
         }

@@ -7,18 +7,21 @@ package final class StateWait: Sendable {
     let timeout: Duration?
     /// Whether the first read is repeated while the node cannot serve it.
     let waitsForLeader: Bool
+    /// Whether it may see a node that has not caught up since its start.
+    let seesPast: Bool
     private let failure: @Sendable (RaftError) -> Void
     private let hasEnded = Atomic(false)
     private let cancelRead = Locked<(@Sendable () -> Void)?>(nil)
     private let cleanups = Locked<[@Sendable () -> Void]>([])
 
     package init(
-        _ consistency: ReadConsistency, timeout: Duration?, waitsForLeader: Bool = true,
+        _ consistency: ReadConsistency, timeout: Duration?, waitsForLeader: Bool = true, seesPast: Bool = false,
         failure: @escaping @Sendable (RaftError) -> Void
     ) {
         self.consistency = consistency
         self.timeout = timeout
         self.waitsForLeader = waitsForLeader
+        self.seesPast = seesPast
         self.failure = failure
     }
 
@@ -114,12 +117,15 @@ final class StateWaiters<Machine: StateMachine>: Sendable {
 
     private func begin(_ starting: Starting, on node: RaftNode<Machine>) {
         guard let wait = starting.withLock({ $0?.wait }) else { return }
+        if !wait.seesPast, let error = node.gate.refusal(of: wait.consistency) {
+            return wait.waitsForLeader ? delay(starting) : wait.fail(error)
+        }
         let cancel = node.lookWithIndex(wait.consistency, timeout: nil) { [self] machine, index in
             guard let waiter = starting.withLock({ $0 }) else { return }
             if !waiter.condition(machine, index) { keep(waiter, after: index) }
         } failure: { [self] error in
             guard let wait = starting.withLock({ $0?.wait }) else { return }
-            let isBrief = [.notLeader, .tooStale, .overloaded].contains(error.code)
+            let isBrief = [.notLeader, .tooStale, .overloaded, .unavailable].contains(error.code)
             if isBrief, wait.waitsForLeader { delay(starting) } else { wait.fail(error) }
         }
         wait.setRead(cancel)

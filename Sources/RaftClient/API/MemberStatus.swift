@@ -172,6 +172,8 @@ public struct MemberStatus: Hashable, Sendable {
     public var logShortage: String?
     /// Why the node finds no leader; nil while it knows one, or no reason.
     public var noLeaderReason: String?
+    /// Why the node serves no clients; nil while it does.
+    public var unavailableReason: String?
     /// The reason why the node has stopped; nil while it runs.
     public var stopReason: String?
     /// The node's certificates; nil if it does not report them.

@@ -21,7 +21,8 @@ extension MemberStatus {
         let addresses = members.reduce(0) { $0 + $1.address.utf8.count + ($1.zone?.utf8.count ?? 0) + 160 }
         let repairLines = repairs.joined(separator: "\n")
         let reasons =
-            [release, stopReason, logShortage, noLeaderReason, backups?.problem] + peers.map(\.failure)
+            [release, stopReason, logShortage, noLeaderReason, unavailableReason, backups?.problem]
+            + peers.map(\.failure)
             + peers.map(\.incompatibility) + peers.map(\.stall)
         let texts = reasons.reduce(certificates?.byteCount ?? 0) { $0 + ($1?.utf8.count ?? 0) }
         let arena = MessageArena(budget: addresses + peers.count * 160 + 16_384 + texts + repairLines.utf8.count)
@@ -41,6 +42,7 @@ extension MemberStatus {
         message.stop_reason = arena.string(stopReason ?? "")
         message.log_shortage = arena.string(logShortage ?? "")
         message.no_leader_reason = arena.string(noLeaderReason ?? "")
+        message.unavailable_reason = arena.string(unavailableReason ?? "")
         message.configuration_term = configuration.term.rawValue
         message.configuration_index = configuration.index.rawValue
         message.repairs = arena.string(repairLines)
@@ -177,6 +179,7 @@ extension MemberStatus {
                 certificates: message.certificates.map { Certificates($0.pointee) })
             status.noLeaderReason = ProtobufCodec.text(message.no_leader_reason)
             status.repairs = ProtobufCodec.string(message.repairs).split(separator: "\n").map(String.init)
+            status.unavailableReason = ProtobufCodec.text(message.unavailable_reason)
             if let policy = message.policy?.pointee {
                 status.policy = Self.policy(policy)
                 status.leaseWindow = policy.lease_window > 0 ? duration(wireNanoseconds: policy.lease_window) : nil

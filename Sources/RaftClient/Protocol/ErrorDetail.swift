@@ -62,7 +62,7 @@ extension RPCStatus {
             case .overloaded, .outOfSpace: .resourceExhausted
             case .deadlineExceeded: .deadlineExceeded
             case .cancelled: .cancelled
-            case .stopped: .unavailable
+            case .stopped, .unavailable: .unavailable
             case .outcomeUnknown: .unknown
             case .notAuthorized: .permissionDenied
             // Older clients do not know the last two. With this status they do not repeat the call.

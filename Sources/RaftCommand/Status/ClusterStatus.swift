@@ -158,6 +158,7 @@ struct ClusterStatus: Hashable {
                                 ),
                                 .init("backupProblem", .string(node.status?.backups?.problem)),
                                 .init("noLeaderReason", .string(node.status?.noLeaderReason)),
+                                .init("unavailableReason", .string(node.status?.unavailableReason)),
                                 .init("release", .string(node.status?.release)),
                             ])
                         })),
@@ -271,6 +272,7 @@ struct ClusterStatus: Hashable {
             if let problem = node.status?.certificates?.problem { notes.append("\(name): \(problem)") }
             if let problem = node.status?.backups?.problem { notes.append("\(name) makes no backups: \(problem)") }
             if let reason = node.status?.noLeaderReason { notes.append("\(name) finds no leader: \(reason)") }
+            if let reason = node.status?.unavailableReason { notes.append("\(name) serves no clients: \(reason)") }
             if let reason = node.status?.stopReason { notes.append("\(name) has stopped: \(reason)") }
         }
         return notes.map { MemberText.escaped($0) }

@@ -21,6 +21,10 @@ package protocol EtcdBackend: Sendable {
     var hasLostLeader: Bool { get }
     /// Whether this node was removed from the cluster, so that clients must use another one.
     var isRemoved: Bool { get }
+    /// The answer to every call while this node must not serve; nil while it does.
+    var unavailability: RPCStatus? { get }
+    /// Whether this node does not serve, and knows that another one leads.
+    var defersToOthers: Bool { get }
 
     func range(_ request: EtcdRangeRequest, for caller: EtcdCaller, answer: @escaping Answer<EtcdRangeResponse>)
     /// The same, with the encoded response as the answer.
@@ -77,6 +81,13 @@ package protocol EtcdBackup: Sendable {
 }
 
 extension EtcdBackend {
+    package var unavailability: RPCStatus? { nil }
+    package var defersToOthers: Bool { false }
+
+    /// Whether a client of gRPC should lose its connection. It spreads its calls over all nodes that it reaches, and does not
+    /// repeat a write that one of them refuses. Administrators stay, to read the reason.
+    func sendsAway(_ principal: Principal) -> Bool { isRemoved || (principal.role != .admin && defersToOthers) }
+
     /// Returns the error for a call that the caller's role may not make.
     func refusal(of principal: Principal, _ call: String) -> RPCStatus {
         noteRefusal(of: principal, "\(call) is not for \(principal)")

@@ -125,7 +125,7 @@ final class HTTP2Connection: ChannelInboundHandler, @unchecked Sendable {
             return close()
         }
         connection.memory.answers.expire(at: now)
-        if services.backend.isRemoved { quiesce() }
+        if services.backend.sendsAway(connection.principal) { quiesce() }
         if !streams.isEmpty, services.backend.hasLostLeader { endStreams(EtcdError.noLeader) { $0.requiresLeader } }
         if streams.isEmpty, unansweredCount == 0, isOlder(idleSince, limits.idleTimeout) { quiesce() }
         if !stalls.hasPinged, isOlder(lastRead, limits.keepaliveInterval) {

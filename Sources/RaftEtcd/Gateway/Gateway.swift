@@ -187,6 +187,8 @@ extension EtcdServices {
         guard method.roles.contains(connection.principal.role) else {
             throw backend.refusal(of: connection.principal, method.name)
         }
+        // The store refuses each watch itself, after a pause: clients open a refused stream again at once.
+        if let refusal = backend.unavailability, method.name != "etcdserverpb.Watch/Watch" { throw refusal }
         guard !requiresLeader || backend.hasLeader else { throw EtcdError.noLeader }
         guard let slot = connection.beginCall() else { throw EtcdError.tooManyRequests }
         return slot

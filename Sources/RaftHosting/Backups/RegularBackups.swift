@@ -22,6 +22,8 @@ struct RegularBackups: Sendable {
             requestTurn: { [weak node, weak transport] request, done in
                 // Without a leader nothing new is committed, so there is no hurry.
                 guard let node, let transport, let leader = node.status.leader else { return done(.success(nil)) }
+                var request = request
+                if !node.gate.isOpen { request.isReady = false }
                 guard leader.id != identity.node else {
                     return done(.success(turns.request(by: leader.id, request, node.status, now: loop.now)))
                 }

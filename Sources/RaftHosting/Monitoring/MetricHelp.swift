@@ -15,6 +15,7 @@ enum MetricHelp {
         "raft_log_is_full": "1 while the disk has no room for the log.",
         "raft_log_sync_seconds": "The time that syncs of the log take.",
         "raft_state_bytes": "The size of the keys, values and leases, as it counts for the quota.",
+        "raft_unavailable": "1 while the node serves no clients, because it catches up or replaces its state.",
         "raft_quota_bytes": "The size at which puts and new leases are refused.",
         "raft_history_bytes": "The size of the history of changes.",
         "raft_state_file_bytes": "The size of the state's files.",

@@ -49,7 +49,7 @@ final class Readiness<Machine: StateMachine>: Sendable {
         node.look(.linearizable, timeout: Self.patience) { [self] _ in
             done(judge(nil))
         } failure: { [self] error in
-            done(error.code == .stopped ? error.message : judge(error))
+            done(error.code == .stopped || error.code == .unavailable ? error.message : judge(error))
         }
     }
 

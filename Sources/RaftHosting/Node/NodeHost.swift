@@ -39,6 +39,8 @@ package final class NodeHost: Sendable {
     let logger: Logger
     let replayMark: ReplayMarkFile
     private let running = Locked<(tasks: [RepeatedTask], backups: RegularBackups?)>(([], nil))
+    /// Records how far the node has served, after it has stopped.
+    private let leaveMark = Locked<Block?>(nil)
 
     /// Opens the host. If the settings allow it, a damaged directory is replaced by that of a new incarnation.
     package static func open(_ settings: HostSettings, logger: Logger) async throws(RaftError) -> NodeHost {
@@ -143,6 +145,10 @@ package final class NodeHost: Sendable {
         ended: @escaping @Sendable () -> Void = {}
     ) throws(RaftError) -> (RaftNode<Machine>, SnapshotReads) {
         let peers = try directory.peers()
+        var configuration = configuration
+        let marks = ServingMarks(in: directory.path)
+        let past = try marks.take(logEnd: recovered.last)
+        if configuration.past == .withinLog || past == .outvoted { configuration.past = past }
         var loops = NodeLoops.with(loop)
         loops.release = { [release = loops.release, resources] in
             release()
@@ -154,6 +160,11 @@ package final class NodeHost: Sendable {
             configuration: configuration, machine: machine, store: OpenedLog(log, recovered), transport: transport,
             loops: loops, bootstrap: recovered.last == .zero ? members : nil, snapshots: snapshots, peers: peers,
             refusesForwarded: refusesForwarded, logger: logger)
+        node.gate.onVerdict { [logger] isOutvoted in
+            do { try marks.set(isOutvoted: isOutvoted) } catch {
+                logger.warning("cannot record for the next start whether the state is outvoted: \(error)")
+            }
+        }
         return (node, SnapshotReads(snapshots, on: loops.reads))
     }
 
@@ -170,6 +181,13 @@ package final class NodeHost: Sendable {
             RegularBackups($0, directory, node, snapshots, transport, turns, loop: loop, logger: logger)
         }
         running.withLock { $0.backups = backups }
+        leaveMark.withLock { [marks = ServingMarks(in: directory.path)] in
+            $0 = Block {
+                let status = node.status
+                guard node.gate.isOpen, status.stopReason == nil else { return }
+                try? marks.leave(servedThrough: node.gate.lastApplied, logEnd: status.last)
+            }
+        }
         let admin = AdminService(
             node: node, snapshots: reads, audit: audit, tls: tls, certificates: certificates,
             activity: { [weak server, activity, directory] in server.map { activity.report($0, directory) } },
@@ -189,7 +207,9 @@ package final class NodeHost: Sendable {
         }
         every(AuditLog.tick) { [audit] in audit.check() }
         certificates.start { [weak node] in node?.announceCertificates($0, isUsed: $1) }
-        listeners.metrics?.open({ node.status }, server, tls, directory, backups?.maker, gauges)
+        listeners.metrics?.open({ node.status }, server, tls, directory, backups?.maker) {
+            gauges().merging(["unavailable": node.unavailableReason == nil ? 0 : 1]) { own, _ in own }
+        }
         listeners.health?.open(Readiness(node, isWitness: isWitness).check)
     }
 
@@ -219,6 +239,7 @@ package final class NodeHost: Sendable {
         try? replayMark.flush()
         certificates.stop()
         await listeners.stop()
+        leaveMark.withLock { $0.take() }?.activate()
         await resources.close(last)
     }
 }

@@ -41,6 +41,7 @@ struct AdminService<Machine: StateMachine>: Sendable {
                 var status = MemberStatus(node.status)
                 status.certificates = MemberStatus.Certificates(tls.status)
                 status.release = Release.description
+                status.unavailableReason = node.unavailableReason
                 status.holdsVersion = holdsVersion
                 status.activity = activity()
                 status.backups = backups?.status
@@ -153,7 +154,7 @@ struct AdminService<Machine: StateMachine>: Sendable {
             }
         }
         table.onRefusal = audit.recordRefusal(of:_:)
-        return table
+        return isWitness ? table : table.behind(node.gate)
     }
 }
 

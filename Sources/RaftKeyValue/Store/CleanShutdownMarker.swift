@@ -43,8 +43,10 @@ struct CleanShutdownMarker {
 
     /// The reason why the state must not be used; nil if it can be: it is clean, or was left open on this same mount.
     ///
-    /// - Parameter asksKernel: whether to ask for failed writes, which the kernel reports only once.
-    func refusal(asksKernel: Bool = true) -> String? {
+    /// - Parameters:
+    ///   - asksKernel: whether to ask for failed writes, which the kernel reports only once.
+    ///   - countsStarts: whether repeated crashes are a reason. They are only a suspicion.
+    func refusal(asksKernel: Bool = true, countsStarts: Bool = true) -> String? {
         guard let (state, mount) = read() else {
             return "the key-value state was incomplete, or was left open by another version"
         }
@@ -53,10 +55,14 @@ struct CleanShutdownMarker {
         guard let mountID, mount == mountID else {
             return "the machine restarted, or the file system was unmounted, before the key-value state was synced"
         }
-        guard starts < Self.maximumStarts else {
+        if asksKernel, hasLostWrites() {
+            remove()
+            return "some of the key-value state could not be written to the disk"
+        }
+        guard starts < Self.maximumStarts || !countsStarts else {
             return "the last \(starts) starts ended without a clean shutdown, and the key-value state may be the cause"
         }
-        return asksKernel && hasLostWrites() ? "some of the key-value state could not be written to the disk" : nil
+        return nil
     }
 
     /// The last entry that a damaged state had applied; nil if it is not known to be damaged.
@@ -90,6 +96,15 @@ struct CleanShutdownMarker {
         try write("open \(mountID ?? "unknown") \(before + 1)")
     }
 
+    /// Forgets earlier crashes. It needs no sync, and must not bring back a marker that another thread has removed.
+    func forgetCrashes() {
+        guard case (.open(let starts), let mount)? = read(), starts > 1 else { return }
+        let (file, bytes) = (open(path, O_WRONLY | O_CLOEXEC), Self.bytes("open \(mount) 1"))
+        guard file >= 0 else { return }
+        _ = pwrite(file, bytes, bytes.count, 0)
+        close(file)
+    }
+
     /// Records that the state is synced. The record is durable when this returns.
     func writeClean() throws(RaftError) { try write("clean \(mountID ?? "unknown")") }
 
@@ -98,9 +113,13 @@ struct CleanShutdownMarker {
         do { try write("damaged \(mountID ?? "unknown") \(applied)") } catch { remove() }
     }
 
+    private static func bytes(_ text: String) -> [UInt8] {
+        let bytes = Array("raft-key-value \(layout) \(text)\n".utf8)
+        return bytes + [UInt8](repeating: UInt8(ascii: " "), count: max(0, byteCount - bytes.count))
+    }
+
     private func write(_ text: String) throws(RaftError) {
-        var bytes = Array("raft-key-value \(Self.layout) \(text)\n".utf8)
-        bytes += [UInt8](repeating: UInt8(ascii: " "), count: max(0, Self.byteCount - bytes.count))
+        let bytes = Self.bytes(text)
         let file = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
         guard file >= 0 else { throw Self.failure("open", path) }
         let isDurable = pwrite(file, bytes, bytes.count, 0) == bytes.count && fsync(file) == 0

@@ -22,7 +22,7 @@ extension RPCStatus {
 
     init(etcd error: RaftError) {
         // Clients repeat a request that the members cannot apply yet: a new cluster knows all commands after a few seconds.
-        let code: Code = error.code == .unsupportedByMembers ? .unavailable : .unknown
+        let code: Code = error.code == .unsupportedByMembers || error.code == .unavailable ? .unavailable : .unknown
         self = Self.known[error.code] ?? RPCStatus(code, error.message)
     }
 

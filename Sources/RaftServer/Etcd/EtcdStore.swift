@@ -74,6 +74,10 @@ final class EtcdStore: EtcdBackend {
     var hasLeader: Bool { node.withStatus { $0.leader != nil } }
     var hasLostLeader: Bool { front.hasLostLeader }
     var isRemoved: Bool { node.withStatus { $0.isRemoved } }
+    var unavailability: RPCStatus? { node.gate.refusal.map { RPCStatus(etcd: $0) } }
+    var defersToOthers: Bool {
+        node.gate.refusal != nil && node.withStatus { $0.leader != nil && $0.role != .leader }
+    }
 
     // MARK: Reads
 
@@ -94,6 +98,8 @@ final class EtcdStore: EtcdBackend {
     }
 
     func probe(isSerializable: Bool, for caller: EtcdCaller, answer: @escaping Answer<Void>) {
+        // The serializable probe asks whether the process lives. A restart would only delay a node that catches up.
+        if let unavailability { return answer(isSerializable ? .success(()) : .failure(unavailability)) }
         look(isSerializable ? .local : .linearizable, caller, answer) { _ = try $0.reader() }
     }
 
@@ -117,6 +123,7 @@ final class EtcdStore: EtcdBackend {
         _ consistency: ReadConsistency, _ caller: EtcdCaller, at revision: UInt64? = nil,
         _ answer: @escaping Answer<Value>, _ body: @escaping @Sendable (StateReader, AnswerSize) throws -> Value
     ) {
+        if let error = node.gate.refusal(of: consistency) { return answer(.failure(RPCStatus(etcd: error))) }
         let read = Read(
             caller: caller, revision: revision, limit: maximumAnswerBytes,
             localStore: consistency == .local ? self : nil, completion: answer,

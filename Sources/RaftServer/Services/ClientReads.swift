@@ -69,7 +69,6 @@ final class ClientReads: Sendable {
     ) {
         defer { turn?.end() }
         do {
-            guard !machine.isRebuilding else { throw Self.rebuilding }
             // This is done in parts, so that commands and other reads do not wait for all of it.
             if let revision = read.revision, try !machine.prepare(revision) { return runAgain(read) }
             guard neededBytes == nil else {
@@ -89,9 +88,6 @@ final class ClientReads: Sendable {
             fail(read, error)
         }
     }
-
-    private static let rebuilding = RaftError(
-        .stopped, "this node is rebuilding its state after damage; ask another one")
 
     private func runAgain(_ read: some ClientRead, turn: MemoryTurn? = nil, neededBytes: Int? = nil) {
         node.look(.local, timeout: read.timeout ?? Self.longestRead) { [self] machine in

@@ -250,6 +250,7 @@ struct ClientService: Sendable {
         _ body: @escaping @Sendable (StateReader) throws -> [UInt8]
     ) {
         let promise = consistency.atNode(offset: published.offset)
+        if let error = node.gate.refusal(of: promise) { return call.fail(RPCStatus(error)) }
         let read = Read(call: call, revision: revision, body: body)
         node.look(promise, timeout: call.timeout ?? ClientReads.longestRead) { [reads] machine in
             reads.run(read, on: machine)

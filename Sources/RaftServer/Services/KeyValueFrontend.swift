@@ -107,7 +107,9 @@ package final class KeyValueFrontend: Sendable {
     var largeWrites: LargeWrites { service.largeWrites }
 
     /// The methods of Protos/client.proto.
-    package var table: ServiceTable {
+    package var table: ServiceTable { tracedTable.behind(service.node.gate) }
+
+    private var tracedTable: ServiceTable {
         guard let spans else { return service.table }
         var table = service.table.traced { spans.begin($0, for: $1) }
         table.register(ClientMethods.readTrace) { [id = service.node.status.id] call in

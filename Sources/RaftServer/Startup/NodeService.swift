@@ -41,6 +41,8 @@ public final class NodeService: Sendable {
     /// The node's current status.
     public var status: NodeStatus { node.status }
 
+    package var gate: ServingGate { node.gate }
+
     /// All methods that the node serves, for members, clients and administrators.
     package var methods: [Method] { host.server.methods }
 
@@ -109,6 +111,7 @@ public final class NodeService: Sendable {
         settings.timingBounds = configuration.timingBounds
         settings.zone = configuration.zone
         settings.isWitness = configuration.isWitness
+        settings.replacesOutvotedState = true
         settings.raisesClusterVersion = configuration.raisesClusterVersion
         settings.applicationVersion = KeyValueCommand.newestVersion
         settings.compressesForDistantMembers = configuration.compressesForDistantMembers
@@ -140,10 +143,17 @@ public final class NodeService: Sendable {
         let state = configuration.data + "/state"
         // A witness may still have keys from before it was recorded.
         if host.snapshot?.byteCount == 0 { try KeyValueMachine.erase(directory: state) }
+        var (source, past) = (
+            RebuildSource(in: configuration.data, purged: host.recovered.purged.index), StateFloor.Past.withinLog
+        )
         let machine = try KeyValueMachine(
-            directory: state, initialMapBytes: budget.initialMapBytes, background: host.preparation)
+            directory: state, initialMapBytes: budget.initialMapBytes, background: host.preparation,
+            verifySource: { try source.verify(because: $0) })
         machine.isWitness = isWitness
-        try machine.discard(ifAbove: host.recovered.last)
+        try machine.discard(ifAbove: host.recovered.last) {
+            try source.verify(because: $0)
+            past = .beyondLog
+        }
         if let reason = machine.discardReason { logger.notice("rebuilding the key-value state: \(reason)") }
 
         let spans = SpanRecorder(
@@ -151,6 +161,7 @@ public final class NodeService: Sendable {
             onEnd: traces?.add)
         var settings = host.configuration
         settings.tracer = spans
+        settings.past = past
         budget.fit(&settings)
         if machine.wasDamaged { settings.leadsAfterApplying = host.recovered.last.index }
         let (damage, relay, ended) = (DamageResponse(logger: logger), StateEventRelay(), EndSignal())
@@ -190,6 +201,7 @@ public final class NodeService: Sendable {
             node, snapshots, admin: AccessService(node: node, audit: host.audit, isWitness: isWitness).table,
             gauges: { keeper.gauges })
         try await node.start()
+        if let error = source.failure, let id = node.status.snapshot?.id { node.replaceSnapshot(id, because: error) }
         host.every(KeyValueFrontend.interval) { front.check() }
         host.every(KeyValueFrontend.leaseInterval) { front.checkLeases() }
         host.every(KeyValueFrontend.historyInterval) { front.checkHistory() }

@@ -172,6 +172,7 @@ final class WatchHub: Sendable {
     }
 
     private func begin(_ watcher: Watcher, _ request: WatchRequest) throws(RPCStatus) {
+        if let error = node.gate.refusal(of: .local) { throw RPCStatus(error) }
         // Otherwise a client near several nodes without a leader would go from one of them to the next for ever.
         guard watcher.observer != nil || state.withLock({ $0.leaderlessTicks }) < Self.maximumLeaderlessTicks else {
             throw Self.noLeader
@@ -439,6 +440,7 @@ final class WatchHub: Sendable {
             state.leaderlessTicks = hasLeader && !state.isCutOff ? 0 : state.leaderlessTicks + 1
             state.recentPages = []
             return state.all.compactMap { watcher in
+                if let error = node.gate.refusal { return (watcher, RPCStatus(error)) }
                 if state.leaderlessTicks >= Self.maximumLeaderlessTicks, watcher.observer == nil || status.isRemoved {
                     return (watcher, Self.noLeader)
                 }

@@ -48,6 +48,7 @@ public final class OfflineRecovery: Sendable {
         makePlan: (Survivor, [Survivor], Incarnation, _ mark: UInt64) throws(RaftError) -> RecoveryPlan
     ) throws(RaftError) {
         let source = try OfflineDirectory(data, fileSystem: fileSystem)
+        try ServingMarks(in: data, fileSystem: fileSystem).refuseRecovery()
         var compared: [OfflineDirectory] = []
         for other in others { compared.append(try OfflineDirectory(other, fileSystem: fileSystem)) }
         plan = try makePlan(

@@ -102,10 +102,6 @@ struct DamageTests {
         try machine.close()
         let again = try KeyValueMachine(in: directory)
         #expect(again.wasDamaged && again.lastApplied == nil)
-        try again.run(from: 1, (1...22).map { _ in .put("a", "1") })
-        #expect(again.isRebuilding)
-        try again.run(from: 23, [.put("a", "1")])
-        #expect(!again.isRebuilding)
     }
 
     @Test("A state without one of its files is rebuilt")

@@ -127,6 +127,35 @@ struct DurabilityTests {
         #expect(!older.contains(where: FileManager.default.fileExists))
     }
 
+    @Test("Crashes cause no rebuild if the state has worked and was checked in between")
+    func crashesFarApart() throws {
+        for index in UInt64(1)...4 {
+            let machine = try KeyValueMachine(in: directory)
+            #expect(machine.discardReason == nil)
+            try machine.run(from: index, [.put("a", "1")])
+            for _ in 0..<30 { try machine.maintain() }
+            machine.abandon()
+        }
+    }
+
+    @Test("A state that cannot be rebuilt is never deleted, and is used if it is only suspected")
+    func withoutSource() throws {
+        func open(mountID: String) throws -> KeyValueMachine {
+            try KeyValueMachine(
+                directory: directory.file("state"), initialMapBytes: 1 << 20, maximumMapBytes: 1 << 30, mountID: mountID
+            ) { throw RaftError(.corrupt, $0) }
+        }
+        for index in UInt64(1)...4 {
+            let machine = try open(mountID: "first")
+            try machine.run(from: index, [.put("key\(index)", "1")])
+            #expect(throws: RaftError.self) { try machine.discard(ifAbove: .zero) { throw RaftError(.corrupt, $0) } }
+            machine.abandon()
+        }
+        #expect(throws: RaftError.self) { try open(mountID: "second") }
+        #expect(try KeyValueMachine.applied(in: directory.file("state")) == nil)
+        #expect(try open(mountID: "first").dump().count == 4)
+    }
+
     @Test("Records of a write that the end of the process has interrupted are ignored")
     func interruptedWrite() throws {
         let machine = try KeyValueMachine(in: directory)

@@ -1,4 +1,3 @@
-import Raft
 import RaftClient
 import RaftEtcd
 import RaftKeyValue
@@ -6,6 +5,7 @@ import RaftTransport
 import TestSupport
 import Testing
 
+@testable import Raft
 @testable import RaftServer
 
 @Suite("Revisions and large answers for clients of etcd", .live, .timeLimit(.minutes(10)))
@@ -54,6 +54,8 @@ struct EtcdRevisionTests {
     func withoutLeader() async throws {
         let network = LocalNetwork()
         let first = try await EtcdLab(id: 1, of: [1, 2], on: network)
+        // Like a node that has caught up before it lost its leader.
+        first.node.gate.set(.floor(0))
         let seen = first.watch(EtcdWatchRequest(.single([1]))).seen
         try await seen.wait { seen.begin != nil }
         for _ in 0...WatchHub.maximumLeaderlessTicks { first.front.check() }

@@ -31,7 +31,10 @@ struct EtcdStoreWatchTests {
 
     @Test("Without a leader, a watch stays open, and the node notices the loss for those that require one")
     func leaderless() async throws {
-        let lab = try await EtcdLab(id: 1, of: [1, 2])
+        let labs = try await EtcdLab.pair()
+        let lab = labs[0]
+        await labs[1].stop()
+        try await eventually("node 1 steps down") { !lab.store.hasLeader && lab.node.gate.isOpen }
         let (_, seen) = lab.watch(EtcdWatchRequest(.single([1])))
         for _ in 1...1000 where !lab.store.hasLostLeader {
             lab.front.checkHistory()

@@ -144,6 +144,7 @@ struct KeyValueFrontendTests {
         // The first two entries are the members and the beginning of the term.
         _ = try await nodes[0].until(within: .seconds(10)) { $0.commitIndex >= 2 }
         try await nodes[0].membership.add(2, at: "local:2", blocking: true, timeout: .seconds(60))
+        try await eventually("node 2 serves") { nodes[1].unavailableReason == nil }
 
         let told = Told()
         let stream = DirectService(front.table, principal: try Principal(cluster: "c", role: .client, name: "a"))

@@ -56,7 +56,7 @@ struct ServiceLab {
         let tls = try TLSContext(
             certificate: directory.file("client.pem"), key: directory.file("client-key.pem"),
             ca: directory.file("ca.pem"))
-        while service.status.role != .leader { try await Task.sleep(for: .milliseconds(5)) }
+        while service.status.role != .leader || !service.gate.isOpen { try await Task.sleep(for: .milliseconds(5)) }
         return try await RPCConnection.connect(
             to: "127.0.0.1:\(service.port)", tls: tls, purpose: .client,
             on: MultiThreadedEventLoopGroup.singleton, timeout: .seconds(10))

@@ -19,7 +19,7 @@ public struct ServiceTable: Sendable {
     }
     struct Entry: Sendable {
         let method: Method
-        let service: Service
+        var service: Service
         /// Whether members may forward calls of this method that clients sent to them.
         var canBeForwarded = false
         /// The answer to every call, if the method is refused.
@@ -69,6 +69,29 @@ public struct ServiceTable: Sendable {
         return table
     }
 
+    /// The same methods, which answer with `status` while the gate refuses calls.
+    package func behind(
+        _ gate: ServingGate, except exempt: [Method], status: @escaping @Sendable (RaftError) -> RPCStatus
+    ) -> ServiceTable {
+        var table = self
+        for (id, entry) in entries where !exempt.contains(entry.method) {
+            switch entry.service {
+            case .unary(let handler):
+                table.entries[id]?.service = .unary { call in
+                    if let error = gate.refusal { call.fail(status(error)) } else { handler(call) }
+                }
+            case .stream(let handler):
+                table.entries[id]?.service = .stream { stream in
+                    guard let error = gate.refusal else { return handler(stream) }
+                    stream.end(status(error))
+                    return RefusedStream()
+                }
+            case .connected, .connectedStream: break  // Only between members.
+            }
+        }
+        return table
+    }
+
     /// The same methods with a span for each call that is traced. Streams have none.
     ///
     /// - Parameter begin: begins the span of a call, given the caller's span; nil if the caller does not trace it. Returns
@@ -103,4 +126,11 @@ public struct ServiceTable: Sendable {
 
     /// All roles that may call at least one method. Others are refused in the handshake.
     var roles: Set<Role> { entries.values.reduce(into: []) { $0.formUnion($1.method.roles) } }
+}
+
+/// Ignores what arrives on a stream that was refused.
+private final class RefusedStream: RPCStreamHandler {
+    func streamReceived(_ message: [UInt8], on stream: RPCStream) {}
+    func streamFinished(_ stream: RPCStream) {}
+    func streamEnded(_ status: RPCStatus?, on stream: RPCStream) {}
 }

@@ -1,0 +1,57 @@
+package import Raft
+
+/// The files `served` and `outvoted` in a data directory, which tell a start when the node may serve.
+///
+/// Without `served`, the floor is the end of the log. So its loss or damage can only make a node wait longer.
+package struct ServingMarks: Sendable {
+    private let directory: String
+    private let fileSystem: any FileSystem
+    private var served: String { directory + "/served" }
+    private var outvoted: String { directory + "/outvoted" }
+
+    package init(in directory: String, fileSystem: any FileSystem = POSIXFileSystem()) {
+        self.directory = withoutTrailingSlashes(directory)
+        self.fileSystem = fileSystem
+    }
+
+    func refuseRecovery() throws(RaftError) {
+        guard try fileSystem.kind(of: outvoted) != nil else { return }
+        throw RaftError(
+            .corrupt,
+            "the state in \(directory) differed from that of most members, so its snapshot may be wrong; recover from another member, or remove \(outvoted) to accept it"
+        )
+    }
+
+    /// Reads the marks, and removes `served`, which this run will outdate.
+    package func take(logEnd: LogID) throws(RaftError) -> StateFloor.Past {
+        let line = fileSystem.lines(of: served)?.first
+        try remove(served)
+        if try fileSystem.kind(of: outvoted) != nil { return .outvoted }
+        // The log's end differs if an earlier release has run meanwhile.
+        guard let index = line?.split(separator: " ").first.flatMap({ UInt64($0) }),
+            line == Self.line(LogIndex(index), logEnd)
+        else { return .withinLog }
+        return .served(through: LogIndex(index))
+    }
+
+    package func leave(servedThrough index: LogIndex, logEnd: LogID) throws(RaftError) {
+        try fileSystem.replace(served, with: Array((Self.line(index, logEnd) + "\n").utf8))
+    }
+
+    package func set(isOutvoted: Bool) throws(RaftError) {
+        guard isOutvoted else { return try remove(outvoted) }
+        try fileSystem.open(outvoted, .createEmpty).close()
+        try fileSystem.syncDirectory(directory)
+    }
+
+    private func remove(_ path: String) throws(RaftError) {
+        guard try fileSystem.kind(of: path) != nil else { return }
+        try fileSystem.remove(path)
+        try fileSystem.syncDirectory(directory)
+    }
+
+    private static func line(_ index: LogIndex, _ logEnd: LogID) -> String {
+        let text = "\(index) \(logEnd)"
+        return "\(text) \(Array(text.utf8).withUnsafeBytes { Format.checksum($0) })"
+    }
+}
