@@ -1,3 +1,4 @@
+import Raft
 import Testing
 
 @testable import RaftEtcd
@@ -5,6 +6,18 @@ import Testing
 
 @Suite("Who may call etcd's methods")
 struct CallerTests {
+    @Test("A node that must not serve answers every method with its reason; the store itself refuses watches")
+    func unavailable() throws {
+        for method in EtcdServices(MemoryBackend(), maximumTransactionCount: 1).calls.methods
+        where method.name != "etcdserverpb.Watch/Watch" {
+            let lab = try HTTP2Lab(method.roles.contains(.client) ? .client : .admin)
+            lab.backend.closure.withLock { $0 = RPCStatus(.unavailable, "behind") }
+            let id = try lab.call("/" + method.name, [])
+            #expect(
+                lab.headers(id)["grpc-status"] == "14" && lab.headers(id)["grpc-message"] == "behind", "\(method.name)")
+        }
+    }
+
     @Test("Readers change nothing, administrators read no keys, and nobody else calls anything")
     func roles() {
         let methods = EtcdServices(MemoryBackend(), maximumTransactionCount: 1).calls.methods

@@ -42,6 +42,8 @@ final class MemoryBackend: EtcdBackend {
         var held: [@Sendable () -> Void]?
     }
     private let state = Locked(State())
+    let closure = Locked<RPCStatus?>(nil)
+    var unavailability: RPCStatus? { closure.withLock { $0 } }
     /// Whether watches begin and get events by themselves. Otherwise a test does that.
     let beginsWatches: Bool
 
