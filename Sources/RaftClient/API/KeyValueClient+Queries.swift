@@ -22,6 +22,15 @@ extension KeyValueClient {
         ) { bytes throws(RPCStatus) in try KeyQueryResult(decoding: bytes) }
     }
 
+    /// Asks one node once, and no other if that fails.
+    package func query(_ query: KeyQuery, _ consistency: Consistency, onlyAt endpoint: String)
+        async throws(RaftClientError) -> KeyQueryResult
+    {
+        try await ask(endpoint, ClientMethods.query, QueryRequest(query, consistency: consistency).encoded(), nil) {
+            bytes throws(RPCStatus) in try KeyQueryResult(decoding: bytes)
+        }
+    }
+
     /// Reads a key as it was at a past revision. Returns nil if it was absent.
     ///
     /// - Throws: the errors of ``query(_:_:timeout:)``.
