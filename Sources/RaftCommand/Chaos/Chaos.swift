@@ -23,8 +23,15 @@ struct Chaos: AsyncParsableCommand {
                        limits the time, --cycles the number of commands; --clients,
                        --keys and --rate have no effect. Needs root and Linux
                        namespaces.
+            damage     Flip bits, remove files and kill processes, at one member at a
+                       time, and lose one machine for good. Three voters and a standby,
+                       with permissions and unequal disks, must heal with no operator.
+                       Every answer is compared with a ledger. --rate is that of the
+                       writes, by default 400; --nodes, --keys, --runs, --least-rate
+                       and --grace have no effect. The disks take up to 4 GiB of
+                       memory, and need root or `unshare -rm`.
 
-            Meanwhile the command also creates and sends snapshots, and transfers leadership. In some rounds clients write \
+            In the first five modes the command also creates and sends snapshots, and transfers leadership. In some rounds clients write \
             in sessions, read by leases, or let nodes forward their writes.
 
             After every \(ChaosRun.Plan.cyclesPerRound) faults, and at the end, all faults are healed and the cluster is \
@@ -98,7 +105,7 @@ struct Chaos: AsyncParsableCommand {
             throw ValidationError("--election-timeout \(electionTimeout.duration.formatted): at least 50 ms")
         }
         if let rate, !(rate >= 1 && rate <= 1_000_000) { throw ValidationError("--rate \(rate): must be 1 to 1000000") }
-        if let rate, rate < leastRate {
+        if let rate, rate < leastRate, mode != .damage {
             throw ValidationError("--rate \(rate) is below --least-rate \(leastRate): every run would be void")
         }
     }
@@ -116,9 +123,10 @@ struct Chaos: AsyncParsableCommand {
         let folder = "\(parent)/raft-chaos-\(ProcessInfo.processInfo.processIdentifier)"
         let firstSeed = seed ?? UInt64.random(in: 1...999_999)
         Console.error(
-            "\(mode.rawValue), seed \(firstSeed), \(nodes) nodes in \(folder)", prefix: "")
+            "\(mode.rawValue), seed \(firstSeed), \(mode == .damage ? 4 : nodes) nodes in \(folder)", prefix: "")
 
         if mode == .members { return try await runMembers(firstSeed, folder, settings) }
+        if mode == .damage { return try await runDamage(firstSeed, folder, settings) }
         var reports: [ChaosReport] = []
         var problem: (any Error)?
         do { try await runAll(firstSeed, folder, settings, &reports) } catch { problem = error }
@@ -137,12 +145,7 @@ struct Chaos: AsyncParsableCommand {
         let signals = Signals([.interrupt, .terminate])
         let run = try await MemberTrials(
             folder, settings, seed: seed, maximumCount: cycles, time: seconds.map { .seconds(1) * $0 })
-        let watch = Task {
-            for await _ in signals.events {
-                signals.leaveIfRepeated()
-                run.stop()
-            }
-        }
+        let watch = watch(signals, stop: run.stop)
         defer { watch.cancel() }
         let report = try await run.run()
         if report.failures.isEmpty, !keep {
@@ -153,6 +156,39 @@ struct Chaos: AsyncParsableCommand {
         try Console.out(report.text, orExitWith: .unwritten)
         if !report.failures.isEmpty { throw ExitCode(1) }
         if report.count == 0 { throw ExitCode(3) }
+    }
+
+    private func runDamage(_ seed: UInt64, _ folder: String, _ settings: ChaosCluster.Settings) async throws {
+        let signals = Signals([.interrupt, .terminate])
+        let run = try await DamageRun(plan(seed: seed), directory: folder, settings)
+        let watch = watch(signals, stop: run.stop)
+        defer { watch.cancel() }
+        let (verdict, text) = try await run.run(keepsData: keep)
+        if verdict == .held, !keep {
+            try? FileManager.default.removeItem(atPath: folder)
+        } else {
+            Console.error("kept: \(folder)", prefix: "")
+        }
+        try Console.out(text, orExitWith: .unwritten)
+        if case .failed = verdict { throw ExitCode(1) }
+        if verdict != .held { throw ExitCode(3) }
+    }
+
+    private func watch(_ signals: Signals, stop: @escaping @Sendable () -> Void) -> Task<Void, Never> {
+        Task {
+            for await _ in signals.events {
+                signals.leaveIfRepeated()
+                stop()
+            }
+        }
+    }
+
+    private func plan(seed: UInt64) -> ChaosRun.Plan {
+        ChaosRun.Plan(
+            mode: mode, cycles: cycles ?? (seconds == nil ? 50 : nil), time: seconds.map { .seconds(1) * $0 },
+            seed: seed,
+            clientCount: clients, keyCount: keys, rate: rate, timeout: timeout.duration, grace: grace.duration,
+            leastRate: leastRate)
     }
 
     private func library(beside executable: String) throws(Failure) -> String {
@@ -177,26 +213,13 @@ struct Chaos: AsyncParsableCommand {
         let signals = Signals([.interrupt, .terminate])
         let current = Locked<ChaosRun?>(nil)
         let isStopped = Locked(false)
-        let watch = Task {
-            for await _ in signals.events {
-                signals.leaveIfRepeated()
-                isStopped.withLock { $0 = true }
-                current.withLock { $0 }?.stop()
-            }
+        let watch = watch(signals) {
+            isStopped.withLock { $0 = true }
+            current.withLock { $0 }?.stop()
         }
         defer { watch.cancel() }
         for number in 1...runs where !isStopped.withLock({ $0 }) {
-            var plan = ChaosRun.Plan()
-            plan.mode = mode
-            plan.cycles = cycles ?? (seconds == nil ? 50 : nil)
-            plan.time = seconds.map { .seconds(1) * $0 }
-            plan.seed = firstSeed &+ UInt64(number - 1)
-            plan.clientCount = clients
-            plan.keyCount = keys
-            plan.rate = rate
-            plan.timeout = timeout.duration
-            plan.grace = grace.duration
-            plan.leastRate = leastRate
+            let plan = plan(seed: firstSeed &+ UInt64(number - 1))
             let directory = "\(folder)/run-\(number)"
             let run = try await ChaosRun(plan, number: number, directory: directory, settings)
             current.withLock { $0 = run }

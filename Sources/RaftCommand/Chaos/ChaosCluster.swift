@@ -14,6 +14,8 @@ final class ChaosCluster: Sendable {
         /// The path of the library that records unsynced writes; nil for runs without power cuts.
         var shim: String?
         var usesNamespaces = false
+        /// Further arguments of `raft serve`.
+        var arguments: [String] = []
     }
 
     private struct Running {
@@ -92,7 +94,7 @@ final class ChaosCluster: Sendable {
 
     /// Starts a node, and returns immediately.
     func launch(_ id: Int) throws {
-        var (program, arguments) = (settings.executable, layout.serveArguments(id))
+        var (program, arguments) = (settings.executable, layout.serveArguments(id) + settings.arguments)
         arguments += [
             "--election-timeout", settings.electionTimeout.formatted.filter { $0 != " " }, "--heartbeat",
             (settings.electionTimeout / 8).formatted.filter { $0 != " " },

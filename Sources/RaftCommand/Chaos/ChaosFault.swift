@@ -6,6 +6,8 @@ enum ChaosMode: String, ExpressibleByArgument, CaseIterable {
     case kill, power, pause, partition, mixed
     /// Membership changes while one node is down: see ``MemberTrial``.
     case members
+    /// Damaged files and a lost machine, without an operator: see ``DamageRun``.
+    case damage
 
     /// One list for each stream of faults. The streams run concurrently.
     var streams: [[ChaosFault.Kind]] {
@@ -16,7 +18,7 @@ enum ChaosMode: String, ExpressibleByArgument, CaseIterable {
         case .pause: [[.pause]]
         case .partition: [[.partition]]
         case .mixed: [[.power, .kill, .kill], [.pause], [.partition]]
-        case .members: []
+        case .members, .damage: []
         }
     }
 

@@ -80,18 +80,6 @@ struct Namespaces: Sendable {
 
     private func run(_ arguments: String...) async throws(Failure) {
         let log = "\(FileManager.default.temporaryDirectory.path)/raft-chaos-ip-\(tag)"
-        defer { try? FileManager.default.removeItem(atPath: log) }
-        try? FileManager.default.removeItem(atPath: log)
-        let child = try ChildProcess.spawn(ip, arguments, log: log, hiding: [])
-        var ending = child.reap()
-        while ending == nil {
-            try? await Task.sleep(for: .milliseconds(1))
-            ending = child.reap()
-        }
-        guard ending == .exit(0) else {
-            let text = FileManager.default.contents(atPath: log).map { String(decoding: $0, as: UTF8.self) } ?? ""
-            let reason = text.split(separator: "\n").first ?? "it ended with \(ending!)"
-            throw Failure(.refused, "ip \(arguments.joined(separator: " ")): \(reason)")
-        }
+        try await ChildProcess.run(ip, arguments, log: log)
     }
 }
