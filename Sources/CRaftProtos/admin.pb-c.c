@@ -2612,7 +2612,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__certificates__descriptor =
   (ProtobufCMessageInit) raft__admin__v1__certificates__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__activity__field_descriptors[11] =
+static const ProtobufCFieldDescriptor raft__admin__v1__activity__field_descriptors[18] =
 {
   {
     "uptime",
@@ -2746,24 +2746,116 @@ static const ProtobufCFieldDescriptor raft__admin__v1__activity__field_descripto
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "state_bytes",
+    50,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__Activity, state_bytes),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "history_bytes",
+    51,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__Activity, history_bytes),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "quota_bytes",
+    52,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__Activity, quota_bytes),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "quota_member",
+    53,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__Activity, quota_member),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "own_quota_bytes",
+    54,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__Activity, own_quota_bytes),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "needed_quota_bytes",
+    55,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__Activity, needed_quota_bytes),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "leftover_bytes",
+    56,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__Activity, leftover_bytes),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__admin__v1__activity__field_indices_by_name[] = {
   7,   /* field[7] = connection_count */
   9,   /* field[9] = disk_bytes */
   3,   /* field[3] = failure_count */
   10,   /* field[10] = free_disk_bytes */
+  12,   /* field[12] = history_bytes */
+  17,   /* field[17] = leftover_bytes */
   8,   /* field[8] = log_bytes */
+  16,   /* field[16] = needed_quota_bytes */
+  15,   /* field[15] = own_quota_bytes */
+  13,   /* field[13] = quota_bytes */
+  14,   /* field[14] = quota_member */
   2,   /* field[2] = read_count */
   5,   /* field[5] = read_latencies */
+  11,   /* field[11] = state_bytes */
   6,   /* field[6] = sync_latencies */
   0,   /* field[0] = uptime */
   1,   /* field[1] = write_count */
   4,   /* field[4] = write_latencies */
 };
-static const ProtobufCIntRange raft__admin__v1__activity__number_ranges[1 + 1] =
+static const ProtobufCIntRange raft__admin__v1__activity__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 0, 11 }
+  { 50, 11 },
+  { 0, 18 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__activity__descriptor =
 {
@@ -2773,10 +2865,10 @@ const ProtobufCMessageDescriptor raft__admin__v1__activity__descriptor =
   "Raft__Admin__V1__Activity",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__Activity),
-  11,
+  18,
   raft__admin__v1__activity__field_descriptors,
   raft__admin__v1__activity__field_indices_by_name,
-  1,  raft__admin__v1__activity__number_ranges,
+  2,  raft__admin__v1__activity__number_ranges,
   (ProtobufCMessageInit) raft__admin__v1__activity__init,
   NULL,NULL,NULL    /* reserved[123] */
 };

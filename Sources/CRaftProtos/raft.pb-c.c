@@ -1852,7 +1852,7 @@ const ProtobufCMessageDescriptor raft__peer__v1__heartbeat_request__descriptor =
   (ProtobufCMessageInit) raft__peer__v1__heartbeat_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_reply__field_descriptors[16] =
+static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_reply__field_descriptors[18] =
 {
   {
     "term",
@@ -2011,6 +2011,30 @@ static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_reply__field_des
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "is_backlogged",
+    50,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__HeartbeatReply, is_backlogged),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "capacity",
+    51,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__HeartbeatReply, capacity),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "coded_digest_index",
     80,
     PROTOBUF_C_LABEL_NONE,
@@ -2048,10 +2072,12 @@ static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_reply__field_des
   },
 };
 static const unsigned raft__peer__v1__heartbeat_reply__field_indices_by_name[] = {
-  13,   /* field[13] = coded_digest_index */
+  14,   /* field[14] = capacity */
+  15,   /* field[15] = coded_digest_index */
   7,   /* field[7] = digest */
   6,   /* field[6] = digest_index */
-  14,   /* field[14] = digest_scope */
+  16,   /* field[16] = digest_scope */
+  13,   /* field[13] = is_backlogged */
   5,   /* field[5] = is_full */
   3,   /* field[3] = is_rejected */
   10,   /* field[10] = is_witness */
@@ -2062,16 +2088,17 @@ static const unsigned raft__peer__v1__heartbeat_reply__field_indices_by_name[] =
   1,   /* field[1] = stream */
   9,   /* field[9] = takes_passed_on */
   0,   /* field[0] = term */
-  15,   /* field[15] = wall_clock */
+  17,   /* field[17] = wall_clock */
   8,   /* field[8] = zone */
 };
-static const ProtobufCIntRange raft__peer__v1__heartbeat_reply__number_ranges[4 + 1] =
+static const ProtobufCIntRange raft__peer__v1__heartbeat_reply__number_ranges[5 + 1] =
 {
   { 1, 0 },
   { 40, 12 },
-  { 80, 13 },
-  { 85, 15 },
-  { 0, 16 }
+  { 50, 13 },
+  { 80, 15 },
+  { 85, 17 },
+  { 0, 18 }
 };
 const ProtobufCMessageDescriptor raft__peer__v1__heartbeat_reply__descriptor =
 {
@@ -2081,10 +2108,10 @@ const ProtobufCMessageDescriptor raft__peer__v1__heartbeat_reply__descriptor =
   "Raft__Peer__V1__HeartbeatReply",
   "raft.peer.v1",
   sizeof(Raft__Peer__V1__HeartbeatReply),
-  16,
+  18,
   raft__peer__v1__heartbeat_reply__field_descriptors,
   raft__peer__v1__heartbeat_reply__field_indices_by_name,
-  4,  raft__peer__v1__heartbeat_reply__number_ranges,
+  5,  raft__peer__v1__heartbeat_reply__number_ranges,
   (ProtobufCMessageInit) raft__peer__v1__heartbeat_reply__init,
   NULL,NULL,NULL    /* reserved[123] */
 };

@@ -100,7 +100,7 @@ const ProtobufCEnumDescriptor raft__storage__v1__key_value_command__kind__descri
   raft__storage__v1__key_value_command__kind__value_ranges,
   NULL,NULL,NULL,NULL   /* reserved[1234] */
 };
-static const ProtobufCFieldDescriptor raft__storage__v1__key_value_command__field_descriptors[12] =
+static const ProtobufCFieldDescriptor raft__storage__v1__key_value_command__field_descriptors[13] =
 {
   {
     "kind",
@@ -246,6 +246,18 @@ static const ProtobufCFieldDescriptor raft__storage__v1__key_value_command__fiel
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "quota_history_bytes",
+    13,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Storage__V1__KeyValueCommand, quota_history_bytes),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__storage__v1__key_value_command__field_indices_by_name[] = {
   7,   /* field[7] = compact_through */
@@ -257,6 +269,7 @@ static const unsigned raft__storage__v1__key_value_command__field_indices_by_nam
   9,   /* field[9] = lease */
   8,   /* field[8] = lease_milliseconds */
   11,   /* field[11] = quota_bytes */
+  12,   /* field[12] = quota_history_bytes */
   10,   /* field[10] = quota_member */
   6,   /* field[6] = transaction */
   2,   /* field[2] = value */
@@ -264,7 +277,7 @@ static const unsigned raft__storage__v1__key_value_command__field_indices_by_nam
 static const ProtobufCIntRange raft__storage__v1__key_value_command__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 12 }
+  { 0, 13 }
 };
 const ProtobufCMessageDescriptor raft__storage__v1__key_value_command__descriptor =
 {
@@ -274,7 +287,7 @@ const ProtobufCMessageDescriptor raft__storage__v1__key_value_command__descripto
   "Raft__Storage__V1__KeyValueCommand",
   "raft.storage.v1",
   sizeof(Raft__Storage__V1__KeyValueCommand),
-  12,
+  13,
   raft__storage__v1__key_value_command__field_descriptors,
   raft__storage__v1__key_value_command__field_indices_by_name,
   1,  raft__storage__v1__key_value_command__number_ranges,

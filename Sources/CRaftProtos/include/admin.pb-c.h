@@ -271,10 +271,29 @@ struct  Raft__Admin__V1__Activity
   uint64_t log_bytes;
   uint64_t disk_bytes;
   uint64_t free_disk_bytes;
+  /*
+   * The rest is only for a key-value state, in bytes: its size as it counts for the quota, and that of its history.
+   */
+  uint64_t state_bytes;
+  uint64_t history_bytes;
+  /*
+   * The lowest quota in the log and its member; 0 if there is none.
+   */
+  uint64_t quota_bytes;
+  uint64_t quota_member;
+  /*
+   * The quota of this node, and what a learner needs to become a voter.
+   */
+  uint64_t own_quota_bytes;
+  uint64_t needed_quota_bytes;
+  /*
+   * The files in the data directory that were set aside.
+   */
+  uint64_t leftover_bytes;
 };
 #define RAFT__ADMIN__V1__ACTIVITY__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__activity__descriptor) \
-    , 0, 0, 0, 0, 0,NULL, 0,NULL, 0,NULL, 0, 0, 0, 0 }
+    , 0, 0, 0, 0, 0,NULL, 0,NULL, 0,NULL, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0 }
 
 
 /*

@@ -339,10 +339,18 @@ struct  Raft__Peer__V1__HeartbeatReply
    * If the node's state is outvoted: it asks for a snapshot that includes this entry. Otherwise 0.
    */
   uint64_t needed_state;
+  /*
+   * Whether the node wants no entries until it has applied more of those that it has.
+   */
+  protobuf_c_boolean is_backlogged;
+  /*
+   * For a learner: how large the state may become on it, in bytes; 0 if that is unknown.
+   */
+  uint64_t capacity;
 };
 #define RAFT__PEER__V1__HEARTBEAT_REPLY__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__peer__v1__heartbeat_reply__descriptor) \
-    , 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0, 0, 0,NULL, 0, 0 }
+    , 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0, 0, 0,NULL, 0, 0, 0, 0 }
 
 
 struct  Raft__Peer__V1__TimeoutNowRequest

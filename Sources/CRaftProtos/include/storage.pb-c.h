@@ -92,6 +92,10 @@ struct  Raft__Storage__V1__KeyValueCommand
    */
   uint64_t quota_member;
   uint64_t quota_bytes;
+  /*
+   * How much history the member has room for. From version 4 of the commands.
+   */
+  uint64_t quota_history_bytes;
   Raft__Storage__V1__KeyValueCommand__ExpectationCase expectation_case;
   union {
     ProtobufCBinaryData expected_value;
@@ -101,7 +105,7 @@ struct  Raft__Storage__V1__KeyValueCommand
 };
 #define RAFT__STORAGE__V1__KEY_VALUE_COMMAND__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__storage__v1__key_value_command__descriptor) \
-    , RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_UNSPECIFIED, {0,NULL}, {0,NULL}, {0,NULL}, 0, 0, 0, 0, 0, RAFT__STORAGE__V1__KEY_VALUE_COMMAND__EXPECTATION__NOT_SET, {0} }
+    , RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_UNSPECIFIED, {0,NULL}, {0,NULL}, {0,NULL}, 0, 0, 0, 0, 0, 0, RAFT__STORAGE__V1__KEY_VALUE_COMMAND__EXPECTATION__NOT_SET, {0} }
 
 
 /* Raft__Storage__V1__KeyValueCommand methods */
