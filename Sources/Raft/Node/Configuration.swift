@@ -68,6 +68,8 @@ public struct Configuration: Sendable {
     package var applyMarks: ApplyMarks?
     /// Whether the transport needs addresses of the form `host:port`.
     package var needsPorts = false
+    /// The budget at the start. With one, a snapshot that finds no room to be restored is tried again.
+    package var stateBudget: StateBudget?
     var versions: SupportedVersions {
         SupportedVersions(cluster: supportedVersion, application: applicationVersion)
     }

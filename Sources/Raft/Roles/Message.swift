@@ -34,6 +34,7 @@ enum Message: Sendable {
     case writeFailed(RaftError)
     /// The log's disk is full or nearly full. Nil if there is room again.
     case logRoom(RaftError?)
+    indirect case stateRoom(StateRoom.Change)
     case applied(through: LogIndex)
     /// The digest of the state machine's state after some entry.
     case digested(StateDigest)

@@ -284,6 +284,9 @@ enum Following {
             takesPassedOn: path.isReusable)
         reply.isWitness = state.settings.isWitness
         reply.neededState = state.neededState
+        if let budget = state.stateBudget {
+            (reply.isBacklogged, reply.capacity) = (state.isBacklogged, state.isVoter ? 0 : budget.capacity)
+        }
         if request.asksWhoIsReached, state.isVoter {
             var probe = state.reach
             probe.ask(state, &effects)

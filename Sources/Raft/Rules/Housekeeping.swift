@@ -38,6 +38,8 @@ enum Housekeeping {
             return .become(.stopped(error))
         case .logRoom(let shortage):
             state.noteLogRoom(shortage, &effects)
+        case .stateRoom(let change):
+            state.noteRoom(change, &effects)
         case .stop(let call):
             state.isStopping = true
             if let call { state.stopRequests.append(call) }

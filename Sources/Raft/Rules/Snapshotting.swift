@@ -84,6 +84,10 @@ enum Snapshotting {
 
     private static func build(_ state: inout NodeState, _ effects: inout Effects) {
         let applied = state.lastApplied
+        if state.snapshots.requestedThrough > applied, let shortage = state.room.ofState {
+            // These callers would hold up the snapshot that makes room.
+            effects.add(.fail(state.snapshots.takeRequests(), shortage))
+        }
         // After an installation, wait until the state machine has switched to the new snapshot.
         guard state.snapshots.building == nil, applied >= state.log.purged.index, !state.isStopping else { return }
         // The caller may have seen entries applied that the state machine has not reported to this node yet.
@@ -104,7 +108,7 @@ enum Snapshotting {
         // A start from an older snapshot is behind the damaged one, and a snapshot of that state would not replace it.
         guard state.snapshots.mayBegin(state.now), applied > 0, applied >= from else { return }
         guard
-            isWanted || state.lastSkipped(through: applied) > from
+            isWanted || state.lastSkipped(through: applied) > from || makesRoom(state)
                 || state.settings.snapshotPolicy.isDue(
                     entries: applied.distance(above: from), bytes: state.log.bytes(after: from, through: applied),
                     stateBytes: newest?.byteCount ?? 0, age: state.now - state.snapshots.since,
@@ -113,6 +117,13 @@ enum Snapshotting {
         let id = SnapshotID(builder: state.snapshots.builder, number: state.random.next())
         state.snapshots.begin(id)
         effects.add(.buildSnapshot(id))
+    }
+
+    /// Whether a node with a budget is short of room, and a snapshot would let it purge a part of its log.
+    private static func makesRoom(_ state: borrowing NodeState) -> Bool {
+        guard state.logShortage != nil, state.stateBudget != nil else { return false }
+        let bytes = state.log.bytes(after: state.snapshots.newest?.last.index ?? 0, through: state.lastApplied)
+        return bytes > state.settings.maximumKeptBytes
     }
 
     /// Purges only what a durable snapshot covers, what the state machine has applied, and what no peer needs.

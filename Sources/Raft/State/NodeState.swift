@@ -20,8 +20,9 @@ struct NodeState: ~Copyable, Sendable {
     /// The last entry of the log that is on disk.
     private(set) var durableIndex: LogIndex
     private(set) var writes = OutstandingWrites()
-    /// Why the log has no room for more entries, or will soon have none. Nil while there is room.
+    /// Why the log or the state machine has no room for more entries, or will soon have none. Nil while there is room.
     private(set) var logShortage: RaftError?
+    var room = StateRoom() { didSet { logShortage = room.ofLog ?? room.ofState } }
     private(set) var membership: MembershipHistory
 
     // MARK: Volatile state (Raft, Figure 2)
@@ -387,7 +388,7 @@ extension NodeState {
     mutating func shrinkTail(to footprint: Int) { log.evict(through: durableIndex, maximumFootprint: footprint) }
 
     mutating func noteLogRoom(_ shortage: RaftError?, _ effects: inout Effects) {
-        logShortage = shortage
+        room.ofLog = shortage
         if let shortage {
             effects.warn(
                 "the log's disk is full: \(shortage.message). Until there is room, this node refuses commands as leader and transfers leadership to a member that has room; it checks the disk once per second"

@@ -4,14 +4,15 @@ internal import DequeModule
 // Owns the state machine and the index of the last entry that it has applied.
 // Receives read requests, and committed runs in order. Resumes callers itself, so a result never passes through the
 // leader.
-// Never applies a run before its predecessor, and never continues after the state machine has thrown an error.
+// Never applies a run before its predecessor, and never continues after the state machine has thrown an error,
+// except ``RunPostponed``.
 // Never applies for long without reading its mailbox: callers, reads and a stop do not wait for a backlog.
 // Runs on the node's loop if the state machine is inline, else on the apply loop.
 // Started by the Supervisor; ends with the node.
 
 actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
     nonisolated let unownedExecutor: UnownedSerialExecutor
-    private nonisolated let mailbox: MessageQueue<ApplierMessage>
+    nonisolated let mailbox: MessageQueue<ApplierMessage>
     let loop: any Loop
     let node: MessageQueue<Message>
     let reader: LogReader
@@ -43,7 +44,10 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
     private var applyTime = Duration.zero
     /// How long it may apply commands before it reads its mailbox again.
     private var maximumApplyTime = Duration.milliseconds(50)
-    private var pace = ApplyPace()
+    @exclusivity(unchecked) var pace = ApplyPace()
+    /// Why the next entry or snapshot waits for room, and whether it is too early to try the entry again.
+    @exclusivity(unchecked) var shortage: RaftError?
+    @exclusivity(unchecked) var isPaused = false
     /// Whether it has posted itself a message to continue with the waiting runs.
     private var hasPostedContinuation = false
     private var waitingLists: [(index: LogIndex, done: @Sendable ([SessionSummary]) -> Void)] = []
@@ -147,6 +151,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
             case .serve(let calls, let index): waitingReads.append((index, calls))
             case .listSessions(let done): waitingLists.append((runs.last?.through ?? lastApplied, done))
             case .continueApplying: hasPostedContinuation = false
+            case .retryRun: isPaused = false
             case .digestState: if failure == nil, isOpen, !isClosed { digest() }
             case .sweepSessions: if failure == nil, isOpen, !isClosed { sweep() }
             case .close(let done): end(done)
@@ -231,9 +236,14 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
         do {
             var contents = SnapshotContents(try result.get())
             try restore(&contents, through: manifest.last, isStart: false)
+        } catch let error as RaftError where error.code == .outOfSpace && settings.stateBudget != nil {
+            // The pause is long, because each attempt fills the disk.
+            return awaitRoom(
+                for: "\(manifest)", error, .seconds(10), then: .restore(manifest, result, installs: installs))
         } catch {
             return fail(RaftError(.stateMachine, "\(manifest) could not be restored: \(error)"))
         }
+        if shortage != nil { endShortage() }
         isInstalling = false
         lastApplied = manifest.last.index
         lastAppliedID = manifest.last
@@ -246,7 +256,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
     }
 
     private func applyAll() {
-        while failure == nil, !isLoading, !isInstalling, !isClosed, let run = runs.first {
+        while failure == nil, !isLoading, !isInstalling, !isClosed, !isPaused, let run = runs.first {
             guard applyTime < maximumApplyTime else { return continueLater() }
             guard let entries = run.entries else {
                 isLoading = true
@@ -341,11 +351,17 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
                     CommandBatch<Machine.Command>(
                         entries, applying: [], failure: failedCommand, version: applicationVersion), into: &outputs)
             }
+        } catch let reason as RunPostponed {
+            let run = CommittedRun(first: first.firstIndex, through: through.index, entries: given, calls: calls)
+            runs.prepend(run)
+            do { try postpone(run, reason) } catch { fail(error) }
+            return
         } catch {
             for (_, call) in calls { call.fail(unknown) }
             fail(RaftError(.stateMachine, reason(error, first.firstIndex, through.index)))
             return
         }
+        if shortage != nil { endShortage() }
         if isTimed, !outputs.isEmpty {
             let time = loop.now - began
             applyTime += time
@@ -402,6 +418,9 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
                 for call in calls where call.claim() {
                     unsafeDowncast(call, to: PendingStateRead<Machine>.self).serve(machine, at: lastApplied)
                 }
+            } else if let shortage {
+                // This code sends clients to another member.
+                for call in calls { call.fail(RaftError(.stopped, "\(shortage.message); ask another node")) }
             } else {
                 later.append((index, calls))
             }
@@ -462,7 +481,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
             case .listSessions(let done): done([])
             case .open(_, let done): done(.failure(stopped))
             case .close(let done): done(nil)
-            case .loaded, .install, .restore, .sweepSessions, .digestState, .continueApplying: break
+            case .loaded, .install, .restore, .sweepSessions, .digestState, .continueApplying, .retryRun: break
             }
         }
     }

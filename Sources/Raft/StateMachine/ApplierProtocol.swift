@@ -87,5 +87,7 @@ enum ApplierMessage: Sendable {
     case sweepSessions
     case digestState
     case continueApplying
+    /// The pause after a lack of room is over.
+    case retryRun
     case close(@Sendable (RaftError?) -> Void)
 }

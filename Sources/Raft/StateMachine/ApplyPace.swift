@@ -19,6 +19,9 @@ struct ApplyPace {
     private var shareSquares = 0.0
     private var products = 0.0
 
+    /// Limits the next run. Later ones grow again.
+    mutating func shorten(to count: Int) { limit = max(1, count) }
+
     /// Records how long a run took.
     ///
     /// - Parameter count: The number of commands in the run; above zero.

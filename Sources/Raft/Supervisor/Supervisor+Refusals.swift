@@ -11,7 +11,8 @@ extension Supervisor {
         case .changeMembership(let order): order.call.fail(error)
         case .stop(let call): if let call { succeedAtEnd(call) }
         case .triggerSnapshot(let call), .pushSnapshot(_, let call): call.fail(error)
-        case .request, .reply, .durable, .writeFailed, .logRoom, .applied, .digested, .applyFailed, .streamStarted,
+        case .request, .reply, .durable, .writeFailed, .logRoom, .stateRoom, .applied, .digested, .applyFailed,
+            .streamStarted,
             .streamEnded, .appendRead, .removed, .connectionBroke, .found, .unreachable, .foundElsewhere, .tick,
             .campaign, .rejoining,
             .overslept,

@@ -220,6 +220,10 @@ public struct HeartbeatReply: Hashable, Sendable {
     public var mark: UInt64
     /// Whether the log has no room for more entries, or soon will have none. Another member should then lead.
     public var isFull: Bool
+    /// Whether the sender wants no entries until it has applied more of those that it has.
+    package var isBacklogged = false
+    /// A learner's ``StateBudget/capacity``; 0 if it has none.
+    package var capacity: UInt64 = 0
     /// The newest digest of the sender's state, or nil if it has none.
     public var digest: StateDigest?
     /// The sender's zone, as long as its configuration has none for it.

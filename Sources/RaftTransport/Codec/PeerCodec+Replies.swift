@@ -58,6 +58,7 @@ extension PeerCodec {
             } else {
                 body.digest_index = heartbeat.digest?.index.rawValue ?? 0
             }
+            (body.is_backlogged, body.capacity) = (heartbeat.isBacklogged ? 1 : 0, heartbeat.capacity)
             body.digest = heartbeat.digest?.value ?? 0
             body.is_witness = heartbeat.isWitness ? 1 : 0
             body.needed_state = heartbeat.neededState?.rawValue ?? 0
@@ -163,6 +164,7 @@ extension PeerCodec {
                 reply.isWitness = body.is_witness != 0
                 reply.wallClock = body.wall_clock
                 if body.needed_state != 0 { reply.neededState = LogIndex(body.needed_state) }
+                (reply.isBacklogged, reply.capacity) = (body.is_backlogged != 0, body.capacity)
                 guard body.n_reached <= ClusterConfiguration.maximumMemberCount else { throw refuse("reached") }
                 reply.reached = UnsafeBufferPointer(start: body.reached, count: body.n_reached).map { NodeID($0) }
                 return .heartbeat(reply)

@@ -14,7 +14,8 @@ struct TableTests {
         case changeMembership, removed, connectionBroke, found, unreachable, foundElsewhere, campaign, rejoining
         case append, heartbeat, vote, preVote, timeoutNow
         case appendReply, heartbeatReply, voteReply, preVoteReply
-        case durable, writeFailed, logRoom, applied, digested, applyFailed, streamStarted, streamEnded, appendRead
+        case durable, writeFailed, logRoom, stateRoom, applied, digested, applyFailed, streamStarted, streamEnded,
+            appendRead
         case tick, electionTimeout
         case overslept
         case snapshot, snapshotReply, triggerSnapshot, pushSnapshot, snapshotBuilt, snapshotFailed, snapshotUnreadable
@@ -50,6 +51,7 @@ struct TableTests {
             case .durable: [.durable]
             case .writeFailed: [.writeFailed]
             case .logRoom: [.logRoom]
+            case .stateRoom: [.stateRoom]
             case .applied: [.applied]
             case .digested: [.digested]
             case .applyFailed: [.applyFailed]
@@ -128,6 +130,7 @@ struct TableTests {
                 return .reply(.vote(VoteReply(phase: .preVote, round: round, term: 6, isGranted: true)), from: 2)
             case .durable: return .durable(write ?? WriteID(rawValue: 0))
             case .writeFailed: return .writeFailed(RaftError(.storage, "test"))
+            case .stateRoom: return .stateRoom(.shortage(RaftError(.outOfSpace, "test")))
             case .logRoom: return .logRoom(RaftError(.outOfSpace, "test"))
             case .applied: return .applied(through: 0)
             case .digested: return .digested(StateDigest(index: 1, value: 7))
@@ -267,6 +270,7 @@ struct TableTests {
             Cell(.become(storage)), Cell(.become(storage)), Cell(.become(storage)),
             Cell(.become(storage), "end streams"), Cell(.become(storage)),
         ],
+        .stateRoom: Array(repeating: Cell(.stay, "warning"), count: 5),
         .logRoom: Array(repeating: Cell(.stay, "warning"), count: 5),
         .applied: Array(repeating: drop, count: 5),
         .digested: Array(repeating: drop, count: 5),

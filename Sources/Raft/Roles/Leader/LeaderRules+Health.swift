@@ -142,6 +142,7 @@ extension LeaderRules {
         guard peer.stream != nil, peer.facts.isFull != true, !peer.facts.isIncompatible, !peer.isWitness,
             !copies.isSilent(peer.peer), copies.isAbsent(peer.peer)
         else { return nil }
+        if peer.facts.isBacklogged { return "gets more entries when it has applied those that it has" }
         return "has stored nothing for \((state.now - peer.presence.advancedAt).components.seconds) s; see its log"
     }
 

@@ -167,6 +167,8 @@ struct LeaderRules: RoleRules {
             return .become(.stopped(error))
         case .logRoom(let shortage):
             state.noteLogRoom(shortage, &effects)
+        case .stateRoom(let change):
+            state.noteRoom(change, &effects)
         case .pushSnapshot(let peer, let call):
             push(to: peer, call, &state, &effects)
         case .snapshotFailed(_, let error):

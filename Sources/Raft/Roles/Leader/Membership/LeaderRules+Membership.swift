@@ -155,6 +155,7 @@ extension LeaderRules {
         guard isInContact(learner, state) else {
             return lags("\(silence(of: learner, state)); an unreachable voter would only weaken the cluster")
         }
+        if let reason = doubtAboutRoom(at: at, state) { return lags(reason) }
         guard state.membership.current?.member(learner)?.incarnation != nil,
             progress[at].matchIndex >= state.membership.currentID.index
         else {
@@ -313,6 +314,10 @@ extension LeaderRules {
                 let error = RaftError(
                     reason.code, "node \(catchUp.learner) is a learner now, but gets no entries: \(reason.message)",
                     outcome: .unknown)
+                effects.add(.fail([catchUp.waiting.call], error))
+            } else if let at = position(of: catchUp.learner), let reason = lackOfRoom(at: at, state) {
+                let error = RaftError(
+                    .learnerLags, "node \(catchUp.learner) is a learner now, but \(reason)", outcome: .unknown)
                 effects.add(.fail([catchUp.waiting.call], error))
             } else {
                 membershipWork.catchUps.append(catchUp)

@@ -65,6 +65,8 @@ extension LeaderRules {
             progress[at].marks.note(mark: reply.mark)
             progress[at].facts.isFull = reply.isFull
             progress[at].facts.neededState = reply.neededState
+            progress[at].facts.isBacklogged = reply.isBacklogged
+            progress[at].facts.capacity = reply.capacity
             hasNewRound = true
             if let digest = reply.digest { compare(digest, of: from, &effects) }
         case .snapshot(let reply):
@@ -110,6 +112,7 @@ extension LeaderRules {
             guard let previousTerm = state.log.term(at: previousIndex) else {
                 return sendSnapshot(at, stream, state, &effects)
             }
+            if phase == .replicate, progress[at].facts.isBacklogged { return }
             guard var window = progress[at].window(state.settings) else { return state.settings.reached(.windowFull) }
             if state.settings.shouldInject(.shortAppend) { window = 1 }
             var request = AppendRequest(

@@ -14,6 +14,9 @@ struct PeerFacts: Sendable {
     var successor: Incarnation?
     /// See ``HeartbeatReply/neededState``.
     var neededState: LogIndex?
+    /// See ``HeartbeatReply``.
+    var isBacklogged = false
+    var capacity: UInt64 = 0
 
     mutating func streamStarted(_ incarnation: Incarnation, _ versions: SupportedVersions?) {
         if incarnation.rawValue != 0 { self.incarnation = incarnation }

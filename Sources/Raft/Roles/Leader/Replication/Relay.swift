@@ -55,7 +55,7 @@ extension Progress {
     fileprivate mutating func canGet(
         _ next: LogIndex, bytes: Int, through other: Progress, _ settings: borrowing Configuration, now: Instant
     ) -> Bool {
-        guard mayUse(other, now: now), stream != nil, state == .replicate, nextIndex == next,
+        guard mayUse(other, now: now), stream != nil, state == .replicate, nextIndex == next, !facts.isBacklogged,
             awaitsRelay ? relay.entrySender == other.peer : bytes >= Relay.minimumBytes
         else { return false }
         return window(settings).map { $0 >= bytes } ?? false
