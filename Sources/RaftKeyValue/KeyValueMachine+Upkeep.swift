@@ -32,7 +32,11 @@ struct Upkeep {
     let check = Locked(Check())
     /// The last applied entry at the last call.
     var applied: UInt64 = 0
-    var isIdle = false
+    /// For how many calls in a row few commands were applied.
+    var restCount = 0
+    var isIdle: Bool { restCount > 0 }
+    /// Whether commands are unlikely to wait for a copy of the index: after three quiet seconds, then once a minute.
+    var hasTimeToCopy: Bool { restCount % 120 == 6 }
     /// The most that the index has needed since it was last copied.
     var neededIndexBytes: Int?
 
@@ -44,21 +48,31 @@ struct Upkeep {
 // Work that is no command. Call these methods within `RaftNode.read`.
 
 extension KeyValueMachine {
+    static let maximumBatchBytes = 64 << 20
+
+    /// Limits what a batch of commands, and what long reads take of the disk. From then on, a batch that is too large or
+    /// finds no room throws ``Raft/RunPostponed``. Call it before the node starts.
+    package func limitWork(toBytes byteCount: Int) throws {
+        sizes.workBytes = byteCount
+        try opened().sizes = sizes
+    }
+
     package func usage() throws -> StateUsage {
         let environment = try opened()
         var usage = StateUsage()
-        usage.byteCount = environment.head.sum.byteCount
+        let head = environment.head
+        usage.byteCount = head.quota == nil ? head.sum.byteCount + head.sum.indexBytes : head.usedBytes
         usage.historyBytes = environment.head.historyBytes
         usage.fileBytes = environment.files.byteCount + environment.index.mapBytes
         usage.quotas = try environment.reader().quotas()
         return usage
     }
 
-    /// Checks a part of the state for damage, and shrinks the index if most of its keys are gone. Call it about twice a
+    /// Checks a part of the state for damage, and shrinks the index if much of it is unused. Call it about twice a
     /// second, followed by ``clean()``.
     package func maintain() throws {
         let applied = lastApplied?.index.rawValue ?? 0
-        upkeep.isIdle = applied &- upkeep.applied <= Upkeep.idleCount
+        upkeep.restCount = applied &- upkeep.applied <= Upkeep.idleCount ? upkeep.restCount + 1 : 0
         upkeep.applied = applied
         noteSurvival(isChecked: upkeep.check.withLock { $0.pause > 0 })
         try shrinkIndex()
@@ -96,12 +110,16 @@ extension KeyValueMachine {
         if let background { background.after(.zero, Block(step)) } else { step() }
     }
 
-    /// Replaces the index with a copy once it needs a quarter of what it did. LMDB reuses free pages, but never returns them.
+    /// Replaces the index with a copy once it needs a quarter of what it did, or at rest if reads or a large change have
+    /// enlarged it. LMDB reuses free pages, but never returns them.
     private func shrinkIndex() throws {
         let (mapBytes, neededBytes) = (try opened().index.mapBytes, try opened().index.neededBytes())
         let most = max(upkeep.neededIndexBytes ?? mapBytes / 2, neededBytes)
         upkeep.neededIndexBytes = most
-        guard mapBytes > 2 * sizes.initialMapBytes, neededBytes < most / 4 else { return }
+        // More than one step of growth, or the next write would bring the next copy.
+        let isInflated = mapBytes - neededBytes > max(min(neededBytes, sizes.indexStepBytes) * 5 / 4, neededBytes / 2)
+        let isDue = neededBytes < most / 4 || (isInflated && upkeep.hasTimeToCopy)
+        guard mapBytes > 2 * sizes.initialMapBytes, isDue else { return }
         upkeep.neededIndexBytes = neededBytes
         let copy = directory + "/" + IndexFile.copyName
         try opened().detachViews()

@@ -36,7 +36,7 @@ public final class KeyValueMachine: StateMachine {
     private let appliedIndex = Locked<UInt64>(0)
 
     let directory: String
-    let sizes: Environment.Sizes
+    var sizes: Environment.Sizes
     let background: (any Loop)?
     private var alarm = DamageAlarm()
     var upkeep = Upkeep()
@@ -257,6 +257,9 @@ public final class KeyValueMachine: StateMachine {
                 return result
             } catch let refusal as CommandRun.LateRefusal {
                 refusals[refusal.revision] = refusal.reason
+            } catch let error as RaftError where error.code == .outOfSpace {
+                guard sizes.workBytes != nil, !environment.hasCommitted else { throw error }
+                throw RunPostponed.noRoom(error)
             }
         }
     }
@@ -287,12 +290,16 @@ public final class KeyValueMachine: StateMachine {
         let start = outputs.count
         try write(through: batch.through) { writer, refusals in
             outputs.removeSubrange(start...)
+            // Until the commit, no compaction frees a file and no result leaves the memory.
+            var end = sizes.workBytes.map { writer.head.historyBytes + min($0, Self.maximumBatchBytes) } ?? .max
             // Not a for loop: the commands of a batch are decoded one by one.
             // swift-format-ignore: ReplaceForEachWithForLoop
             try batch.forEachCommand { command, id in
+                guard writer.historyEnd <= end else { throw RunPostponed.tooLong(upTo: id.index) }
                 var run = CommandRun(writer, at: id.index)
                 if !refusals.isEmpty { run.knownRefusal = refusals[run.revision] }
                 outputs.append(try run.apply(command))
+                end -= run.resultBytes
             }
             try writer.keep(changes(outputs))
         }
@@ -383,6 +390,8 @@ public final class KeyValueMachine: StateMachine {
         environment = nil
         try files.remove()
         try CleanShutdownMarker.syncDirectory(directory)
+        // An incomplete state must not keep the disk full.
+        defer { if environment == nil { try? files.remove() } }
         let fresh = try makeEnvironment()
         while true {
             // Decode first and write later, because a write may be repeated with a larger map.

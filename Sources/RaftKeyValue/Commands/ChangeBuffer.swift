@@ -8,7 +8,7 @@ final class ChangeBuffer {
     @exclusivity(unchecked) private(set) var changes = RowBuffer()
     /// The replaced states, as encoded by ``RaftKeyValueModel/PreviousEntry``, at the positions of the changes.
     @exclusivity(unchecked) private(set) var previous = RowBuffer()
-    /// The records of current keys that are no change: restored, reverted or moved ones.
+    /// The records of current keys that are no change: restored or moved ones.
     @exclusivity(unchecked) var moved = RowBuffer()
     /// The number of replaced states that were written to the history early, and are no longer in ``previous``.
     @exclusivity(unchecked) private(set) var spilledPreviousCount = 0

@@ -12,12 +12,12 @@ struct CommandRun {
     private var changeCount: UInt32 = 0
     /// The changed keys with their previous state, to revert a transaction that is refused halfway; nil if the
     /// transaction cannot be refused, or if a part of it is in the history already.
-    private var undo: [(key: [UInt8], before: KeyValue?)]?
+    private var undo: [(key: [UInt8], before: Location?)]?
     /// The leases that a transaction has granted, to revert it.
     private var granted: [UInt64] = []
     private var hasChanged = false
     private var hasPut = false
-    private var resultBytes = 0
+    private(set) var resultBytes = 0
 
     private var deletedCount = 0
     private var replacedBytes = 0
@@ -47,6 +47,16 @@ struct CommandRun {
     var changes: ChangeBuffer { writer.changes }
 
     mutating func apply(_ command: KeyValueCommand) throws -> KeyValueOutput {
+        let head = writer.head
+        guard head.historyLimit > 0 else { return try dispatch(command) }
+        head.window.advance(to: revision, limit: head.historyLimit, compacted: &head.compacted)
+        let start = writer.historyEnd
+        defer { head.window.byteCount += writer.historyEnd - start }
+        return try dispatch(command)
+    }
+
+    @inline(__always)
+    private mutating func dispatch(_ command: KeyValueCommand) throws -> KeyValueOutput {
         if case .transaction(let transaction) = command,
             case .request(let caller, let inner)? = transaction.serverCommand
         {
@@ -160,14 +170,14 @@ struct CommandRun {
     mutating func revertible(
         mayBeRefused: Bool, _ body: (inout CommandRun) throws -> TransactionResult
     ) throws -> KeyValueOutput {
-        let (isFull, byteCount) = (writer.head.isFull, writer.head.sum.byteCount)
+        let (isFull, byteCount) = (writer.head.isFull, writer.head.usedBytes)
         undo = mayBeRefused || isFull ? [] : nil
         limitsReplacedBytes = mayBeRefused && limitsDeletions
         let (mark, lastChange) = (changes.mark, writer.head.lastChange)
         do {
             let result = try body(&self)
             let hasAdded = hasPut || !granted.isEmpty
-            guard !isFull || !hasAdded || writer.head.sum.byteCount < byteCount else {
+            guard !isFull || !hasAdded || writer.head.usedBytes < byteCount else {
                 throw Refusal(reason: quotaRefusal)
             }
             return .transaction(result)
@@ -176,31 +186,33 @@ struct CommandRun {
             for (key, before) in undo.reversed() { try restore(key, before) }
             for lease in granted { try writer.end(lease) }
             changes.cut(to: mark)
+            changes.leases.removeLast(granted.count)
+            resultBytes = 0
             writer.head.lastChange = lastChange
             return .refused(refusal.reason)
         }
     }
 
     /// Restores the previous state of a key.
-    private func restore(_ key: [UInt8], _ before: KeyValue?) throws {
+    private func restore(_ key: [UInt8], _ before: Location?) throws {
         let now = try writer.reader.get(key) { $0.lease } ?? 0
-        if now != before?.lease ?? 0 {
+        let lease = try before.map { try writer.transaction.source.value(at: $0).lease } ?? 0
+        if now != lease {
             if now != 0 { try writer.detach(key, from: now) }
-            if let lease = before?.lease { try writer.attach(key, to: lease) }
+            if lease != 0 { try writer.attach(key, to: lease) }
         }
-        if let before { try writer.put(before) } else { try writer.delete(key, at: nil) }
+        if let before { try writer.revert(key, to: before) } else { try writer.delete(key, at: nil) }
     }
 
     mutating func perform(_ operation: KeyValueTransaction.Operation) throws -> OperationResult {
         switch operation {
         case .put(let key, let value, let returnsPrevious, let lease):
-            // Read the previous value once, for the result and for a possible revert.
-            let before = returnsPrevious || needsPrevious ? try writer.reader.get(key) { $0.entry(key) } : nil
+            let before = returnsPrevious ? try writer.reader.get(key) { $0.entry(key) } : nil
             if returnsPrevious { try count(before) }
-            try keep(key, before)
+            try keep(key)
             try put(key, value, lease: lease)
             (hasChanged, hasPut) = (true, true)
-            return .put(previous: returnsPrevious ? before : nil)
+            return .put(previous: before)
         case .delete(let range, let returnsPrevious): return try delete(range, returnsPrevious: returnsPrevious)
         case .range(let range, let limit):
             let page = try writer.reader.page(range, limit: limit)
@@ -233,7 +245,7 @@ struct CommandRun {
                 return keys.count < stepCount
             }
             for (key, lease) in keys {
-                try keep(key, reader.get(key) { $0.entry(key) })
+                try keep(key)
                 try remove(key, of: lease)
                 hasChanged = true
             }
@@ -257,13 +269,12 @@ struct CommandRun {
         if resultBytes > KeyValueLimits.maximumResultBytes { throw Refusal(reason: KeyValueLimits.resultRefusal) }
     }
 
-    private var needsPrevious: Bool { undo != nil || limitsReplacedBytes }
-
     /// Saves the state of a key that is about to change, if the transaction can still be refused.
-    private mutating func keep(_ key: [UInt8], _ before: @autoclosure () throws -> KeyValue?) throws {
-        guard needsPrevious else { return }
-        let before = try before()
-        replacedBytes += key.count + (before?.resultBytes ?? 0)
+    private mutating func keep(_ key: [UInt8]) throws {
+        guard undo != nil || limitsReplacedBytes else { return }
+        let before = try writer.reader.location(of: key)
+        replacedBytes += key.count
+        if let before { replacedBytes += Int(before.count) - ChangeRecord.overhead + TransactionResult.entryOverhead }
         guard !limitsReplacedBytes || replacedBytes <= KeyValueLimits.maximumReplacedBytes else {
             throw Refusal(reason: KeyValueLimits.replacedRefusal)
         }

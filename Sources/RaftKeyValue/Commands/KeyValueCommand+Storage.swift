@@ -28,6 +28,7 @@ extension KeyValueCommand: ReplicatedCommand {
                 message.kind = RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_QUOTA
                 message.quota_member = quota.member
                 message.quota_bytes = quota.byteCount
+                message.quota_history_bytes = quota.historyBytes
                 return Self.pack(&message, into: &bytes)
             }
             var packed: [UInt8] = []
@@ -170,7 +171,7 @@ extension KeyValueCommand: ReplicatedCommand {
         let others =
             (message.transaction.len > 0 ? transaction : 0) | (message.compact_through > 0 ? compaction : 0)
             | (message.lease_milliseconds > 0 ? grant : 0) | (message.lease > 0 ? revocation : 0)
-            | (message.quota_member | message.quota_bytes > 0 ? quota : 0)
+            | (message.quota_member | message.quota_bytes | message.quota_history_bytes > 0 ? quota : 0)
         func isOnly(_ field: Int) -> Bool { isBare && others & ~field == 0 }
         switch message.kind {
         case RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_GRANT where isOnly(grant):
@@ -187,7 +188,10 @@ extension KeyValueCommand: ReplicatedCommand {
             self = .compact(through: message.compact_through)
             return
         case RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_QUOTA where isOnly(quota):
-            self = .setting(MemberQuota(member: message.quota_member, byteCount: message.quota_bytes))
+            self = .setting(
+                MemberQuota(
+                    member: message.quota_member, byteCount: message.quota_bytes,
+                    historyBytes: message.quota_history_bytes))
             return
         default: break
         }

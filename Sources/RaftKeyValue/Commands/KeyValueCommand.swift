@@ -22,12 +22,14 @@ public enum KeyValueCommand: Hashable, Sendable {
 
     /// The newest version of these commands and their state. 1 adds nested transactions, 2 adds snapshots that do not
     /// repeat the values of their history, 3 adds transactions that delete and replace any amount of data,
-    /// quotas, keys above 1000 bytes, and every ``ServerCommand``.
-    package static let newestVersion: UInt32 = 3
+    /// quotas, keys above 1000 bytes, and every ``ServerCommand``, 4 adds quotas that cover index and history.
+    package static let newestVersion: UInt32 = 4
     /// The first version with unbounded transactions.
     package static let versionOfUnbounded: UInt32 = 3
     /// The first version with ``setting(_:)``.
     package static let versionOfQuotas: UInt32 = 3
+    /// The first version with ``RaftKeyValueModel/MemberQuota/historyBytes``.
+    package static let versionOfBudgets: UInt32 = 4
 
     /// Records the quota of a member.
     package static func setting(_ quota: MemberQuota) -> KeyValueCommand {
@@ -38,7 +40,9 @@ public enum KeyValueCommand: Hashable, Sendable {
 
     public var requiredVersion: UInt32 {
         guard case .transaction(let transaction) = self else { return 0 }
-        if transaction.quota != nil { return Self.versionOfQuotas }
+        if let quota = transaction.quota {
+            return quota.historyBytes > 0 ? Self.versionOfBudgets : Self.versionOfQuotas
+        }
         if transaction.enclosure != nil { return ServerCommand.version }
         return transaction.isUnbounded ? Self.versionOfUnbounded : transaction.nested?.requiredVersion ?? 0
     }

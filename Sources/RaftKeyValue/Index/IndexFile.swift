@@ -189,14 +189,14 @@ final class IndexFile {
 
     // MARK: Size
 
-    /// The next size of the map: twice the current one, but at most 1 GiB more.
-    var largerMapBytes: Int { Self.wholePages(mapBytes + min(mapBytes, 1 << 30)) }
+    /// The next size of the map: twice the current one, but at most `step` more.
+    func largerMapBytes(step: Int) -> Int { Self.wholePages(mapBytes + min(mapBytes, step)) }
 
     /// Enlarges the map. Its content stays as it is. No other transaction may be open.
     ///
     /// - Parameter freeSpace: called if the disk is full. Returns whether it has freed any space.
-    func grow(orFree freeSpace: () -> Bool) throws {
-        var larger = largerMapBytes
+    func grow(to byteCount: Int, orFree freeSpace: () -> Bool) throws {
+        var larger = byteCount
         if let sharedReader { mdb_txn_abort(sharedReader) }
         (sharedReader, isReaderLive) = (nil, false)
         while true {
@@ -257,7 +257,9 @@ final class IndexFile {
     /// The size of the pages that hold anything. The keys of leases, which LMDB does not report, count like all keys.
     func neededBytes() throws -> Int {
         let transaction = try reader()
-        return try (databases.tables + [databases.values]).reduce(0) { sum, database in
+        let leases = try Table(transaction: transaction, database: databases.leaseKeyCounts, pages: pages).statistics()
+        let leased = leases.ms_entries > 0 ? [databases.values, databases.longValues] : []
+        return try (databases.tables + leased).reduce(0) { sum, database in
             let found = try Table(transaction: transaction, database: database, pages: pages).statistics()
             return sum + (found.ms_branch_pages + found.ms_leaf_pages + found.ms_overflow_pages) * Int(found.ms_psize)
         }

@@ -30,6 +30,11 @@ package final class ReadView: Sendable {
         /// Interrupts a read that is in progress, and waits for it.
         func end() {
             budget.end()
+            finish()
+        }
+
+        /// Lets a read that is in progress complete, and ends the view.
+        func finish() {
             open.withLock { open in
                 if let open { mdb_txn_abort(open.reader.transaction.handle) }
                 open = nil

@@ -158,6 +158,13 @@ final class RecordFiles {
         file.note(isReplaced: true, at: Int(location.offset))
     }
 
+    /// Undoes ``release(_:)``, in the same transaction.
+    func retain(_ location: Location) throws {
+        guard let file = all[location.file] else { throw source.alarm.raise("\(location) does not exist") }
+        file.contents.liveBytes += Int(location.count)
+        file.note(isReplaced: false, at: Int(location.offset))
+    }
+
     /// Writes the buffer early if the location is in it.
     func makeReadable(_ location: Location) throws {
         for case let file? in active where file.number == location.file {
@@ -185,6 +192,8 @@ final class RecordFiles {
     /// Appends nothing more to a file. Its buffer must be empty.
     func complete(_ file: File) {
         guard let descriptor = file.descriptor else { return }
+        // A refused command or a failed write may have left bytes behind the end.
+        ftruncate(descriptor, file.contents.byteCount)
         close(descriptor)
         file.descriptor = nil
         active[Int(file.kind.rawValue)] = nil

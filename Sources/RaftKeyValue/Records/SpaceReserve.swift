@@ -3,16 +3,18 @@ internal import Raft
 
 /// A file that holds disk space for the commands that are already in the log when the disk becomes full.
 ///
-/// The log notices a full disk and refuses new commands, while a state that cannot write stops its node.
+/// The log notices a full disk and refuses new commands, while a state that cannot write must wait.
 final class SpaceReserve {
     static let name = "reserve"
 
     private let path: String
+    private let files: StateFiles
     private let byteCount: Int
     private var isHeld = false
 
     init(directory: String, byteCount: Int) {
         path = directory + "/" + Self.name
+        files = StateFiles(directory: directory)
         self.byteCount = byteCount
         refill()
     }
@@ -31,6 +33,8 @@ final class SpaceReserve {
 
     /// - Returns: whether there was space to give up.
     func release() -> Bool {
+        // The state of an older version is a cache, too, of the verified snapshot and log that are being applied.
+        if files.hasOlderState, (try? files.removeOlderState()) != nil { return true }
         defer { isHeld = false }
         return isHeld && truncate(path, 0) == 0
     }

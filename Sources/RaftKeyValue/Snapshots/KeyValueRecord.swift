@@ -17,6 +17,8 @@ internal import RaftKeyValueModel
 ///     u8 7 · u64 member · u64 its quota in bytes
 ///     u8 8 · u32 length of the rules · u64 offset of revisions · u64 last compaction by a client · permissions
 ///     u8 9 · u8 length of the name · a lease, as kind 4 or 5 · the name of its owner
+///     u8 10 · as kind 7 · u64 the member's room for history
+///     u8 11 · u64 start of the ``HistoryWindow`` · u64 its size
 ///
 /// Kind 6 stands for kind 1 if the history has the key's last change, so that the value is not written twice.
 ///
@@ -41,6 +43,7 @@ enum KeyValueRecord {
     case compacted(UInt64)
     case lease(UInt64, milliseconds: UInt64, isChosen: Bool, owner: String? = nil)
     case quota(MemberQuota)
+    case window(HistoryWindow)
     /// See ``StateHead``. Left out while there is nothing to say, so that older versions can read the snapshot.
     case settings(offset: UInt64, clientCompaction: UInt64, AccessRules?)
 
@@ -80,9 +83,16 @@ enum KeyValueRecord {
     }
 
     static func append(_ quota: MemberQuota, to bytes: inout [UInt8]) {
-        bytes.append(7)
+        bytes.append(quota.historyBytes == 0 ? 7 : 10)
         bytes.put(quota.member)
         bytes.put(quota.byteCount)
+        if quota.historyBytes > 0 { bytes.put(quota.historyBytes) }
+    }
+
+    static func append(_ window: HistoryWindow, to bytes: inout [UInt8]) {
+        bytes.append(11)
+        bytes.put(window.start)
+        bytes.put(UInt64(window.byteCount))
     }
 
     /// Appends an encoded change as it is. A snapshot contains the whole history, and decoding and encoding each change
@@ -271,6 +281,15 @@ enum KeyValueRecord {
                 throw RaftError(.corrupt, "key-value snapshot: the owner of lease \(id) is not a name")
             }
             return (.lease(id, milliseconds: milliseconds, isChosen: isChosen, owner: owner), 19 + count)
+        case 10:
+            guard bytes.count >= 25 else { return nil }
+            let (member, count) = (try rest.take(UInt64.self), try rest.take(UInt64.self))
+            return (.quota(MemberQuota(member: member, byteCount: count, historyBytes: try rest.take(UInt64.self))), 25)
+        case 11:
+            guard bytes.count >= 17 else { return nil }
+            let (start, count) = (try rest.take(UInt64.self), try rest.take(UInt64.self))
+            guard count < 1 << 62 else { throw RaftError(.corrupt, "key-value snapshot: a history of \(count) bytes") }
+            return (.window(HistoryWindow(start: start, byteCount: Int(count))), 17)
         default:
             throw RaftError(
                 .corrupt,

@@ -13,7 +13,7 @@ struct RestoredState {
         switch record {
         case .compacted(let revision): compacted = revision
         case .remembered(let revision): remembered = revision
-        case .key, .reference, .change, .past, .lease, .quota, .settings: break
+        case .key, .reference, .change, .past, .lease, .quota, .window, .settings: break
         }
     }
 
@@ -45,6 +45,7 @@ struct RestoredState {
                 writer.changes.append(change)
             }
         case .quota(let quota): try writer.set(quota)
+        case .window(let window): writer.head.window = window
         case .lease(let id, let milliseconds, let isChosen, let owner):
             try writer.grant(id, milliseconds: milliseconds, isChosen: isChosen, owner: owner)
         case .settings(let offset, let clientCompaction, let rules):

@@ -19,6 +19,7 @@ final class SnapshotPlan: @unchecked Sendable {
     private let compacted: UInt64
     private let remembered: UInt64
     private let sum: StateSum
+    private let window: HistoryWindow
     private let list: Spool
     private let takeover: StateTakeover?
     private let refersToHistory: Bool
@@ -41,6 +42,7 @@ final class SnapshotPlan: @unchecked Sendable {
     ) {
         self.source = source
         (compacted, remembered, sum) = (head.compacted, head.remembered, head.sum)
+        window = head.window
         self.list = list
         self.takeover = takeover?.moved(by: head.offset)
         var settings: [UInt8] = []
@@ -61,6 +63,7 @@ final class SnapshotPlan: @unchecked Sendable {
             // A new cluster has other members.
             if takeover == nil { try addRecords { KeyValueRecord.append(quota, to: &$0) } }
         }
+        if takeover == nil, window != HistoryWindow() { try addRecords { KeyValueRecord.append(window, to: &$0) } }
         let leases = LeaseReader(transaction: transaction)
         try leases.scan { lease in
             found += StateSum(lease: lease.id)

@@ -8,6 +8,10 @@ final class Environment {
         /// See ``KeyValueMachine/init(directory:initialMapBytes:maximumMapBytes:background:)``.
         var initialMapBytes: Int
         var maximumMapBytes: Int
+        /// See ``KeyValueMachine/limitWork(toBytes:)``.
+        var workBytes: Int?
+        /// How much the index grows at once, and how much of it long reads may keep from being reused.
+        var indexStepBytes: Int { min(workBytes ?? .max, 1 << 30) }
         /// The unneeded records that are tolerated while commands are applied: see ``Cleaner``.
         var slackBytes: Int { 4 * initialMapBytes }
         /// The same while none are applied.
@@ -20,9 +24,11 @@ final class Environment {
     let files: RecordFiles
     private let source: Transaction.Source
     private let changes: ChangeBuffer
-    private let sizes: Sizes
+    var sizes: Sizes
     private let reserve: SpaceReserve
     private var cleaner = Cleaner()
+    /// Whether the last write has taken effect, even if it has thrown an error.
+    @exclusivity(unchecked) private(set) var hasCommitted = false
     /// The view from which a snapshot is being written.
     private var view: StateView.Live?
     private var readViews: [ReadView.Live] = []
@@ -89,6 +95,7 @@ final class Environment {
     private func write<Result>(
         cleaning: (maximumBytes: Int, slackBytes: Int)?, _ body: (StateWriter) throws -> Result
     ) throws -> Result {
+        var cleaning = cleaning
         while true {
             do {
                 return try attempt(cleaning, body)
@@ -96,17 +103,35 @@ final class Environment {
                 files.abort()
                 cleaner.reset()
                 try head.load(try reader())
-                guard error is Table.MapFull else { throw error }
-                guard index.largerMapBytes <= sizes.maximumMapBytes else { throw tooLarge(index.mapBytes) }
-                detachViews()
-                try index.grow(orFree: reserve.release)
+                if error is Table.MapFull {
+                    try makeRoomInIndex()
+                } else if (error as? RaftError)?.code == .outOfSpace, cleaning == nil, !hasCommitted {
+                    // Moving records takes space before it frees any, and the commands may free more.
+                    cleaning = (1, .max)
+                } else {
+                    throw error
+                }
             }
         }
+    }
+
+    private func makeRoomInIndex() throws {
+        readViews.removeAll(where: \.isEnded)
+        if !readViews.isEmpty, try index.mapBytes - index.neededBytes() >= sizes.indexStepBytes {
+            // Commands wait for the read. If it were interrupted, each new attempt would end the same way.
+            for view in readViews { view.finish() }
+            return
+        }
+        let larger = index.largerMapBytes(step: sizes.indexStepBytes)
+        guard larger <= sizes.maximumMapBytes else { throw tooLarge(index.mapBytes) }
+        detachViews()
+        try index.grow(to: larger, orFree: reserve.release)
     }
 
     private func attempt<Result>(
         _ cleaning: (maximumBytes: Int, slackBytes: Int)?, _ body: (StateWriter) throws -> Result
     ) throws -> Result {
+        hasCommitted = false
         source.writing = files
         defer { source.writing = nil }
         let result = try index.write { handle in
@@ -128,6 +153,7 @@ final class Environment {
             return result
         }
         files.commit()
+        hasCommitted = true
         try index.noteCommit()
         return result
     }

@@ -16,6 +16,9 @@ final class StateHead {
     @exclusivity(unchecked) var historyBytes = 0
     /// The lowest quota that a member has announced; nil if there is none.
     @exclusivity(unchecked) var quota: Int?
+    /// The least room for history that a member has announced; 0 if none has.
+    @exclusivity(unchecked) var historyLimit = 0
+    @exclusivity(unchecked) var window = HistoryWindow()
 
     /// The revision of the last change of a key, if it is in the history.
     @exclusivity(unchecked) var lastChange: UInt64 = 0
@@ -41,6 +44,18 @@ final class StateHead {
         historyBytes = Int(number(6))
         quota = number(7) == 0 ? nil : Int(number(7))
         (lastChange, offset, clientCompaction) = (number(8), number(9), number(10))
+        if bytes?.count ?? .max >= 8 * 15 {
+            (sum.indexBytes, historyLimit) = (Int(number(11)), Int(number(12)))
+            window = HistoryWindow(start: number(13), byteCount: Int(number(14)))
+        } else {
+            // Release 0.3.0 has written this state.
+            (historyLimit, window) = (0, HistoryWindow())
+            let cursor = try KeyCursor(transaction)
+            while let key = cursor.current?.key {
+                sum.indexBytes += StateSum.indexBytes(ofKey: key.count)
+                try cursor.next()
+            }
+        }
         let rules = try transaction.table(transaction.databases.meta).get(Self.rulesKey).map { Array($0) } ?? []
         if rules != policy.bytes {
             policy = AccessPolicy(rules.isEmpty ? AccessRules() : try AccessRules(decoding: rules[...]))
@@ -51,13 +66,16 @@ final class StateHead {
         let numbers: [UInt64] = [
             applied?.term.rawValue ?? 0, applied?.index.rawValue ?? 0, compacted, remembered, sum.hash,
             UInt64(sum.byteCount), UInt64(historyBytes), UInt64(quota ?? 0), lastChange, offset, clientCompaction,
+            UInt64(sum.indexBytes), UInt64(historyLimit), window.start, UInt64(window.byteCount),
         ]
         let bytes = numbers.map(\.littleEndian).withUnsafeBytes { Array($0) }
         try transaction.table(transaction.databases.meta).put(Self.key, bytes)
     }
 
     /// What members compare. Released versions compute the same number for every state that they can have.
-    var digest: UInt64 { sum.hash &+ StateSum.mixed(compacted) &+ offset &+ UInt64(policy.checksum) }
+    var digest: UInt64 {
+        sum.hash &+ StateSum.mixed(compacted) &+ offset &+ UInt64(policy.checksum) &+ UInt64(window.byteCount)
+    }
 
     /// The revision of the last applied entry.
     var current: UInt64 { applied.map { $0.index.rawValue + offset } ?? 0 }
@@ -67,21 +85,30 @@ final class StateHead {
         min(max(lastChange, compacted + 1, remembered), max(current, 1))
     }
 
+    /// The size that counts for the quota.
+    var usedBytes: Int { historyLimit > 0 ? sum.byteCount + sum.indexBytes : sum.byteCount }
+
     /// Whether writes are refused, unless they shrink the state.
-    var isFull: Bool { quota.map { sum.byteCount >= $0 } ?? false }
+    var isFull: Bool { quota.map { usedBytes >= $0 } ?? false }
 }
 
 /// Sums over all keys, leases and quotas. They do not depend on how the state came about, so all members have the same.
 struct StateSum: Equatable {
     /// The sum of the hashes. A write needs only those of the old and of the new value.
     var hash: UInt64 = 0
-    /// The size that counts for the quota.
+    /// The size of the keys and values, with their overhead.
     var byteCount = 0
+    /// What the keys take in the index beyond that overhead.
+    var indexBytes = 0
 
     /// What a key counts besides its bytes and those of its value, and what a lease counts.
     static let overhead = 100
 
-    init(hash: UInt64 = 0, byteCount: Int = 0) {
+    /// The index holds a key up to twice: for its lease, or as the parts of a long key and their names.
+    static func indexBytes(ofKey count: Int) -> Int { 2 * max(0, count - 32) }
+
+    init(hash: UInt64 = 0, byteCount: Int = 0, indexBytes: Int = 0) {
+        self.indexBytes = indexBytes
         self.hash = hash
         self.byteCount = byteCount
     }
@@ -89,18 +116,25 @@ struct StateSum: Equatable {
     init(key: Bytes, at location: Location) {
         hash = Self.mixed(UInt64(key.checksum()) << 32 | UInt64(location.checksum))
         byteCount = Int(location.count) - ChangeRecord.overhead + Self.overhead
+        indexBytes = Self.indexBytes(ofKey: key.count)
     }
 
     init(lease id: UInt64) { self.init(hash: Self.mixed(~id), byteCount: Self.overhead) }
 
-    init(_ quota: MemberQuota) { self.init(hash: Self.mixed(Self.mixed(quota.member) &+ quota.byteCount)) }
+    init(_ quota: MemberQuota) {
+        self.init(hash: Self.mixed(Self.mixed(quota.member) &+ quota.byteCount) &+ quota.historyBytes)
+    }
 
     static func += (sum: inout StateSum, part: StateSum) {
-        sum = StateSum(hash: sum.hash &+ part.hash, byteCount: sum.byteCount + part.byteCount)
+        sum = StateSum(
+            hash: sum.hash &+ part.hash, byteCount: sum.byteCount + part.byteCount,
+            indexBytes: sum.indexBytes + part.indexBytes)
     }
 
     static func -= (sum: inout StateSum, part: StateSum) {
-        sum = StateSum(hash: sum.hash &- part.hash, byteCount: sum.byteCount - part.byteCount)
+        sum = StateSum(
+            hash: sum.hash &- part.hash, byteCount: sum.byteCount - part.byteCount,
+            indexBytes: sum.indexBytes - part.indexBytes)
     }
 
     /// The finaliser of SplitMix64. CRCs are linear, so a sum of plain CRCs would miss many differences.

@@ -56,6 +56,17 @@ final class StateWriter {
         }
     }
 
+    /// Makes a record the current state of its key again, after this transaction has replaced it. Nothing is copied.
+    func revert(_ key: [UInt8], to location: Location) throws {
+        try withPlace(of: key) { name, place, cursor in
+            try set(name, at: place, cursor, from: cursor.find(place).map(Location.init), to: location)
+        }
+        try files.retain(location)
+    }
+
+    /// Grows by what a command adds to the history.
+    var historyEnd: Int { head.historyBytes + changes.changes.bytes.count + changes.previous.bytes.count }
+
     /// Deletes an existing key.
     ///
     /// - Parameter position: that of the change in the history; nil for no change.
@@ -147,10 +158,14 @@ final class StateWriter {
         if quota.byteCount == 0 {
             try table.delete(quota.member.bigEndianBytes)
         } else {
-            try table.put(quota.member.bigEndianBytes, quota.byteCount.bigEndianBytes)
+            try table.put(
+                quota.member.bigEndianBytes, quota.byteCount.bigEndianBytes + quota.historyBytes.bigEndianBytes)
             head.sum += StateSum(quota)
         }
-        head.quota = try transaction.quotas().map { Int(clamping: $0.byteCount) }.min()
+        let quotas = try transaction.quotas()
+        head.quota = quotas.map { Int(clamping: $0.byteCount) }.min()
+        head.historyLimit = quotas.map { Int(clamping: $0.historyBytes) }.filter { $0 > 0 }.min() ?? 0
+        if head.historyLimit == 0 { head.window = HistoryWindow() }
     }
 }
 
@@ -162,7 +177,8 @@ extension Transaction {
             quotas.append(
                 MemberQuota(
                     member: UInt64(bigEndian: key.loadUnaligned(as: UInt64.self)),
-                    byteCount: UInt64(bigEndian: value.loadUnaligned(as: UInt64.self))))
+                    byteCount: UInt64(bigEndian: value.loadUnaligned(as: UInt64.self)),
+                    historyBytes: value.count < 16 ? 0 : value.number(at: 8, as: UInt64.self).byteSwapped))
             return true
         }
         return quotas

@@ -72,4 +72,51 @@ struct SpaceTests {
         try machine.close()
         try KeyValueMachine(in: directory).verify()
     }
+
+    @Test("Refused transactions leave nothing in the files, and the keys that they had changed survive cleaning")
+    func refused() throws {
+        let machine = try KeyValueMachine(in: directory, mapBytes: 64 << 10)
+        let keys = [[1], [2], [UInt8](repeating: 3, count: 900)]
+        let value = [UInt8](repeating: 7, count: 1_400_000)
+        let puts = keys.map {
+            KeyValueCommand.transaction(KeyValueTransaction(NestedTransaction(then: [.put($0, value)])))
+        }
+        try machine.run(from: 1, puts + [.put(key: [9], value: value + value), .delete(key: [9])])
+        let (before, entries) = (try size(".records"), try machine.dump())
+        let take = NestedTransaction(then: keys.reversed().map { .delete(KeyRange(key: $0), returnsPrevious: true) })
+        let outputs = try machine.run(from: 6, Array(repeating: .transaction(KeyValueTransaction(take)), count: 5))
+        #expect(outputs.allSatisfy { $0 == .refused(KeyValueLimits.resultRefusal) })
+        #expect(try size(".records") == before)
+        try machine.run(from: 11, [.compact(through: .max)])
+        try rest(machine)
+        #expect(try size(".records") < 4_300_000 && machine.dump() == entries)
+        try machine.verify()
+    }
+
+    @Test("A batch that writes too much is handed back whole, but a single command never is")
+    func longBatch() throws {
+        let machine = try KeyValueMachine(in: directory)
+        try machine.limitWork(toBytes: 2500)
+        let puts = (1...5).map { KeyValueCommand.put("\($0)", String(repeating: "v", count: 1000)) }
+        let error = #expect(throws: RunPostponed.self) { try machine.run(from: 1, puts) }
+        guard case .tooLong(upTo: 4)? = error else { throw Unexpected("\(String(describing: error))") }
+        #expect(try machine.lastApplied == nil && machine.dump().isEmpty && size(".records") == 0)
+        #expect(try machine.run(from: 1, [.put("a", String(repeating: "v", count: 9000))]).count == 1)
+    }
+
+    @Test("Long reads enlarge the index only within the budget, and the space returns at rest")
+    func longReads() throws {
+        let machine = try KeyValueMachine(in: directory, mapBytes: 128 << 10)
+        try machine.limitWork(toBytes: 512 << 10)
+        var views: [ReadView] = []
+        for index in 1...300 as ClosedRange<UInt64> {
+            if index % 5 == 1 { views.append(try machine.makeReadView()) }
+            try machine.run(from: index, [.put("a", "\(index)")])
+        }
+        let page = Int(getpagesize())
+        #expect(try (512 << 10...256 * page).contains(size("index.mdb")))
+        views = []
+        for _ in 0..<4 { try rest(machine) }
+        #expect(try size("index.mdb") <= 32 * page && machine.value("a") == "300")
+    }
 }
