@@ -4,7 +4,7 @@ import Testing
 
 @Suite("Disk space and damage in a cluster", .long, .processes, .timeLimit(.minutes(10)))
 struct StorageTests {
-    @Test("The lowest quota applies whoever leads, deleting makes room, and removing its member lifts it")
+    @Test("The lowest quota applies whoever leads, deleting makes room, and a learner neither sets it nor gets a vote")
     func quota() async throws {
         let cluster = try await ServedCluster(3)
         for id in 1...2 { try await cluster.start(id, data: "data-\(id)", "--bootstrap", "--members", cluster.members) }
@@ -20,8 +20,14 @@ struct StorageTests {
         #expect(refused.code == 1 && refused.errors.contains("quota of 1048576 bytes"), "\(refused.errors)")
         try await cluster.require("delete", "large")
         try await eventually("there is room again") { try await put("other").code == 0 }
-        try await cluster.require("member", "remove", "3")
+        try await cluster.require("member", "demote", "3")
         try await eventually("the quota is lifted") { try await put("large").code == 0 }
+        try await eventually("the status names the learner") {
+            try await cluster.run("status").text.contains("node 3 is too small to vote")
+        }
+        try await eventually("its promotion is refused") {
+            try await cluster.run("member", "promote", "3").errors.contains("too small to vote")
+        }
     }
 
     @Test("A member with a changed value never serves it, and rebuilds its state by itself")

@@ -147,6 +147,9 @@ struct ClientProtocolTests {
         activity.syncs.record(.seconds(100))
         (activity.connectionCount, activity.logBytes) = (5, 1 << 30)
         (activity.diskBytes, activity.freeDiskBytes) = (1 << 40, 1 << 39)
+        (activity.space.stateBytes, activity.space.historyBytes, activity.space.leftoverBytes) = (1, 2, 3)
+        (activity.space.quotaBytes, activity.space.quotaMember) = (4, 5)
+        (activity.space.ownQuotaBytes, activity.space.neededQuotaBytes) = (6, 7)
         busy.activity = activity
         for newest in [nil, .init(index: 9, age: .seconds(60))] as [MemberStatus.Backups.Newest?] {
             busy.backups = .init(

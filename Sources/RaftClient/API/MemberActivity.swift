@@ -20,8 +20,26 @@ extension MemberStatus {
         /// The size and free space of the file system with the data directory; 0 if they are unknown.
         package var diskBytes: UInt64 = 0
         package var freeDiskBytes: UInt64 = 0
+        package var space = Space()
 
         package init(uptime: Duration) { self.uptime = uptime }
+    }
+
+    /// How much of its budget a key-value state uses. All is 0 on other nodes, and in older releases.
+    package struct Space: Hashable, Sendable {
+        /// The size that counts for the quota.
+        package var stateBytes: UInt64 = 0
+        package var historyBytes: UInt64 = 0
+        /// The lowest quota in the log and its member; 0 if there is none.
+        package var quotaBytes: UInt64 = 0
+        package var quotaMember: UInt64 = 0
+        /// The quota of this node, and what a learner needs to become a voter.
+        package var ownQuotaBytes: UInt64 = 0
+        package var neededQuotaBytes: UInt64 = 0
+        /// The files in the data directory that were set aside.
+        package var leftoverBytes: UInt64 = 0
+
+        package init() {}
     }
 
     /// A node's regular backups.

@@ -19,6 +19,13 @@ extension MemberStatus.Activity {
         logBytes = message.log_bytes
         diskBytes = message.disk_bytes
         freeDiskBytes = message.free_disk_bytes
+        space.stateBytes = message.state_bytes
+        space.historyBytes = message.history_bytes
+        space.quotaBytes = message.quota_bytes
+        space.quotaMember = message.quota_member
+        space.ownQuotaBytes = message.own_quota_bytes
+        space.neededQuotaBytes = message.needed_quota_bytes
+        space.leftoverBytes = message.leftover_bytes
     }
 
     func message(_ arena: borrowing MessageArena) -> Raft__Admin__V1__Activity {
@@ -38,6 +45,13 @@ extension MemberStatus.Activity {
         message.log_bytes = logBytes
         message.disk_bytes = diskBytes
         message.free_disk_bytes = freeDiskBytes
+        message.state_bytes = space.stateBytes
+        message.history_bytes = space.historyBytes
+        message.quota_bytes = space.quotaBytes
+        message.quota_member = space.quotaMember
+        message.own_quota_bytes = space.ownQuotaBytes
+        message.needed_quota_bytes = space.neededQuotaBytes
+        message.leftover_bytes = space.leftoverBytes
         return message
     }
 }

@@ -31,6 +31,10 @@ struct CatchUp {
                 throw RaftClientError(
                     .outcomeUnknown, "node \(node) is listed as a member, but gets no entries: it \(reason)")
             }
+            if let reason = status?.space?.lackOfRoom(of: node.rawValue) {
+                throw RaftClientError(
+                    .outcomeUnknown, "node \(node) is a learner now, but \(reason); give it a larger disk or --quota")
+            }
             let left = deadline - .now
             guard left > .zero else { throw timeout(row) }
             do throws(RaftClientError) {

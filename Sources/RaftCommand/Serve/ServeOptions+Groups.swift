@@ -194,7 +194,7 @@ extension ServeOptions {
         var historyAge: String?
         @Option(
             help: ArgumentHelp(
-                "Refuse puts and new leases once the keys and values have this size, such as 8GiB. The lowest of all members applies. Default: an eighth of the disk.  [RAFT_QUOTA]",
+                "Refuse puts and new leases once the keys and values have this size, such as 8GiB. The lowest of all voters applies. Default: an eighth of the disk.  [RAFT_QUOTA]",
                 valueName: "size"))
         var quota: String?
     }

@@ -163,6 +163,7 @@ struct ClusterStatus: Hashable {
                             ])
                         })),
                 .init("repairs", .array((leading?.repairs ?? []).map { .string($0) })),
+                .init("space", space?.json ?? .null),
                 .init("copies", leading?.copies?.json ?? .null),
             ] + (leading?.application?.fields ?? []))
     }
@@ -253,6 +254,7 @@ struct ClusterStatus: Hashable {
         if let held = Self.note(ofHolders: holders) { notes.append(held) }
         if let releaseNote { notes.append(releaseNote) }
         if let backupNote { notes.append(backupNote) }
+        notes += space?.notes ?? []
         for node in nodes {
             let name = node.id.map { "node \($0)" } ?? node.address
             // The client's message already begins with the address.

@@ -42,6 +42,7 @@ struct TopView {
             .init("cluster", .string(status.cluster)), .init("leader", .number(status.leader)),
             .init("term", .number(status.term)), .init("nodes", .array(sortedRows.map(\.json))),
             .init("notes", .array(notes.map { .string($0) })),
+            .init("space", status.space?.json ?? .null),
             .init("copies", status.leading?.copies?.json ?? .null),
         ])
     }

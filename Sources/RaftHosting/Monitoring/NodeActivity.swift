@@ -23,6 +23,7 @@ final class NodeActivity: Sendable {
 
     private let start = ContinuousClock.now
     private let syncs = Locked(LatencyCounts())
+    let stateSpace = Locked(MemberStatus.Space())
 
     /// Records the duration of a sync of the log. Can be called from any thread.
     func noteSync(_ time: Duration) { syncs.withLock { $0.record(time) } }
@@ -58,6 +59,7 @@ final class NodeActivity: Sendable {
         activity.logBytes = UInt64(clamping: (try? directory.logBytes()) ?? 0)
         let space = DiskSpace(of: directory.path)
         (activity.diskBytes, activity.freeDiskBytes) = (space?.byteCount ?? 0, space?.freeByteCount ?? 0)
+        activity.space = stateSpace.withLock { $0 }
         return activity
     }
 }

@@ -213,6 +213,11 @@ package final class NodeHost: Sendable {
         listeners.health?.open(Readiness(node, isWitness: isWitness).check)
     }
 
+    /// Takes what the status says about the size of the state.
+    package var noteSpace: @Sendable (MemberStatus.Space) -> Void {
+        { [activity] space in activity.stateSpace.withLock { $0 = space } }
+    }
+
     /// Repeats work on the node's loop until the host is closed.
     package func every(_ interval: Duration, atOnce: Bool = false, _ body: @escaping @Sendable () -> Void) {
         let amount = TimeAmount.milliseconds(Int64(interval / .milliseconds(1)))

@@ -30,6 +30,7 @@ struct HistoryCompactionRules {
         var historyBytes: Int
         /// The revision of the last sign that a client compacts the history; 0 if there was none.
         var clientSign: UInt64 = 0
+        var quotas: [MemberQuota] = []
     }
     /// How long the limits rest after a sign of such a client. Kubernetes compacts every five minutes, others every hour.
     static let patience = Duration.seconds(2 * 3600)
@@ -55,6 +56,13 @@ struct HistoryCompactionRules {
         var limits = limits
         if let clientBytes, let lastSign, lastSign.revision > 0, measurement.now - lastSign.at < Self.patience {
             limits = HistoryLimits(maximumRevisions: 1 << 60, maximumBytes: max(clientBytes, limits.maximumBytes))
+        }
+        // The history must fit the smallest voter. A quota of version 3 only hints at its disk, so it does not override an
+        // operator who has asked for more.
+        let isRaised = self.limits.maximumBytes > HistoryLimits().maximumBytes
+        for quota in measurement.quotas where quota.historyBytes > 0 || !isRaised {
+            let room = quota.historyBytes > 0 ? quota.historyBytes : quota.byteCount / 2
+            limits.maximumBytes = min(limits.maximumBytes, Int(clamping: room))
         }
         var target: UInt64 = 0
         if let age = limits.maximumAge {
@@ -108,7 +116,8 @@ final class HistoryCompactor: Sendable {
             let measurement = HistoryCompactionRules.Measurement(
                 now: now(), applied: machine.current, compacted: machine.compacted,
                 historyBytes: try machine.historyBytes(),
-                clientSign: max(try machine.clientCompaction(), try machine.get(Self.kubernetesKey)?.revision ?? 0))
+                clientSign: max(try machine.clientCompaction(), try machine.get(Self.kubernetesKey)?.revision ?? 0),
+                quotas: try machine.usage().quotas)
             return rules.withLock { $0.compaction(measurement) }
         } completion: { [self] result in
             guard case .success(.success(let target?)) = result, node.status.role == .leader else { return }

@@ -163,6 +163,11 @@ public final class NodeService: Sendable {
         settings.tracer = spans
         settings.past = past
         budget.fit(&settings)
+        if !isWitness {
+            try machine.limitWork(toBytes: budget.workBytes)
+            settings.stateBudget = StateBudget(
+                capacity: UInt64(configuration.quota ?? budget.quota), maximumBacklogBytes: budget.workBytes)
+        }
         if machine.wasDamaged { settings.leadsAfterApplying = host.recovered.last.index }
         let (damage, relay, ended) = (DamageResponse(logger: logger), StateEventRelay(), EndSignal())
         machine.onDamage = { damage.note($0) }
@@ -171,15 +176,17 @@ public final class NodeService: Sendable {
         let placement = configuration.followsWritesAfter.map {
             LeaderPlacement(period: $0, steadyInterval: configuration.steadyInterval, logger: logger)
         }
+        let quotas = QuotaGate()
         let (node, snapshots) = try host.makeNode(
             machine, settings, members: configuration.firstStart == .bootstrap ? configuration.members : nil,
             refusesForwarded: { [callers = ForwardedCallers(cluster: configuration.cluster)] member, caller in
-                if caller == StateKeeper.caller { return nil }
+                if caller == StateKeeper.caller { return quotas.refusal(of: member) }
                 placement?.noteWrites(1, near: member)
                 guard let caller else { return "the forwarded write does not name its client" }
                 return callers.refusal(identity: caller.identity, method: caller.method)
             }, ended: { ended.signal() })
         damage.set(node)
+        quotas.set(node)
         let forwardToLeader: ForwardToLeader = { [weak transport = host.transport] call, leader, refusal in
             guard let transport, let address = leader.address else { return call.fail(refusal) }
             transport.forwardToLeader(call, to: leader.id, at: address, or: refusal)
@@ -194,8 +201,8 @@ public final class NodeService: Sendable {
         relay.set(front)
         host.server.serve(.client, isWitness ? Witness.refusing(front.table, of: node) : front.table)
         if isWitness { host.server.refuseEtcd() } else { serveEtcd(configuration, host, node, front, snapshots, loops) }
-        let keeper = StateKeeper(node: node, budget, chosenQuota: configuration.quota, logger: logger) {
-            [path = host.directory.path] in isWitness ? nil : DiskBudget(of: path).quota
+        let keeper = StateKeeper(node: node, budget, configuration, logger: logger, publish: host.noteSpace) {
+            [path = host.directory.path] in isWitness ? nil : DiskBudget(of: path)
         }
         host.serve(
             node, snapshots, admin: AccessService(node: node, audit: host.audit, isWitness: isWitness).table,

@@ -110,7 +110,7 @@ public struct ServerConfiguration: Sendable {
     public var history = HistoryLimits() { didSet { hasOwnHistory = true } }
     private(set) var hasOwnHistory = false
     /// The size of the keys and values, in bytes, at which puts and new leases are refused; at least 1 MiB. Nil for an
-    /// eighth of the disk. The lowest quota of all members applies.
+    /// eighth of the disk. The lowest quota of all voters applies.
     public var quota: Int?
     public static let largestMaximumTransactionCount = KeyValueTransaction.maximumCount
 

@@ -1,22 +1,29 @@
 internal import Raft
 
-/// Divides the disk of a node among the state, its snapshots and the log.
+/// Divides the disk of a node among records, index, history, snapshots and the log.
 ///
-/// With keys and values of size *Q*, the state takes up to 1.5 *Q*, and another *Q* while they are deleted. Two snapshots
-/// take 2 *Q*, and the log grows to 1.5 *Q* between them, plus *Q* for a member that catches up. So an eighth of the disk
-/// always leaves room to delete, compact and make a snapshot. On a small disk, the fixed sizes shrink to fit.
+/// With a quota of *Q*, records and index take up to 1.5 *Q*, and the history 0.5 *Q*. Two snapshots of both take 3 *Q*,
+/// and the log grows to about 2 *Q* between them. The last of eight parts is for what passes: a deletion, a burst of
+/// history, a backlog of entries, or long reads. On a small disk, the fixed sizes shrink to fit.
 struct DiskBudget: Hashable, Sendable {
     /// The default quota.
     let quota: Int
+    /// The size of the files that were set aside. They are not part of the disk that is divided.
+    let leftoverBytes: Int
 
     /// - Parameter diskBytes: nil if the size is not known.
-    init(diskBytes: UInt64?) {
-        let disk = Int(clamping: diskBytes.flatMap { $0 > 0 ? $0 : nil } ?? 1 << 43)
+    init(diskBytes: UInt64?, leftoverBytes: Int = 0) {
+        let disk = Int(clamping: diskBytes.flatMap { $0 > 0 ? $0 : nil } ?? 1 << 43) - leftoverBytes
         quota = (max((disk - (128 << 20)) / 8, disk / 32, 1 << 20) >> 20) << 20
+        self.leftoverBytes = leftoverBytes
     }
 
-    init(of path: String) { self.init(diskBytes: DiskSpace(of: path)?.byteCount) }
+    init(of path: String) {
+        self.init(diskBytes: DiskSpace(of: path)?.byteCount, leftoverBytes: Leftovers.byteCount(in: path))
+    }
 
+    /// The limit for each of: what one batch writes, unused pages of the index, and entries that wait to be applied.
+    var workBytes: Int { part(2, atMost: .max) }
     var segmentBytes: Int { part(8, atMost: 32 << 20) }
     var initialMapBytes: Int { part(8, atMost: 16 << 20) }
     /// The size of the history that is kept for a client that compacts it.

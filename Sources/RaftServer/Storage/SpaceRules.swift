@@ -12,8 +12,10 @@ struct SpaceRules {
 
     /// The history of a busy cluster grows again at once, so a state must stay small for this many calls.
     private static let patience = 3
-    /// A larger default quota is announced only when half of it is used, so that most clusters never need the entry.
-    private static let earlyQuota = 1 << 30
+    /// A larger default quota is announced only once state and history have `earlyBytes`, so that a small cluster never
+    /// needs the entry.
+    private static let earlyQuota: UInt64 = 1 << 30
+    private static let earlyBytes = 32 << 20
 
     init(shrinkageBytes: Int) { self.shrinkageBytes = shrinkageBytes }
 
@@ -31,20 +33,32 @@ struct SpaceRules {
     /// - Parameters:
     ///   - own: the quota of this member; nil for a witness.
     ///   - isChosen: whether an operator has set it. Otherwise it follows the disk, whose size may vary a little.
-    ///   - members: the members that keep data.
+    ///   - voters: the voters that keep data.
     static func announcement(
-        _ usage: StateUsage, own: Int?, isChosen: Bool, me: NodeID, isLeader: Bool, members: [NodeID]
+        _ usage: StateUsage, own: MemberQuota?, isChosen: Bool, isLeader: Bool, voters: [NodeID]
     ) -> MemberQuota? {
-        if isLeader, let gone = usage.quotas.first(where: { !members.contains(NodeID($0.member)) }) {
-            return MemberQuota(member: gone.member, byteCount: 0)
+        // A leader of release 0.3.0 leaves the quota of a learner, so that takes it back itself.
+        let gone = usage.quotas.first { !voters.contains(NodeID($0.member)) && (isLeader || $0.member == own?.member) }
+        if let gone { return MemberQuota(member: gone.member, byteCount: 0) }
+        guard let own, voters.contains(NodeID(own.member)) else { return nil }
+        guard let known = usage.quotas.first(where: { $0.member == own.member }) else {
+            let isLarge = usage.byteCount + usage.historyBytes >= earlyBytes
+            return isChosen || own.byteCount < earlyQuota || isLarge ? own : nil
         }
-        guard let own, members.contains(me) else { return nil }
-        let isDue =
-            if let known = usage.quotas.first(where: { $0.member == me.rawValue }) {
-                abs(Int(clamping: known.byteCount) - own) > (isChosen ? 0 : own / 16)
-            } else {
-                isChosen || own < earlyQuota || usage.byteCount >= own / 2
-            }
-        return isDue ? MemberQuota(member: me.rawValue, byteCount: UInt64(own)) : nil
+        func distance(_ a: UInt64, _ b: UInt64) -> UInt64 { max(a, b) - min(a, b) }
+        let hasChanged =
+            distance(known.byteCount, own.byteCount) > (isChosen ? 0 : own.byteCount / 16)
+            || distance(known.historyBytes, own.historyBytes) > own.historyBytes / 16
+        return hasChanged ? own : nil
+    }
+
+    /// The quota that a learner needs to become a voter: a quarter more than the state. About the current quota is always
+    /// enough, or a full cluster could not replace a member. In whole mebibytes, so that it seldom changes.
+    static func neededQuota(_ usage: StateUsage, own: Int) -> Int {
+        let quota = min(usage.quota ?? own, own)
+        let similar = usage.byteCount < quota ? max(quota / 16 * 15, usage.byteCount + 1) : quota / 16 * 15
+        let needed = min(usage.byteCount / 4 * 5, similar)
+        // No quota is below one mebibyte.
+        return needed <= 1 << 20 ? 0 : min(((needed - 1) >> 20 + 1) << 20, quota)
     }
 }

@@ -1,5 +1,6 @@
 internal import Logging
 internal import Raft
+internal import RaftClient
 internal import RaftKeyValue
 internal import RaftKeyValueModel
 
@@ -12,25 +13,34 @@ final class StateKeeper: Sendable {
     private struct State {
         var rules: SpaceRules
         var usage = StateUsage()
+        /// Nil unless this node is a voter with data.
         var ownQuota: Int?
+        var budget: StateBudget?
+        var disk: DiskBudget?
+        var checkCount = 0
         var isBusy = false
         var isAnnouncing = false
     }
 
     private let node: RaftNode<KeyValueMachine>
     private let chosenQuota: Int?
-    private let defaultQuota: @Sendable () -> Int?
+    private let chosenHistoryBytes: Int
+    private let measure: @Sendable () -> DiskBudget?
+    private let publish: @Sendable (MemberStatus.Space) -> Void
     private let logger: Logger
     private let state: Locked<State>
 
-    /// - Parameter defaultQuota: returns what the disk allows at the moment; nil for a witness.
+    /// - Parameter measure: returns what the disk allows at the moment; nil for a witness.
     init(
-        node: RaftNode<KeyValueMachine>, _ budget: DiskBudget, chosenQuota: Int?, logger: Logger,
-        defaultQuota: @escaping @Sendable () -> Int?
+        node: RaftNode<KeyValueMachine>, _ budget: DiskBudget, _ configuration: ServerConfiguration, logger: Logger,
+        publish: @escaping @Sendable (MemberStatus.Space) -> Void, measure: @escaping @Sendable () -> DiskBudget?
     ) {
         self.node = node
-        self.chosenQuota = chosenQuota
-        self.defaultQuota = defaultQuota
+        chosenQuota = configuration.quota
+        let historyBytes = configuration.history.maximumBytes
+        chosenHistoryBytes = historyBytes == HistoryLimits().maximumBytes ? 0 : historyBytes
+        self.publish = publish
+        self.measure = measure
         self.logger = logger
         state = Locked(State(rules: SpaceRules(shrinkageBytes: budget.shrinkageBytes)))
     }
@@ -81,16 +91,19 @@ final class StateKeeper: Sendable {
     }
 
     private func report(_ error: any Error) {
-        // The node stops for damage, and reports a full disk for its log.
-        guard !(error is DamagedState), (error as? RaftError)?.code != .outOfSpace else { return }
+        // The node stops for damage, and reports a full disk itself. The state is closed while a snapshot waits for room.
+        guard !(error is DamagedState), ![.outOfSpace, .stopped].contains((error as? RaftError)?.code) else { return }
         logger.warning("the key-value state could not give space back: \(error)")
     }
 
     private func act(on usage: StateUsage, _ published: PublishedState) {
         let status = node.status
-        let own = defaultQuota().map { chosenQuota ?? $0 }
+        let disk = currentDisk()
+        let own = disk.map { chosenQuota ?? $0.quota }
+        if let disk, let own { share(usage, own: own, disk) }
+        let isVoter = status.configuration?.isVoter(status.id) ?? false
         let (wasFull, wantsSnapshot) = state.withLock { state in
-            defer { (state.usage, state.ownQuota) = (usage, own) }
+            defer { (state.usage, state.ownQuota) = (usage, isVoter ? own : nil) }
             let snapshotBytes = Int(clamping: status.snapshot?.byteCount ?? 0)
             return (state.usage.isFull, state.rules.wantsSnapshot(usage, snapshotBytes: snapshotBytes))
         }
@@ -103,16 +116,52 @@ final class StateKeeper: Sendable {
         } else if wasFull, !usage.isFull {
             logger.notice("the keys and values are below the quota again")
         }
-        announce(usage, own: own, status, published)
+        let quota = disk.map { disk in
+            let hasBudgets = status.applicationVersion >= KeyValueCommand.versionOfBudgets
+            return MemberQuota(
+                member: status.id.rawValue, byteCount: UInt64(chosenQuota ?? disk.quota),
+                historyBytes: hasBudgets ? UInt64(max(disk.clientHistoryBytes, chosenHistoryBytes)) : 0)
+        }
+        announce(usage, own: quota, status, published)
     }
 
-    private func announce(_ usage: StateUsage, own: Int?, _ status: NodeStatus, _ published: PublishedState) {
+    /// Measures only at every tenth check, because that reads directories.
+    private func currentDisk() -> DiskBudget? {
+        let (known, count) = state.withLock { ($0.disk, $0.checkCount) }
+        let disk = count.isMultiple(of: 10) ? measure() : known
+        state.withLock { ($0.disk, $0.checkCount) = (disk, count + 1) }
+        return disk
+    }
+
+    /// Passes the sizes to the node's rules and to its status.
+    private func share(_ usage: StateUsage, own: Int, _ disk: DiskBudget) {
+        let budget = StateBudget(
+            capacity: UInt64(own), neededCapacity: UInt64(SpaceRules.neededQuota(usage, own: own)),
+            maximumBacklogBytes: disk.workBytes)
+        let hasChanged = state.withLock { state in
+            defer { state.budget = budget }
+            return state.budget != budget
+        }
+        if hasChanged { node.setStateBudget(budget) }
+        var space = MemberStatus.Space()
+        (space.stateBytes, space.historyBytes) = (
+            UInt64(clamping: usage.byteCount), UInt64(clamping: usage.historyBytes)
+        )
+        if let lowest = usage.quotas.min(by: { $0.byteCount < $1.byteCount }) {
+            (space.quotaBytes, space.quotaMember) = (lowest.byteCount, lowest.member)
+        }
+        (space.ownQuotaBytes, space.neededQuotaBytes) = (budget.capacity, budget.neededCapacity)
+        space.leftoverBytes = UInt64(disk.leftoverBytes)
+        publish(space)
+    }
+
+    private func announce(_ usage: StateUsage, own: MemberQuota?, _ status: NodeStatus, _ published: PublishedState) {
         // A state that is behind may lack a quota that the log has.
         guard status.applicationVersion >= KeyValueCommand.versionOfQuotas, status.leader != nil,
             status.lastApplied >= status.configurationID.index, let configuration = status.configuration,
             let quota = SpaceRules.announcement(
-                usage, own: own, isChosen: chosenQuota != nil, me: status.id, isLeader: status.role == .leader,
-                members: configuration.members.filter { !$0.isWitness }.map(\.id))
+                usage, own: own, isChosen: chosenQuota != nil, isLeader: status.role == .leader,
+                voters: configuration.members.filter { !$0.isWitness }.map(\.id).filter(configuration.isVoter))
         else { return }
         let wasAnnouncing = state.withLock { state in
             defer { state.isAnnouncing = true }
@@ -124,5 +173,20 @@ final class StateKeeper: Sendable {
         node.proposeOwn(.setting(quota), published, options: options) { [self] _ in
             state.withLock { $0.isAnnouncing = false }
         }
+    }
+}
+
+/// Refuses the quotas of learners, which release 0.3.0 announces. It exists before the node does.
+final class QuotaGate: Sendable {
+    private struct State {
+        weak var node: RaftNode<KeyValueMachine>?
+    }
+    private let state = Locked(State())
+
+    func set(_ node: RaftNode<KeyValueMachine>) { state.withLock { $0.node = node } }
+
+    func refusal(of member: NodeID) -> String? {
+        let isVoter = state.withLock { $0.node }?.status.configuration?.isVoter(member) ?? false
+        return isVoter ? nil : "only the quotas of voters apply"
     }
 }

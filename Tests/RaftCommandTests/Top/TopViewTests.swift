@@ -128,4 +128,22 @@ struct TopViewTests {
         ] as [(Duration, String)] { #expect(TopView.time(time) == text) }
         #expect(TopView.time(nil) == "-")
     }
+
+    @Test("Status and top name the lowest quota of a voter, even one that is down, and learners that are too small")
+    func space() {
+        func cluster(learner: UInt64, recorded: UInt64) -> ClusterStatus {
+            var (first, second) = (Self.activity(1, writes: 0, reads: 0), Self.activity(1, writes: 0, reads: 0))
+            (first.space.stateBytes, first.space.neededQuotaBytes) = (40 << 20, 50 << 20)
+            (first.space.quotaBytes, first.space.quotaMember) = (recorded << 20, 3)
+            (first.space.ownQuotaBytes, second.space.ownQuotaBytes) = (1536 << 20, learner << 20)
+            return ClusterStatus(
+                cluster: "prod", answers: [Self.node(1, "leader", first), Self.node(2, "learner", second)])
+        }
+        let lines = TopView(cluster(learner: 34, recorded: 0)).lines(color: false)
+        #expect(lines.contains("40 MiB used of 1.5 GiB, the quota of node 1; 0 KiB of history"))
+        #expect(lines.contains("node 2 is too small to vote: its quota is 34 MiB, and it needs 50 MiB"))
+        let status = cluster(learner: 60, recorded: 100)
+        #expect(status.notes.contains("node 2 would lower the quota to 60 MiB as a voter"))
+        #expect(status.json.text.contains(#""quotaBytes":104857600,"quotaNode":3"#))
+    }
 }

@@ -1,3 +1,4 @@
+import RaftKeyValue
 import Testing
 
 @testable import RaftServer
@@ -70,5 +71,16 @@ struct HistoryCompactorTests {
         #expect(compaction(1, sign: 5) == nil && compaction(2.5, sign: 6) == nil && compaction(4, sign: 6) == nil)
         #expect(compaction(4, sign: 6, bytes: 5001) == 500)
         #expect(compaction(4.5, sign: 6) == 990)
+    }
+
+    @Test("The history fits the smallest voter, even while a client compacts it", arguments: [0, 1000] as [UInt64])
+    func smallestVoter(room: UInt64) {
+        var rules = HistoryCompactionRules(HistoryLimits(), clientBytes: 1 << 30)
+        var found = measurement(0, 100, 20, bytes: 1000)
+        found.clientSign = 20
+        found.quotas = [MemberQuota(member: 2, byteCount: room == 0 ? 2000 : 10, historyBytes: room)]
+        #expect(rules.compaction(found) == nil)
+        found.historyBytes += 1
+        #expect(rules.compaction(found) == 60)
     }
 }

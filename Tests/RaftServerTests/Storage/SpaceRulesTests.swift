@@ -1,5 +1,7 @@
+import Foundation
 import Raft
 import RaftKeyValue
+import TestSupport
 import Testing
 
 @testable import RaftServer
@@ -32,11 +34,12 @@ struct SpaceRulesTests {
     )
     func announcements() {
         func due(_ usage: StateUsage, own: Int?, isChosen: Bool = false, isLeader: Bool = false) -> [UInt64]? {
-            SpaceRules.announcement(usage, own: own, isChosen: isChosen, me: 1, isLeader: isLeader, members: [1, 2])
+            let own = own.map { MemberQuota(member: 1, byteCount: UInt64($0)) }
+            return SpaceRules.announcement(usage, own: own, isChosen: isChosen, isLeader: isLeader, voters: [1, 2])
                 .map { [$0.member, $0.byteCount] }
         }
         #expect(due(usage(0), own: 4 << 30) == nil)
-        #expect(due(usage(2 << 30), own: 4 << 30) == [1, 4 << 30])
+        #expect(due(usage(32 << 20), own: 4 << 30) == [1, 4 << 30])
         #expect(due(usage(0), own: 4 << 30, isChosen: true) == [1, 4 << 30])
         #expect(due(usage(0), own: 1600) == [1, 1600])
         #expect(due(usage(0, quotas: [1: 1590]), own: 1600) == nil)
@@ -54,5 +57,37 @@ struct SpaceRulesTests {
         DiskBudget(diskBytes: nil).fit(&large)
         #expect(small.snapshotPolicy.logBytes == 17 << 20 && small.maximumHeldBytes == 34 << 20)
         #expect(large.snapshotPolicy.logBytes == 256 << 20 && large.maximumHeldBytes == 1 << 30)
+    }
+
+    @Test("A learner announces nothing and takes its quota back, and a voter replaces one of an older version")
+    func learners() {
+        let own = MemberQuota(member: 1, byteCount: 1600, historyBytes: 800)
+        func due(_ quotas: [UInt64: Int], voters: [NodeID]) -> MemberQuota? {
+            SpaceRules.announcement(usage(0, quotas: quotas), own: own, isChosen: true, isLeader: false, voters: voters)
+        }
+        #expect(due([:], voters: [2]) == nil)
+        #expect(due([1: 1600], voters: [2]) == MemberQuota(member: 1, byteCount: 0))
+        #expect(due([1: 1600], voters: [1]) == own)
+    }
+
+    @Test("A new voter needs room above the state, but never more than the smallest voter has")
+    func needed() {
+        let needed = [0, 40, 140, 155, 170].map {
+            SpaceRules.neededQuota(usage($0 << 20, quotas: [2: 160 << 20]), own: 1 << 30) >> 20
+        }
+        #expect(needed == [0, 50, 150, 156, 150])
+    }
+
+    @Test("Files that were set aside are not part of the disk that is divided")
+    func leftovers() throws {
+        let directory = try TemporaryDirectory(isInMemory: true)
+        for name in ["damaged/1/log/a", "snapshots/1.snapshot.broken", "snapshots/2.snapshot", "log/b.broken"] {
+            let url = URL(fileURLWithPath: directory.file("data/" + name))
+            try FileManager.default.createDirectory(
+                at: url.deletingLastPathComponent(), withIntermediateDirectories: true)
+            try Data(repeating: 1, count: 1 << 16).write(to: url)
+        }
+        #expect(DiskBudget(of: directory.file("data")).leftoverBytes == 2 << 16)
+        #expect(DiskBudget(diskBytes: 400 << 20, leftoverBytes: 80 << 20).quota == 24 << 20)
     }
 }
