@@ -26,8 +26,11 @@ enum Sectors {
     }
 
     /// Whether a frame with a valid header was certainly not written completely: its last 8 bytes, or all of its bytes
-    /// in one sector, are zero, and the header's flag does not allow that sector to be zero.
-    static func provesTorn(_ frame: UnsafeRawBufferPointer, header: FrameHeader, frameAt offset: Int) -> Bool {
+    /// in one sector, are zero, and the header's flag does not allow that sector to be zero. A sector that has lost
+    /// its only set bit proves nothing.
+    static func provesTorn(_ frame: UnsafeRawBufferPointer, header: FrameHeader, seed: UInt32, frameAt offset: Int)
+        -> Bool
+    {
         let size = Format.sectorSize
         let payload = FrameHeader.size..<(FrameHeader.size + FrameHeader.paddedLength(header.payloadLength))
         if isZero(frame.slice((header.frameSize - FrameHeader.trailerSize)..<header.frameSize)) { return true }
@@ -35,8 +38,29 @@ enum Sectors {
         while start < header.frameSize {
             let end = min((offset + start) / size * size + size - offset, header.frameSize)
             let mayBeZero = header.hasZeroSector && payload.contains(start) && end <= payload.upperBound
-            if !mayBeZero, isZero(frame.slice(start..<end)) { return true }
+            if !mayBeZero, isZero(frame.slice(start..<end)), !lacksOneBit(frame, in: start..<end, header, seed) {
+                return true
+            }
             start = end
+        }
+        return false
+    }
+
+    /// Whether changing one bit of `range` would give the payload its checksum.
+    private static func lacksOneBit(
+        _ frame: UnsafeRawBufferPointer, in range: Range<Int>, _ header: FrameHeader, _ seed: UInt32
+    ) -> Bool {
+        let payload = FrameHeader.size..<(FrameHeader.size + header.payloadLength)
+        let range = range.clamped(to: payload)
+        guard !range.isEmpty else { return false }
+        let wanted =
+            header.chain ^ FrameHeader.chain(seed: seed, before: header.chainBefore, payload: frame.slice(payload))
+        // A CRC is linear: a bit changes it by a value that depends only on the bit's distance from the end.
+        let (polynomial, rest) = (0x82F6_3B78 as UInt32, frame.slice(range.upperBound..<payload.upperBound))
+        var change = Format.checksum(rest, continuing: polynomial) ^ Format.checksum(rest)
+        for _ in 0..<(8 * range.count) {
+            if change == wanted { return true }
+            change = change >> 1 ^ (change & 1) * polynomial
         }
         return false
     }

@@ -82,7 +82,9 @@ struct SegmentWindow {
         var isTorn: Bool
         if let header {
             searchFrom = offset + header.frameSize
-            isTorn = try withBytes(offset..<searchFrom) { Sectors.provesTorn($0, header: header, frameAt: offset) }
+            isTorn = try withBytes(offset..<searchFrom) { [seed = segment.seed] in
+                Sectors.provesTorn($0, header: header, seed: seed, frameAt: offset)
+            }
         } else {
             searchFrom = offset + 8
             isTorn = try withBytes(offset..<min(offset + 2 * Format.sectorSize, segment.size)) {
@@ -103,7 +105,8 @@ struct SegmentWindow {
         }
     }
 
-    private mutating func validHeader(from first: Int) throws(RaftError) -> Int? {
+    /// Returns the offset of the next valid frame header. `first` must be a multiple of 8.
+    mutating func validHeader(from first: Int) throws(RaftError) -> Int? {
         let seed = segment.seed
         var offset = first
         while offset + FrameHeader.size <= segment.size {

@@ -143,6 +143,19 @@ struct TornTailTests {
         cut.close()
     }
 
+    @Test("A sector that loses its only set bit is damaged, not missing", arguments: [1024, 1203, 1535, 2048, 2559])
+    func onlyBit(offset: Int) throws {
+        let disk = SimulatedFileSystem()
+        let store = try OpenLog(disk)
+        let (start, mask) = (512 + 72 + 32, UInt8(1) << (offset % 8))
+        var builder = EntryBatch.Builder(first: 1, term: 1)
+        builder.append(.command, (start..<2560).map { $0 == offset ? mask : $0 / 512 == offset / 512 ? 0 : 7 })
+        try store.log.write([.append(builder.finish()!)])
+        store.close()
+        disk.damage(firstSegment, at: offset, mask: mask)
+        _ = error(.corrupt) { _ = try OpenLog(disk) }
+    }
+
     @Test("The copy of a removed frame contains its bytes")
     func brokenCopy() throws {
         let (disk, _, frame) = try written()
