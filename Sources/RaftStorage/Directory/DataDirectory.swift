@@ -92,6 +92,15 @@ public final class DataDirectory: Sendable {
         return .empty
     }
 
+    /// Whether a path without an identity file has the other files of a data directory in use.
+    private static func hasLostIdentity(_ path: String, _ fileSystem: any FileSystem) throws(RaftError) -> Bool {
+        guard try fileSystem.kind(of: path) == .directory, try fileSystem.kind(of: path + "/vote") == .file,
+            try fileSystem.kind(of: unfinishedPath(path)) == nil, try fileSystem.kind(of: recoveredPath(path)) == nil,
+            try fileSystem.kind(of: logPath(path)) == .directory
+        else { return false }
+        return try fileSystem.list(logPath(path)).contains { Segment.number(in: $0) != nil }
+    }
+
     private static func isUnused(_ path: String, _ fileSystem: any FileSystem) throws(RaftError) -> Bool {
         let file = try fileSystem.open(path, .read)
         defer { file.close() }
@@ -106,14 +115,18 @@ public final class DataDirectory: Sendable {
     ///   - generator: the random source for a new directory's incarnation.
     /// - Throws: `.wrongDirectory` when the directory belongs to another node or cluster, has a newer format, is in use
     ///   by another process, is not a data directory, or, with ``Mode/existing``, is empty. `.corrupt` when its
-    ///   identity file is damaged. `.invalidConfiguration` for an invalid path, cluster name or node id. `.storage`.
+    ///   identity file is damaged or lost. `.invalidConfiguration` for an invalid path, cluster name or node id. `.storage`.
     public static func open(
         _ path: String, cluster: String, node: NodeID, mode: Mode, fileSystem: any FileSystem = POSIXFileSystem(),
         using generator: inout some RandomNumberGenerator
     ) throws(RaftError) -> DataDirectory {
         try checkNames(path, cluster: cluster, node: node)
         let path = withoutTrailingSlashes(path)
-        try check(try contents(of: path, fileSystem: fileSystem), path, cluster, node, mode)
+        let found = try contents(of: path, fileSystem: fileSystem)
+        if case .foreign(let reason) = found, try hasLostIdentity(path, fileSystem) {
+            throw RaftError(.corrupt, "\(path): \(reason). Nothing was changed. \(Format.cure)")
+        }
+        try check(found, path, cluster, node, mode)
         try checkInUse(path, fileSystem)
         try fileSystem.makeDirectories(path)
         let lock = try DirectoryLock(path, fileSystem)

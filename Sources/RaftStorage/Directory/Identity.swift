@@ -76,6 +76,10 @@ public struct Identity: Hashable, Sendable {
         // Checked before the checksum, which another format may compute differently.
         let format = UInt32(try field(1, Self.formatName))
         if let format, format > Format.version {
+            let own = ([lines[0], "\(Self.formatName)\(Format.version)"] + lines.dropFirst(2)).joined(separator: "\n")
+            if (try? Identity(decoding: Array(own.utf8), path: path)) != nil {
+                throw corrupt("the file says format \(format), but has the checksum of format \(Format.version)")
+            }
             throw RaftError(
                 .wrongDirectory,
                 "\(path): the directory has format \(format), but this program only knows formats up to \(Format.version). Nothing was changed. Use the release that wrote it, or a newer one."

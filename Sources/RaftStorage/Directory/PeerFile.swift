@@ -44,6 +44,13 @@ public final class PeerFile: PeerMemory {
         }
     }
 
+    /// Writes the file again if it is damaged or missing. Returns whether it did.
+    func restore() throws(RaftError) -> Bool {
+        try known.withLock { known throws(RaftError) in
+            known.isEmpty ? false : try fileSystem.restore(path, to: Self.encode(known))
+        }
+    }
+
     private static func encode(_ known: [NodeID: Incarnation]) -> [UInt8] {
         let lines = known.sorted { $0.key < $1.key }.map { "\($0.key) \($0.value)\n" }.joined()
         let text = "\(title)\n\(lines)"

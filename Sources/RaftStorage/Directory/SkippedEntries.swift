@@ -34,6 +34,12 @@ enum SkippedEntries {
         try fileSystem.replace(path(directory), with: encode(ids))
     }
 
+    /// Writes the file again if it is damaged or missing. Returns whether it did.
+    static func restore(_ ids: Set<LogID>, _ directory: String, _ fileSystem: any FileSystem) throws(RaftError) -> Bool
+    {
+        ids.isEmpty ? false : try fileSystem.restore(path(directory), to: encode(ids))
+    }
+
     private static func encode(_ ids: Set<LogID>) -> [UInt8] {
         let lines = ids.sorted { $0.index < $1.index }.map { "\($0)\n" }.joined()
         let text = "\(title)\n\(lines)"

@@ -28,7 +28,7 @@ struct VoteFile {
         var state: HardState
     }
 
-    private let file: any FileHandle
+    private var file: any FileHandle
     private let incarnation: Incarnation
     private var current: Copy
     /// A log without any segment is refused anyway.
@@ -175,6 +175,30 @@ struct VoteFile {
             $0.put(Format.checksum(UnsafeRawBufferPointer(rebasing: $0[..<8])), at: 8)
         }
         return bytes
+    }
+
+    /// If the file is damaged or missing, writes a whole one beside it, and returns true. Errors leave the file usable.
+    func prepareReplacement(_ fileSystem: any FileSystem) throws(RaftError) -> Bool {
+        var parts = Self.offsets.map { ($0, Self.encode(current, incarnation)) }
+        if notedSegment > 1 { parts.append((Self.segmentOffset, Self.encode(segment: notedSegment))) }
+        let found = try fileSystem.reread(file.path, upTo: Self.fileSize) ?? []
+        if parts.allSatisfy({ found.dropFirst($0.0).starts(with: $0.1) }) { return false }
+        var bytes = [UInt8](repeating: 0, count: Self.fileSize)
+        for (offset, part) in parts { bytes.replaceSubrange(offset..<(offset + part.count), with: part) }
+        let replacement = try fileSystem.open(file.path + ".tmp", .createEmpty)
+        defer { replacement.close() }
+        try replacement.write(bytes, at: 0)
+        try replacement.sync()
+        return true
+    }
+
+    /// Switches to the prepared file. After an error nothing may be written: it could go to a file without a name.
+    mutating func takeReplacement(_ fileSystem: any FileSystem) throws(RaftError) {
+        let path = file.path
+        try fileSystem.rename(path + ".tmp", to: path)
+        try fileSystem.syncDirectory(parentDirectory(of: path))
+        file.close()
+        file = try fileSystem.open(path, .readWrite)
     }
 
     func close() { file.close() }

@@ -73,7 +73,15 @@ public protocol FileHandle: AnyObject, Sendable {
     func close()
 }
 
+/// A file that the operating system caches.
+protocol CachedFile {
+    func evict(upTo end: Int)
+}
+
 extension FileHandle {
+    /// Asks that the next reads before `end` come from the disk.
+    func dropCache(upTo end: Int) { (self as? any CachedFile)?.evict(upTo: end) }
+
     public func writeBack(_ range: Range<Int>) throws(RaftError) {}
 
     /// Returns the bytes of `range`: fewer when the file ends before it.
@@ -111,6 +119,22 @@ extension FileSystem {
         if parent != path { try makeDirectories(parent) }
         try makeDirectory(path)
         try syncDirectory(parent)
+    }
+
+    /// Replaces a small file unless it holds `bytes`. Returns whether it did.
+    func restore(_ path: String, to bytes: [UInt8]) throws(RaftError) -> Bool {
+        guard try reread(path, upTo: bytes.count + 1) != bytes else { return false }
+        try replace(path, with: bytes)
+        return true
+    }
+
+    /// Reads the beginning of a file from the disk; nil if it is missing, or the disk cannot read it.
+    func reread(_ path: String, upTo end: Int) throws(RaftError) -> [UInt8]? {
+        guard try kind(of: path) != nil else { return nil }
+        let file = try open(path, .read)
+        defer { file.close() }
+        file.dropCache(upTo: 1 << 20)
+        return try? file.bytes(0..<end)
     }
 
     /// Atomically replaces the contents of `path`, through `path.tmp`: a crash leaves either the old file or the new

@@ -115,7 +115,7 @@ private func failed(_ operation: String, _ path: String, _ code: Int32 = errno) 
         "cannot \(operation) \(path): \(String(cString: strerror(code))) (error \(code))\(advice)")
 }
 
-private final class POSIXFile: FileHandle, @unchecked Sendable {
+private final class POSIXFile: FileHandle, CachedFile, @unchecked Sendable {
     // @unchecked: the two variables change only in tryLock() and close(). The protocol allows no other call at the same
     // time.
     let path: String
@@ -174,6 +174,8 @@ private final class POSIXFile: FileHandle, @unchecked Sendable {
             throw failed("write back \(range.count) bytes at offset \(range.lowerBound) of", path)
         }
     }
+
+    func evict(upTo end: Int) { _ = posix_fadvise(descriptor, 0, off_t(end), POSIX_FADV_DONTNEED) }
 
     func tryLock() throws(RaftError) -> Bool {
         while flock(descriptor, LOCK_EX | LOCK_NB) != 0 {

@@ -29,7 +29,7 @@ public struct TimedFileSystem: FileSystem {
     }
 }
 
-private final class TimedFile: FileHandle {
+private final class TimedFile: FileHandle, CachedFile {
     private let base: any FileHandle
     private let onSync: @Sendable (Duration) -> Void
     init(_ base: any FileHandle, _ onSync: @escaping @Sendable (Duration) -> Void) {
@@ -51,6 +51,7 @@ private final class TimedFile: FileHandle {
         onSync(ContinuousClock.now - start)
     }
     func writeBack(_ range: Range<Int>) throws(RaftError) { try base.writeBack(range) }
+    func evict(upTo end: Int) { base.dropCache(upTo: end) }
     func tryLock() throws(RaftError) -> Bool { try base.tryLock() }
     func close() { base.close() }
 }

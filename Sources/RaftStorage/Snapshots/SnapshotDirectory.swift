@@ -113,6 +113,20 @@ public final class SnapshotDirectory: SnapshotStore {
         if !gone.isEmpty { try fileSystem.syncDirectory(path) }
     }
 
+    /// The snapshots in use, newest first.
+    var current: [SnapshotManifest] { manifests.withLock { $0 } }
+
+    func file(of manifest: SnapshotManifest) -> String { path + "/" + SnapshotFile.name(of: manifest) }
+
+    /// Removes a damaged snapshot, once its replacement is verified.
+    func remove(_ manifest: SnapshotManifest) throws(RaftError) {
+        let lock = try directory.locked()
+        defer { lock.release() }
+        if try fileSystem.kind(of: file(of: manifest)) != nil { try fileSystem.remove(file(of: manifest)) }
+        _ = take { $1.id == manifest.id }
+        try fileSystem.syncDirectory(path)
+    }
+
     private func take(where isGone: (Int, SnapshotManifest) -> Bool) -> [SnapshotManifest] {
         manifests.withLock { manifests in
             let gone = manifests.enumerated().filter { isGone($0.offset, $0.element) }.map(\.element)
@@ -152,6 +166,23 @@ extension SnapshotDirectory {
             return found
         }
         return try inspect(folder: path, verifies: verifies, fileSystem)
+    }
+
+    /// Returns the last entry of the newest snapshot that fits and is intact. Changes nothing.
+    static func verified(in folder: String, _ fileSystem: any FileSystem, fits: (LogID) -> Bool) throws(RaftError)
+        -> LogID?
+    {
+        guard try fileSystem.kind(of: folder) == .directory else { return nil }
+        for (file, manifest) in try inspect(folder: folder, verifies: false, fileSystem) {
+            do {
+                guard case let last = try manifest.get().last, fits(last) else { continue }
+                try SnapshotFileReader(file, fileSystem: fileSystem).verify()
+                return last
+            } catch {
+                guard (error as? RaftError)?.code == .corrupt else { throw RaftError(error, or: .storage) }
+            }
+        }
+        return nil
     }
 
     private static func inspect(

@@ -32,6 +32,15 @@ enum SnapshotFile {
         ].map { hexadecimal($0, digits: 16) }.joined(separator: "-") + suffix
     }
 
+    /// The last entry of a snapshot according to its path, for a file that cannot be read.
+    static func last(in path: String) -> LogID? {
+        let fields = path.split(separator: "/").last?.split(separator: "-").prefix(2).compactMap {
+            UInt64($0, radix: 16)
+        }
+        guard let fields, fields.count == 2 else { return nil }
+        return LogID(term: Term(fields[1]), index: LogIndex(fields[0]))
+    }
+
     /// Returns the number of the chunk that holds the byte at `offset` of the state, and the chunk's position in the
     /// file.
     static func chunk(at offset: UInt64) -> (number: UInt64, position: Int) {
@@ -255,6 +264,8 @@ final class SnapshotFileReader: SnapshotReader {
     }
 
     deinit { file.close() }
+
+    func dropCache() { file.dropCache(upTo: SnapshotFile.end(of: manifest.byteCount)) }
 
     func read(at offset: UInt64, maximumBytes: Int) throws -> [UInt8] {
         guard offset < manifest.byteCount else { return [] }

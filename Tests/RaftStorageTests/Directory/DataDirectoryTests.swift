@@ -76,10 +76,10 @@ struct DataDirectoryTests {
         try log.log.write([.append(entries(1, term: 1, sizes: [1]))])
         log.close()
         disk.setContents(of: identityPath, to: nil)
-        expectRefused(disk, saying: "no identity file", "log that is not empty")
+        expectRefused(disk, code: .corrupt, saying: "no identity file", "log that is not empty")
         disk.setContents(of: firstSegment, to: nil)
         disk.setContents(of: secondSegment, to: [1])
-        expectRefused(disk, saying: "no identity file", "log that is not empty")
+        expectRefused(disk, code: .corrupt, saying: "no identity file", "log that is not empty")
     }
 
     @Test("Damage to any byte of the identity file prevents the start and changes nothing")
@@ -90,7 +90,7 @@ struct DataDirectoryTests {
         for offset in bytes.indices {
             disk.damage(identityPath, at: offset, mask: 2)
             let before = disk.snapshot()
-            #expect(throws: RaftError.self) { _ = try openDirectory(disk) }
+            _ = error(.corrupt) { _ = try openDirectory(disk) }
             let isUnchanged = disk.snapshot() == before
             #expect(isUnchanged)
             disk.damage(identityPath, at: offset, mask: 2)

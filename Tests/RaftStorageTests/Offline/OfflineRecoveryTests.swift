@@ -222,7 +222,7 @@ struct OfflineRecoveryTests {
             of: "/data/identity",
             to: Array(
                 identity.split(separator: "\n", omittingEmptySubsequences: false)
-                    .map { $0 == "format 1" ? "format 9" : $0 }.joined(separator: "\n").utf8))
+                    .map { $0 == "format 1" ? "format 9\nsomething new" : $0 }.joined(separator: "\n").utf8))
         let newer = #expect(throws: RaftError.self) { try Self.recovery(disk) }
         #expect(newer?.code == .wrongDirectory)
     }
