@@ -159,3 +159,34 @@ func error(_ code: RaftError.Code, from body: () throws -> Void) -> RaftError? {
     #expect(error?.code == code, "\(error?.message ?? "no error")")
     return error
 }
+
+extension SnapshotDirectory {
+    @discardableResult
+    func add(through last: LogID, number: UInt64 = 1, state: [UInt8] = .init(repeating: 7, count: 100)) throws -> SnapshotManifest {
+        let manifest = SnapshotManifest(
+            id: SnapshotID(builder: Incarnation(rawValue: 5), number: number), last: last, configuration: threeVoters,
+            configurationID: LogID(term: 0, index: 1), bootstrap: 9, byteCount: UInt64(state.count),
+            checksum: SnapshotChecksum.of(state[...]))
+        let writer = try begin(.own)
+        try writer.write(state[...])
+        try writer.commit(manifest)
+        return manifest
+    }
+}
+
+let threeVoters = try! ClusterConfiguration(voters: [1, 2, 3].map { .init(id: NodeID($0), address: "host\($0):1") })
+
+extension SimulatedFileSystem {
+    /// Flips a bit in the payload of an entry.
+    func damage(_ entry: EntryBatch, in directory: String = directoryPath) throws {
+        let places = snapshot().filter { $0.key.hasPrefix(directory + "/log/") }.compactMap { path, bytes in
+            bytes.firstRange(of: entry.bytes).map { (path, $0.upperBound - 1) }
+        }
+        let (path, offset) = try #require(places.first)
+        damage(path, at: offset)
+    }
+
+    func snapshotFile(in directory: String = directoryPath) throws -> String {
+        try #require(snapshot().keys.first { $0.hasPrefix(directory) && $0.hasSuffix(".snapshot") })
+    }
+}

@@ -74,9 +74,10 @@ struct ExtentIndex: Sendable {
     /// - Parameters:
     ///   - frame: the byte range of the frame in the segment.
     ///   - pieces: the frame's entries in runs, with byte ranges relative to the payload.
-    mutating func append(frame: Range<Int>, in segment: Segment, pieces: [Piece]) {
+    ///   - isDamaged: whether readers must do without the frame's header.
+    mutating func append(frame: Range<Int>, in segment: Segment, pieces: [Piece], isDamaged: Bool = false) {
         guard let only = pieces.first else { return }
-        guard pieces.count == 1 else {
+        guard pieces.count == 1, !isDamaged else {
             let payload = frame.lowerBound + FrameHeader.size
             for piece in pieces {
                 extents.append(

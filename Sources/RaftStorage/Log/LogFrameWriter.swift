@@ -179,6 +179,21 @@ struct LogFrameWriter {
         frame.removeAll()
     }
 
+    /// Where the next frame will be written.
+    var position: LogPosition { LogPosition(segment: segment.number, offset: offset) }
+    /// The number of the newest segment, used or not.
+    var newestFile: UInt64 { preparer.newestReady ?? segment.number }
+
+    /// Continues after segment `number`, so that it can be removed. Stops early if the disk is full. No frame may wait.
+    mutating func leave(segment number: UInt64) throws(RaftError) {
+        do throws(RaftError) {
+            while lastFrameSegment <= number { try abandonSegment() }
+        } catch {
+            guard error.code == .outOfSpace, isBlocked else { throw error }
+            isBlocked = false
+        }
+    }
+
     mutating func prepareNext() {
         toldOffset = offset
         preparer.prepare(segment.number + 1, behind: offset, of: segment.size)

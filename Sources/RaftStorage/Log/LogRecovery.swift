@@ -8,11 +8,24 @@ struct LogRecovery {
         var offset: Int
     }
 
-    private let directory: String
-    private let fileSystem: any FileSystem
-    private let incarnation: Incarnation
+    let directory: String
+    let fileSystem: any FileSystem
+    let incarnation: Incarnation
     /// How the segments are opened.
     private let mode: OpenMode
+
+    /// The intact frame to begin with, as if everything before it were purged; nil for the whole log.
+    var start: LogPosition?
+    /// Whether to continue past a damaged frame whose records can be told apart. Only for a ``SharedLog``.
+    var separatesRecords = false
+    /// The payloads of the damaged records in such frames.
+    private(set) var damagedRecords: [LogIndex: [UInt8]] = [:]
+    /// The newest damage that was passed.
+    var passed: LogDamage?
+    /// After an error, where the damage is.
+    private(set) var reached = LogPosition(segment: 0, offset: 0)
+    /// The number of the oldest segment file, also if it is before `start`.
+    private(set) var oldestNumber: UInt64 = 1
 
     /// Every segment, in order.
     private(set) var segments: [Segment] = []
@@ -41,13 +54,23 @@ struct LogRecovery {
 
     /// - Throws: `.corrupt` for anything but a valid log with at most a torn end, `.storage` when it cannot be read.
     mutating func run() throws(RaftError) {
-        try openSegments()
+        var unopened: (position: LogPosition, error: RaftError)?
+        do throws(RaftError) { try openSegments() } catch {
+            guard error.code == .corrupt, !segments.isEmpty else { throw error }
+            unopened = (reached, error)
+        }
+        // The entries before a missing segment may fill a gap in another member's log.
+        do throws(RaftError) { try replaySegments() } catch { throw unopened?.error ?? error }
+        if let unopened {
+            reached = unopened.position
+            throw unopened.error
+        }
+    }
+
+    private mutating func replaySegments() throws(RaftError) {
         try begin()
         var firstHeaders: [FrameHeader?] = []
-        for segment in segments {
-            let bytes = try segment.file.bytes(Format.firstFrame..<(Format.firstFrame + FrameHeader.size))
-            firstHeaders.append(bytes.withUnsafeBytes { FrameHeader(decoding: $0, seed: segment.seed) })
-        }
+        for segment in segments { firstHeaders.append(try segment.firstHeader()) }
         let lastUsed = firstHeaders.lastIndex { $0 != nil } ?? 0
         for position in segments.indices {
             // The next segment states where this one ends. An earlier start discarded anything after that offset.
@@ -63,8 +86,9 @@ struct LogRecovery {
     /// When older segments were purged, the first frame of the oldest remaining one states the last entry before it.
     private mutating func begin() throws(RaftError) {
         let first = segments[0]
-        guard first.number > 1 else { return }
-        let bytes = try first.file.bytes(Format.firstFrame..<(Format.firstFrame + FrameHeader.size))
+        guard isPurged else { return }
+        reached = start ?? LogPosition(segment: first.number, offset: Format.firstFrame)
+        let bytes = try first.file.bytes(reached.offset..<(reached.offset + FrameHeader.size))
         guard let header = bytes.withUnsafeBytes({ FrameHeader(decoding: $0, seed: first.seed) }) else {
             throw .corrupt(
                 first.file.path, at: Format.firstFrame,
@@ -77,13 +101,24 @@ struct LogRecovery {
         previousEnd = header.previousEnd
     }
 
+    private var isPurged: Bool { segments[0].number > 1 || start != nil }
+
+    /// The numbers of the segment files, in order.
+    func listSegments() throws(RaftError) -> [UInt64] {
+        guard try fileSystem.kind(of: directory) != nil else { return [] }
+        return try fileSystem.list(directory).compactMap(Segment.number(in:)).sorted()
+    }
+
     private mutating func openSegments() throws(RaftError) {
-        let numbers = try fileSystem.list(directory).compactMap(Segment.number(in:)).sorted()
+        let all = try listSegments()
+        oldestNumber = all.first ?? 1
+        let numbers = all.filter { $0 >= start?.segment ?? 0 }
         guard let lowest = numbers.first else {
             throw .corrupt(directory, at: 0, "the log has no segment, but every log has at least one")
         }
         for (position, number) in numbers.enumerated() {
             let expected = lowest + UInt64(position)
+            reached = LogPosition(segment: expected, offset: 0)
             guard number == expected else {
                 throw .corrupt(directory, at: 0, "segment \(expected) is missing, but segment \(number) exists")
             }
@@ -98,9 +133,10 @@ struct LogRecovery {
         let segment = segments[position]
         let path = segment.file.path
         var window = SegmentWindow(segment)
-        var offset = Format.firstFrame
+        var offset = (position == 0 ? start?.offset : nil) ?? Format.firstFrame
         var isFirst = true
         while offset != recordedEnd {
+            reached = LogPosition(segment: segment.number, offset: offset)
             if try window.isZero(from: offset) {
                 guard recordedEnd == nil else {
                     throw .corrupt(path, at: offset, "zeros where frames should continue up to offset \(recordedEnd!)")
@@ -110,13 +146,23 @@ struct LogRecovery {
             let (header, damage) = try window.frame(at: offset)
             guard let header, damage == nil else {
                 let damage = damage ?? "no frame header"
-                if framesFollow || recordedEnd != nil || (position == 0 && isFirst && segment.number > 1) {
-                    throw .corrupt(
-                        path, at: offset,
-                        "\(damage); valid frames follow; entries from index \(shape.last.index.next) are unreadable here"
-                    )
+                do throws(RaftError) {
+                    if framesFollow || recordedEnd != nil || (position == 0 && isFirst && segment.number > 1) {
+                        throw .corrupt(
+                            path, at: offset,
+                            "\(damage); valid frames follow; entries from index \(shape.last.index.next) are unreadable here"
+                        )
+                    }
+                    try window.classify(header, at: offset, damage: damage, nextIndex: shape.last.index.next)
+                } catch {
+                    guard error.code == .corrupt, separatesRecords,
+                        let end = try separate(header, from: &window, at: offset)
+                    else { throw error }
+                    passed = LogDamage(segment: segment.number, error: .corrupt(path, at: offset, damage))
+                    (tailStart, tail, tailEnd) = (offset, position, end)
+                    (offset, isFirst) = (end, false)
+                    continue
                 }
-                try window.classify(header, at: offset, damage: damage, nextIndex: shape.last.index.next)
                 torn = TornTail(segment: segment, offset: offset)
                 break
             }
@@ -148,7 +194,7 @@ struct LogRecovery {
             )
         }
         // A frame may keep only entries below the first remaining one: they were purged later, covered by a snapshot.
-        let isBeforeAll = segments[0].number > 1 && header.keep.index < shape.purged.index
+        let isBeforeAll = isPurged && header.keep.index < shape.purged.index
         guard shape.holds(header.keep) || header.isReset || isBeforeAll else {
             throw .corrupt(
                 path, at: offset,
@@ -190,6 +236,30 @@ struct LogRecovery {
         index.append(frame: offset..<(offset + header.frameSize), in: segment, pieces: pieces)
         sequence = header.sequence
         chain = header.chain
+    }
+
+    /// Takes the records of a damaged frame one by one. Returns the frame's end; nil if they cannot be told apart.
+    private mutating func separate(
+        _ header: FrameHeader?, from window: inout SegmentWindow, at offset: Int
+    ) throws(RaftError) -> Int? {
+        if let header, (header.sequence, header.chainBefore, header.keep) != (sequence + 1, chain, shape.last) {
+            return nil
+        }
+        let segment = window.segment
+        let end = min(
+            segment.size, offset + (header?.frameSize ?? FrameHeader.frameSize(payload: Format.maximumFramePayload)))
+        let frame = try window.withBytes(offset..<end) {
+            SeparatedFrame($0, header, after: shape.last.index, chainBefore: chain, seed: segment.seed)
+        }
+        guard let frame else { return nil }
+        for piece in frame.records {
+            let id = LogID(term: SharedLog.term, index: piece.first)
+            shape.append(id, through: id)
+        }
+        index.append(frame: offset..<(offset + frame.size), in: segment, pieces: frame.records, isDamaged: true)
+        damagedRecords.merge(frame.damaged) { $1 }
+        (sequence, chain) = (sequence + 1, frame.chain)
+        return offset + frame.size
     }
 
     private func expectUnused(_ segment: Segment, behind torn: TornTail) throws(RaftError) {

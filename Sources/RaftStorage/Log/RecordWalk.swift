@@ -19,6 +19,11 @@ struct RecordWalk {
 
     var isAtEnd: Bool { offset == bytes.count }
 
+    /// Verifies the checksum of a record.
+    func isIntact(_ record: Record) -> Bool {
+        bytes.word32(record.range.lowerBound) == Format.checksum(bytes.slice(record.range.dropFirst(4)))
+    }
+
     /// Returns the next record, or nil when no complete one is left.
     mutating func next() -> Record? {
         let left = bytes.count - offset

@@ -1,4 +1,4 @@
-internal import Raft
+package import Raft
 
 /// One file of the log; see ``Format``.
 final class Segment: Sendable {
@@ -82,6 +82,13 @@ final class Segment: Sendable {
         try Self.fillWithZeros(file, size..<needed)
         try file.sync()
         return Segment(number: number, file: file, size: needed, incarnation: incarnation)
+    }
+
+    /// Nil if the segment has no frame, or that header is damaged.
+    func firstHeader() throws(RaftError) -> FrameHeader? {
+        try file.bytes(Format.firstFrame..<(Format.firstFrame + FrameHeader.size)).withUnsafeBytes {
+            FrameHeader(decoding: $0, seed: seed)
+        }
     }
 
     /// Opens an existing segment and checks its header.
@@ -220,6 +227,21 @@ struct SegmentDraft {
 extension RaftError {
     /// The same error with `.outOfSpace` turned into `.storage`, for operations that must not be retried.
     var asFailure: RaftError { code == .outOfSpace ? RaftError(.storage, message, outcome: outcome) : self }
+
+    /// What is damaged, without the advice for damage that cannot be repaired.
+    var finding: String {
+        let advice = ". Nothing was changed. \(Format.cure)"
+        return message.hasSuffix(advice) ? String(message.dropLast(advice.count)) : message
+    }
+
+    /// The same error, with the advice for a host of many groups instead of that for a single node.
+    package func advising(host id: NodeID) -> RaftError {
+        guard message.hasSuffix(Format.cure) else { return self }
+        return RaftError(
+            code,
+            "\(message.dropLast(Format.cure.count))Start this host with an empty directory, and run `raft group replace-host \(id) \(id)`."
+        )
+    }
 
     /// Returns an error for damage that this node cannot repair: where it is, what is wrong, and what to do.
     static func corrupt(_ path: String, at offset: Int, _ reason: String) -> RaftError {

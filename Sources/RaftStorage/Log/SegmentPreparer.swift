@@ -111,6 +111,9 @@ final class SegmentPreparer: Activated {
     /// The error that prevents the next segment from being created; nil when it exists, or when no attempt has failed.
     var shortage: RaftError? { state.withLock { $0.shortage } }
 
+    /// The number of the newest segment that is complete and unused.
+    var newestReady: UInt64? { state.withLock { $0.ready.last?.number } }
+
     /// Returns segment `number`: the one created in advance, after waiting for it if necessary, or a new one.
     func take(_ number: UInt64) throws(RaftError) -> Segment {
         try making.withLock { draft throws(RaftError) in

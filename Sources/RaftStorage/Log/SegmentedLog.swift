@@ -8,13 +8,13 @@ public import Raft
 /// A change of term or vote costs two of each. Only a new segment needs
 /// free disk space. A write that finds none waits, together with all later ones, and is completed by a later call.
 public final class SegmentedLog: LogStore, @unchecked Sendable {
-    // @unchecked: `extents` has its lock; everything else that changes is touched only by open, write and close, which
-    // LogStore promises to call one at a time.
+    // @unchecked: `extents` and `knownDamage` have locks; everything else that changes is touched only by open, write
+    // and close, which LogStore promises to call one at a time, and by repairs on the loop of those calls.
 
     /// The size of a segment, unless a single entry needs more: 64 MiB.
     public static let defaultSegmentBytes = 64 << 20
 
-    private let directory: DataDirectory
+    let directory: DataDirectory
     private let segmentBytes: Int
     private let preparation: (any Loop)?
     /// Held while the log is open.
@@ -31,6 +31,12 @@ public final class SegmentedLog: LogStore, @unchecked Sendable {
     private var unfinished: [LogOperation] = []
     /// How much is read to find one entry. Set before the log is opened.
     var extentBytes = Extent.targetBytes
+    /// See ``LogRecovery/separatesRecords``. Set before the log is opened.
+    var separatesRecords = false
+    private(set) var damagedRecords: [LogIndex: [UInt8]] = [:]
+    private let knownDamage = Locked<LogDamage?>(nil)
+    /// The last entry that the owner has given up.
+    private var purged = LogIndex.zero
 
     /// - Parameters:
     ///   - directory: stays locked for as long as the log is open, even if the directory object is closed earlier.
@@ -57,7 +63,8 @@ public final class SegmentedLog: LogStore, @unchecked Sendable {
     deinit { close() }
 
     /// Replays the log. The remains of a write that a crash cut short are copied to a `.broken` file and skipped from
-    /// then on; such a write was never acknowledged.
+    /// then on; such a write was never acknowledged. If a verified snapshot covers damaged entries, and intact frames
+    /// follow them, the log begins after the damage.
     ///
     /// - Throws: `.corrupt` for any other damage, with file, offset and what to do; nothing on disk is changed then.
     ///   `.wrongDirectory` when the directory was closed and another node has taken it. `.storage` when the disk fails.
@@ -78,7 +85,8 @@ public final class SegmentedLog: LogStore, @unchecked Sendable {
         var recovery = LogRecovery(
             directory: directory.logPath, fileSystem: fileSystem, incarnation: incarnation)
         recovery.index = ExtentIndex(extentBytes: extentBytes)
-        try recovery.run()
+        recovery.separatesRecords = separatesRecords
+        if separatesRecords { try recovery.run() } else { try recovery.runPastCoveredDamage() }
         try VoteFile.check(directory.votePath, lastSegment: recovery.segments.last, fileSystem: fileSystem)
         // Opening the vote file may repair it, so this comes after every check that can refuse the log.
         let vote = try VoteFile.open(directory.votePath, incarnation: incarnation, fileSystem: fileSystem)
@@ -110,7 +118,8 @@ public final class SegmentedLog: LogStore, @unchecked Sendable {
         }
         self.writer = writer
         try self.vote?.note(segment: newestSegment)
-        lowest = recovery.segments[0].number
+        (lowest, purged, damagedRecords) = (recovery.oldestNumber, recovery.shape.purged.index, recovery.damagedRecords)
+        knownDamage.withLock { $0 = recovery.passed }
         extents.withLock { $0 = recovery.index }
         var log = RecoveredLog(
             hardState: vote.state, purged: recovery.shape.purged, termStarts: recovery.shape.termStarts,
@@ -232,7 +241,7 @@ public final class SegmentedLog: LogStore, @unchecked Sendable {
     /// operation needs them.
     private func makeRoom(for operations: [LogOperation]) throws(RaftError) {
         for case .purge(let id) in operations where extents.withLock({ $0.last.map { id.index <= $0 } ?? false }) {
-            try removeSegments(through: id)
+            try removeSegments(through: id.index)
         }
     }
 
@@ -240,19 +249,22 @@ public final class SegmentedLog: LogStore, @unchecked Sendable {
     /// next, so that a crash never leaves a gap.
     private func purge(through id: LogID) throws(RaftError) {
         try writer!.flush(into: extents)
-        try removeSegments(through: id)
+        purged = id.index
+        try removeSegments(through: id.index)
     }
 
-    private func removeSegments(through id: LogID) throws(RaftError) {
-        let needed = extents.withLock { $0.segment(holdingAfter: id.index) } ?? writer!.lastFrameSegment
+    private func removeSegments(through index: LogIndex) throws(RaftError) {
+        let needed = extents.withLock { $0.segment(holdingAfter: index) } ?? writer!.lastFrameSegment
         let first = min(needed, writer!.lastFrameSegment)
         guard first > lowest else { return }
         extents.withLock { $0.drop(before: first) }
         do throws(RaftError) {
             for number in lowest..<first {
-                try directory.fileSystem.remove(directory.logPath + "/" + Segment.name(of: number))
+                let path = directory.logPath + "/" + Segment.name(of: number)
+                if try directory.fileSystem.kind(of: path) != nil { try directory.fileSystem.remove(path) }
                 try directory.fileSystem.syncDirectory(directory.logPath)
                 lowest = number + 1
+                knownDamage.withLock { if $0?.segment == number { $0 = nil } }
             }
         } catch {
             // Never wait for free space after a failed removal.
@@ -270,7 +282,14 @@ public final class SegmentedLog: LogStore, @unchecked Sendable {
             let range = if let first = held.0, let last = held.1 { "\(first) through \(last)" } else { "no entry" }
             throw RaftError(.storage, "entries \(first) through \(last) are not all in the log, which holds \(range)")
         }
-        return try ExtentReader.read(needed, from: first, through: last, maximumBytes: maximumBytes)
+        do throws(RaftError) {
+            return try ExtentReader.read(needed, from: first, through: last, maximumBytes: maximumBytes)
+        } catch {
+            if error.code == .corrupt, let end = needed.last {
+                note(LogDamage(segment: end.segment.number, error: error))
+            }
+            throw error
+        }
     }
 
     public func close() {
@@ -281,5 +300,67 @@ public final class SegmentedLog: LogStore, @unchecked Sendable {
         extents.withLock { $0 = ExtentIndex() }
         // Released last, when nothing can be written any more.
         lock = nil
+    }
+}
+
+// MARK: Repairs
+
+// Except for `damage`, these belong to the loop that writes.
+extension SegmentedLog {
+    /// The damage in the newest segment that is known to have any.
+    var damage: LogDamage? { knownDamage.withLock { $0 } }
+
+    private func note(_ damage: LogDamage) {
+        knownDamage.withLock { if damage.segment > $0?.segment ?? 0 { $0 = damage } }
+    }
+
+    /// The segment files, and how far they are written; nil unless the log works.
+    var layout: (segments: ClosedRange<UInt64>, end: LogPosition)? {
+        guard failure == nil, let writer else { return nil }
+        return (lowest...writer.newestFile, writer.position)
+    }
+
+    /// Notes what another thread has found, unless a purge or a write at the same time explains it.
+    func confirm(_ findings: [LogDamage]) {
+        guard let end = layout?.end else { return }
+        for found in findings
+        where found.strayOffset.map({ end <= LogPosition(segment: found.segment, offset: $0) }) ?? true {
+            note(found)
+        }
+        knownDamage.withLock { if let known = $0, known.segment < lowest { $0 = nil } }
+    }
+
+    /// Stops writing to damaged segments. An error ends the log.
+    func leaveDamage() throws(RaftError) {
+        guard let damage, layout != nil, unfinished.isEmpty, !writer!.isBlocked else { return }
+        try orFail { () throws(RaftError) in
+            try writer!.leave(segment: damage.segment)
+            try vote!.note(segment: newestSegment)
+        }
+    }
+
+    /// Whether there are damaged segments, and none of them is written any more.
+    var canRemoveDamage: Bool { damage.map { $0.segment >= lowest && $0.segment < newestSegment } ?? false }
+
+    /// Removes the damaged segments, or returns the entry through which the owner must purge first. An error ends the log.
+    func removeDamage() throws(RaftError) -> LogIndex? {
+        guard let damage, layout != nil, canRemoveDamage else { return nil }
+        if let needed = extents.withLock({ $0.last(before: damage.segment + 1) }), needed > purged { return needed }
+        try orFail { () throws(RaftError) in try removeSegments(through: purged) }
+        return nil
+    }
+
+    /// Writes the vote file again if it is damaged or missing. Returns whether it did.
+    func restoreVote() throws(RaftError) -> Bool {
+        guard layout != nil, try vote!.prepareReplacement(directory.fileSystem) else { return false }
+        try orFail { () throws(RaftError) in try vote!.takeReplacement(directory.fileSystem) }
+        return true
+    }
+
+    private func orFail(_ body: () throws(RaftError) -> Void) throws(RaftError) {
+        do { try body() } catch {
+            failure = error.asFailure
+            throw error.asFailure
+        }
     }
 }
