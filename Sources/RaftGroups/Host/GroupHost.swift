@@ -237,7 +237,9 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
     func start(_ replica: Replica, _ done: @escaping @Sendable () -> Void) {
         replica.move = memory[move: replica.name]
         guard !memory[isOutdated: replica.incarnation] else {
-            keepStopped(replica, outdated)
+            let damage = log.damage(of: replica.incarnation)
+            if let damage { logger.error("group \(replica.name) cannot start: \(damage)") }
+            keepStopped(replica, damage ?? outdated)
             return done()
         }
         var configuration = configuration(of: replica.name)

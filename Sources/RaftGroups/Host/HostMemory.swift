@@ -111,9 +111,9 @@ final class HostMemory {
         set { write("generation \(replica)", newValue.map { [$0] } ?? []) }
     }
 
-    /// Whether a replica comes from an old copy of the directory.
+    /// Whether a replica comes from an old copy of the directory, or has lost records to damage.
     subscript(isOutdated replica: Incarnation) -> Bool {
-        get { read("outdated \(replica)") != nil }
+        get { read("outdated \(replica)") != nil || log.damage(of: replica) != nil }
         set { write("outdated \(replica)", newValue ? [1] : []) }
     }
 

@@ -12,8 +12,9 @@ package final class ReplicaStore: QueueingLogStore {
     }
 
     package func open() throws -> RecoveredLog {
-        let found = log.index.withLock { $0.replicas[replica].map { ($0.header, $0.byteCount) } }
-        guard case (let header?, let byteCount)? = found else {
+        guard let header = log.header(of: replica),
+            let byteCount = log.index.withLock({ $0.replicas[replica]?.byteCount })
+        else {
             throw RaftError(.storage, "the host's log has no replica \(replica)")
         }
         var recovered = RecoveredLog(

@@ -34,7 +34,18 @@ struct SharedIndex {
             return low
         }
 
-        fileprivate func replace(_ positions: Range<Int>, with span: Span? = nil) {
+        /// The first and the last entry of the log that no span holds; nil if there is none.
+        var missing: ClosedRange<LogIndex>? {
+            guard let header else { return nil }
+            var (next, found): (LogIndex, ClosedRange<LogIndex>?) = (header.purged.index.next, nil)
+            for span in spans {
+                if span.first > next { found = (found?.lowerBound ?? next)...span.first.previous }
+                next = max(next, span.last.next)
+            }
+            return next > header.last.index ? found : (found?.lowerBound ?? next)...header.last.index
+        }
+
+        func replace(_ positions: Range<Int>, with span: Span? = nil) {
             for position in positions { byteCount -= Int(spans[position].byteCount) }
             spans.removeSubrange(positions)
             if let span {
@@ -75,6 +86,7 @@ struct SharedIndex {
         position = number
         if case .tombstone(let name, let kind) = record.content {
             replicas[record.replica] = nil
+            apply(SharedRecord(replica: record.replica, content: .note(Self.damageKey(record.replica), [])), at: number)
             tombstones[name] = (kind, number)
             return
         }
@@ -122,10 +134,16 @@ struct SharedIndex {
         return replica
     }
 
-    /// What is missing after a replay; nil if every replica is whole.
-    var gap: String? {
+    static let damagePrefix = "damaged "
+    /// The key of the note that marks a replica as damaged. The replica's tombstone removes it.
+    static func damageKey(_ replica: Incarnation) -> String { "\(damagePrefix)\(replica)" }
+    func isDamaged(_ replica: Incarnation) -> Bool { notes[Self.damageKey(replica)] != nil }
+
+    /// What is missing after a replay; nil if every replica is whole, or known to be damaged.
+    func gap(except damaged: Set<Incarnation>) -> String? {
         for (incarnation, replica) in replicas.sorted(by: { $0.key.rawValue < $1.key.rawValue }) {
             guard let header = replica.header else { return "replica \(incarnation) has records, but no header" }
+            if damaged.contains(incarnation) || isDamaged(incarnation) { continue }
             var next = header.purged.index.next
             for span in replica.spans where span.first <= next { next = max(next, span.last.next) }
             guard next == header.last.index.next else {
@@ -147,7 +165,11 @@ extension ReplicaHeader {
         for entry in batch.configurations { configurations.append((entry.id, Array(entry.payload))) }
     }
 
-    fileprivate mutating func truncate(through id: LogID) {
+    func id(at index: LogIndex) -> LogID {
+        LogID(term: (termStarts.last { $0.index <= index } ?? purged).term, index: index)
+    }
+
+    mutating func truncate(through id: LogID) {
         last = id
         termStarts.removeAll { $0.index > id.index }
         configurations.removeAll { $0.id.index > id.index }

@@ -19,6 +19,8 @@ struct Cleaning {
     var end: LogIndex?
     /// The replicas that may still have records in it.
     var replicas: [Incarnation] = []
+    /// The last damaged entry of each replica that still needs one in that segment. Cleaning waits for their repair.
+    var unreadable: [Incarnation: LogIndex] = [:]
 }
 
 extension SharedLog {
@@ -59,6 +61,10 @@ extension SharedLog {
             return false
         }
         guard cleaning.replicas.isEmpty else { return isWritten(write(records)) }
+        guard cleaning.unreadable.isEmpty else {
+            if !records.isEmpty { _ = write(records) }
+            return false
+        }
         let tombstones = index.withLock { $0.tombstones.filter { $0.value.record <= end }.mapValues(\.kind) }
         for (name, kind) in tombstones.sorted(by: { $0.key < $1.key }) {
             records.append(SharedRecord(replica: Incarnation(rawValue: 0), content: .tombstone(name, kind)))
@@ -81,6 +87,7 @@ extension SharedLog {
 
     /// Decides whether to free a segment, and returns its last record.
     private func begin() -> LogIndex? {
+        if log.canRemoveDamage { return beginOldest() }
         let hasGrown = cleaning.checkedSegment != log.newestSegment
         guard hasGrown || cleaning.isAboveLimit && cleaning.hasFreed else { return nil }
         let (live, filled) = (index.withLock { $0.liveBytes }, log.filledBytes)
@@ -91,6 +98,10 @@ extension SharedLog {
             if hasGrown, live > cleaning.maximumBytes / 4 { askForSnapshots(freeing: live / 2) }
             return nil
         }
+        return beginOldest()
+    }
+
+    private func beginOldest() -> LogIndex? {
         cleaning.end = log.endOfOldestSegment
         cleaning.replicas = index.withLock { $0.replicas.keys.sorted { $0.rawValue < $1.rawValue } }
         return cleaning.end
@@ -122,6 +133,8 @@ extension SharedLog {
             for span in found.spans[found.position(of: first)...].drop(while: { $0.record > end }) {
                 byteCount += Int(span.byteCount)
                 guard span.record <= end, spans.isEmpty || byteCount <= Self.maximumRecordBytes else { break }
+                // A damaged replica has gaps.
+                if let before = spans.last, span.first != before.last.next { break }
                 spans.append(span)
             }
             return (spans, found.header, found.headerRecord <= end)
@@ -130,7 +143,13 @@ extension SharedLog {
         guard let last = spans.last?.last else {
             return isHeaderOld ? SharedRecord(replica: replica, content: .header(header)) : nil
         }
-        let batch = try read(spans, of: replica, from: header.purged.index.next, through: last, maximumBytes: .max)
-        return SharedRecord(replica: replica, content: .copy(batch))
+        do {
+            let batch = try read(spans, of: replica, from: header.purged.index.next, through: last, maximumBytes: .max)
+            return SharedRecord(replica: replica, content: .copy(batch))
+        } catch {
+            guard log.damage != nil, let lost = unreadableSpans(of: replica, through: end).last else { throw error }
+            cleaning.unreadable[replica] = lost.last
+            return nil
+        }
     }
 }

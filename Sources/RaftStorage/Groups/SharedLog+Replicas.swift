@@ -16,12 +16,23 @@ extension SharedLog {
     /// The size of the records that are still needed.
     package var liveBytes: Int { index.withLock { $0.liveBytes } }
 
-    package func header(of replica: Incarnation) -> ReplicaHeader? { index.withLock { $0.replicas[replica]?.header } }
+    /// The log of a damaged replica ends before its first lost entry.
+    package func header(of replica: Incarnation) -> ReplicaHeader? {
+        index.withLock { index in
+            guard let found = index.replicas[replica], var header = found.header else { return nil }
+            if index.isDamaged(replica), let lost = found.missing {
+                header.truncate(through: header.id(at: lost.lowerBound.previous))
+            }
+            return header
+        }
+    }
 
     /// The number of the last durable record about a replica. A later start never finds fewer records.
     package var position: LogIndex { index.withLock { $0.position } }
 
-    package var notes: [String: [UInt8]] { index.withLock { $0.notes.mapValues(\.value) } }
+    package var notes: [String: [UInt8]] {
+        index.withLock { $0.notes.filter { !$0.key.hasPrefix(SharedIndex.damagePrefix) }.mapValues(\.value) }
+    }
 
     /// Writes notes in the order of their keys; an empty one is removed. From the first one on, 0.3.0 refuses the log.
     package func keep(notes: [String: [UInt8]], completion: @escaping Completion) {

@@ -88,6 +88,7 @@ package final class SharedLog: Activated, @unchecked Sendable {
         // One segment for the writes that wait, and two for copies.
         reserve = CleaningReserve(in: directory, byteCount: 3 * segmentBytes)
         log.extentBytes = 2048
+        log.separatesRecords = true
     }
 
     /// The name of the cluster in a host's directory. Nodes of one group, of every release, refuse it.
@@ -102,27 +103,38 @@ package final class SharedLog: Activated, @unchecked Sendable {
             let recovered = try log.open()
             try LogBeginning.check(recovered, in: directory.logPath)
             (firstNeeded, openedAt) = (recovered.purged.index.next, recovered.last.index)
-            var (next, replayed) = (recovered.purged.index.next, SharedIndex())
+            var (next, replayed) = (recovered.purged.index.next, SharedReplay())
             while next <= recovered.last.index {
-                let batch = try log.read(from: next, through: recovered.last.index, maximumBytes: 1 << 20)
+                if let payload = log.damagedRecords[next] {
+                    replayed.skip(damaged: payload)
+                    next = next.next
+                    continue
+                }
+                let end = log.damagedRecords.keys.filter { $0 > next }.min()?.previous ?? recovered.last.index
+                let batch = try log.read(from: next, through: end, maximumBytes: 1 << 20)
                 for position in 0..<batch.count {
                     replayed.apply(try SharedRecord(decoding: batch[position].payload), at: next)
                     next = next.next
                 }
             }
-            if let gap = replayed.gap {
-                throw RaftError(.corrupt, "\(directory.logPath): \(gap); start this host with an empty directory")
+            if let damage = log.damage, !replayed.isDamageConfined { throw damage.error }
+            let losses = replayed.losses
+            if let gap = replayed.index.gap(except: Set(losses.keys)) {
+                throw RaftError(.corrupt, "\(directory.logPath): \(gap). \(Format.cure)")
             }
             lastDurable = recovered.last.index
             // Nothing else refers to the replicas.
-            nonisolated(unsafe) let found = replayed
+            nonisolated(unsafe) let found = replayed.index
             index.withLock { $0 = found }
+            for (replica, last) in losses.sorted(by: { $0.key.rawValue < $1.key.rawValue }) {
+                try giveUpEntries(of: replica, through: last)
+            }
             try removeUnusedSnapshots()
         } catch {
             log.close()
             // For the next start: after a torn write it needs a new segment.
             if (error as? RaftError)?.code == .outOfSpace { reserve.release() }
-            throw RaftError(error, or: .storage)
+            throw RaftError(error, or: .storage).advising(host: directory.identity.node)
         }
     }
 
@@ -264,6 +276,7 @@ package final class SharedLog: Activated, @unchecked Sendable {
     @discardableResult
     func note(_ error: RaftError) -> RaftError {
         guard error.code == .outOfSpace else {
+            let error = error.advising(host: directory.identity.node)
             failure = error
             if let events { loop.post(Block { events.failed(error) }) }
             return error
@@ -309,7 +322,9 @@ package final class SharedLog: Activated, @unchecked Sendable {
             do { return try read(spans, of: replica, from: first, through: last, maximumBytes: maximumBytes) } catch {
                 // Their segment may have been cleaned meanwhile.
                 let moved = find()
-                guard !moved.map(\.record).starts(with: spans.map(\.record)) else { throw error }
+                guard !moved.map(\.record).starts(with: spans.map(\.record)) else {
+                    throw (error as? RaftError)?.advising(host: directory.identity.node) ?? error
+                }
                 spans = moved
             }
         }

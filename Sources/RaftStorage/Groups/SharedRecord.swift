@@ -34,7 +34,7 @@ struct SharedRecord: Sendable {
         /// What the host itself remembers under a key. Without bytes, it removes the key.
         indirect case note(String, [UInt8])
     }
-    private enum Kind: UInt8 {
+    enum Kind: UInt8 {
         case header = 1
         case hardState, truncate, append, purge, reset, peer, copy, tombstone, note
     }

@@ -280,31 +280,34 @@ struct SharedLogTests {
         #expect(disk.byteCount < 100_000)
     }
 
-    @Test("A flipped bit is refused, or changes nothing")
+    @Test("A flipped bit is refused, stops one replica, or changes nothing")
     func bitFlips() throws {
         let script = try Script(seed: 3)
         script.run(passes: 90)
-        // Damage in the last write cannot be told from a power cut during it.
-        script.open.log.end(nil, of: "last", .deleted) { _ in }
-        script.open.settle()
         script.disk.beginHistory()
         let image = try #require(script.disk.endHistory().last)
-        var refusedCount = 0
+        var (refusedCount, confinedCount, harmlessCount) = (0, 0, 0)
         for (path, bytes) in image.snapshot() where path.hasPrefix("/data/log/") {
             for offset in stride(from: 0, to: bytes.count, by: 29) {
                 let disk = SimulatedFileSystem(image)
                 disk.killProcess()
                 disk.damage(path, at: offset, mask: 1 << (offset % 8))
                 do {
-                    var found = try OpenLog(disk).read()
-                    found.tombstones["last"] = nil
-                    try #require(found == script.steps.last?.contents, "byte \(offset) of \(path)")
+                    let open = try OpenLog(disk)
+                    var (found, expected) = (try open.read(), script.steps.last?.contents)
+                    if let name = found.replicas.first(where: { open.log.damage(of: $0.value.incarnation) != nil })?.key {
+                        (found.replicas[name], expected!.replicas[name]) = (nil, nil)
+                        confinedCount += 1
+                    } else if open.log.log.damage != nil {
+                        harmlessCount += 1
+                    }
+                    try #require(found == expected, "byte \(offset) of \(path)")
                 } catch let error as RaftError {
                     #expect(error.code == .corrupt, "\(error)")
                     refusedCount += 1
                 }
             }
         }
-        #expect(refusedCount > 300)
+        #expect(refusedCount > 10 && confinedCount > 10 && harmlessCount > 300)
     }
 }
