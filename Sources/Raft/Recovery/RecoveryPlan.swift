@@ -44,9 +44,10 @@ public struct RecoveryPlan: Hashable, Sendable {
     ///   - gap: The number of indexes to skip; nil for the usual. A simulation uses a small gap, because it tracks each index.
     ///   - parent: The generation id of the old cluster, if the new one is to record it.
     ///   - canStart: Whether the survivor could still serve in the old cluster.
+    ///   - damaged: Those of `others` that could not.
     package init(
         of survivor: Survivor, comparing others: [Survivor] = [], address: String? = nil, incarnation: Incarnation,
-        mark: UInt64, gap: UInt64?, parent: UInt64? = nil, canStart: Bool = true
+        mark: UInt64, gap: UInt64?, parent: UInt64? = nil, canStart: Bool = true, damaged: Set<NodeID> = []
     ) throws(RaftError) {
         func refuse(_ reason: String) -> RaftError { RaftError(.invalidConfiguration, "recovery refused: \(reason)") }
         let me = survivor.node
@@ -81,7 +82,7 @@ public struct RecoveryPlan: Hashable, Sendable {
         if canStart, old.isSoleVoter(me) {
             throw refuse("node \(me) is the only voter of its cluster and needs no other member; start it")
         }
-        let present = ((canStart ? [survivor] : []) + others).filter { one in
+        let present = ((canStart ? [survivor] : []) + others.filter { !damaged.contains($0.node) }).filter { one in
             old.member(one.node).map { $0.incarnation == nil || $0.incarnation == one.incarnation } ?? false
         }.map(\.node)
         if VoterQuorum(old).isReached(where: present.contains) {

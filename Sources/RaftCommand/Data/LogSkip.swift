@@ -34,7 +34,7 @@ struct LogSkip: ParsableCommand {
 
     private func skip(_ isKeyValue: Bool) throws(Failure) -> (NodeID, Entry) {
         do throws(RaftError) {
-            let log = try OfflineLog(data)
+            let log = try OfflineLog(data, passesCoveredDamage: true)
             defer { log.close() }
             let applied = isKeyValue ? try KeyValueMachine.applied(in: log.path + "/state") : nil
             return (log.identity.node, try log.skip(entry.id, applied: applied))

@@ -20,7 +20,7 @@ struct RecoverOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "The data directory of another surviving member; may be given more than once. The recovery is refused if one of them has a newer log.",
+            "The data directory of another surviving member; may be given more than once. The recovery is refused if one of them has a newer log. They fill the gaps that damage has left.",
             valueName: "dir"))
     var compare: [String] = []
 
@@ -61,7 +61,7 @@ struct RecoverPlan: ParsableCommand {
     func run() throws {
         let recovery = try options.load()
         defer { recovery.close() }
-        let view = RecoverView(plan: recovery.plan, data: options.data)
+        let view = RecoverView(plan: recovery.plan, data: options.data, damage: recovery.damageNotes)
         switch output {
         case .table: try Console.out(view.text)
         case .json: try Console.out(view.json.text + "\n")
@@ -106,9 +106,11 @@ struct RecoverApply: ParsableCommand {
         let recovery = try options.load()
         defer { recovery.close() }
         let (plan, options) = (recovery.plan, options)
-        try Console.out(RecoverView(plan: plan, data: options.data).text)
+        try Console.out(RecoverView(plan: plan, data: options.data, damage: recovery.damageNotes).text)
         try confirm(plan.survivor.cluster)
-        guard isKeyValue else { return try order(for: plan.survivor.node) }
+        guard isKeyValue else {
+            return try order(for: plan.survivor.node, copies: recovery.damageNotes.isEmpty ? [] : options.compare)
+        }
         let progress = ProgressLine()
         do throws(RaftError) {
             // The old directory names the new one, and that is read in any working directory.
@@ -131,9 +133,10 @@ struct RecoverApply: ParsableCommand {
             """, orExitWith: .unwritten)
     }
 
-    private func order(for node: NodeID) throws {
+    private func order(for node: NodeID, copies: [String]) throws {
         let order = RecoveryOrder(
-            from: RecoverOptions.absolute(options.data), into: RecoverOptions.absolute(into), address: options.address)
+            from: RecoverOptions.absolute(options.data), into: RecoverOptions.absolute(into), address: options.address,
+            copies: copies.map(RecoverOptions.absolute))
         do throws(RaftError) { try order.write() } catch { throw Failure(error) }
         try Console.out(
             """

@@ -4,6 +4,7 @@ internal import Raft
 struct RecoverView {
     let plan: RecoveryPlan
     let data: String
+    var damage: [String] = []
 
     private var survivor: Survivor { plan.survivor }
 
@@ -24,6 +25,7 @@ struct RecoverView {
             ("committed", committed),
         ]
         for other in plan.others { rows.append(("compared", "node \(other.node): its log ends at \(other.last)")) }
+        rows += damage.map { ("damage", $0) }
         rows += [
             ("old members", "\(survivor.configuration), entry \(survivor.configurationID)"),
             ("new members", "\(plan.configuration), entry \(plan.id)"),
@@ -69,6 +71,7 @@ struct RecoverView {
             .init("committed", survivor.snapshot.map(id) ?? .null), .init("uncertain", .number(uncertainCount)),
             .init("members", members(survivor.configuration)), .init("entry", id(survivor.configurationID)),
             .init("newMembers", members(plan.configuration)), .init("newEntry", id(plan.id)),
+            .init("damage", .array(damage.map { .string($0) })),
             .init(
                 "lost",
                 .array(

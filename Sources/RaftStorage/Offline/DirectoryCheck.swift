@@ -67,7 +67,7 @@ public struct DirectoryCheck: Sendable {
             findings.append(Finding(part: "snapshot", path: refused.path, state: .repairable, text: text))
         }
         look("log", DataDirectory.logPath(log.path)) { () throws(RaftError) in
-            if let damage = log.damage { throw damage }
+            if let damage = log.explainedDamage { throw damage }
             try Self.readAll(log, progress)
             if log.identity.isOfHost { try LogBeginning.check(try log.open(), in: DataDirectory.logPath(log.path)) }
             // A host's log is purged by copying what is still needed.
@@ -108,6 +108,7 @@ public struct DirectoryCheck: Sendable {
             let (state, text) = try body()
             findings.append(Finding(part: part, path: path, state: state, text: text))
         } catch {
+            let error = identity.isOfHost ? error.advising(host: identity.node) : error
             findings.append(Finding(part: part, path: path, state: .damaged, text: error.message))
         }
     }

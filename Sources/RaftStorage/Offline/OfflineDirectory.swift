@@ -9,20 +9,14 @@ public final class OfflineDirectory: Sendable {
     /// Newest first.
     private let snapshots: [(file: String, manifest: SnapshotManifest)]
     let log: OfflineLog
+    /// The entries of `recovered`.
+    let entries: any LogStore
     let fileSystem: any FileSystem
 
     /// - Throws: `.wrongDirectory` when the path is not a data directory, has a newer format, is in use, or was already
     ///   recovered from; `.corrupt` when anything in it is damaged; `.storage`.
-    public convenience init(
-        _ path: String, fileSystem: any FileSystem = POSIXFileSystem()
-    ) throws(RaftError) {
-        try self.init(path, evenIfRecovered: false, fileSystem: fileSystem)
-    }
-
-    /// - Parameter evenIfRecovered: whether to open a directory that was already recovered from, to finish that
-    ///   recovery.
-    init(_ path: String, evenIfRecovered: Bool, fileSystem: any FileSystem) throws(RaftError) {
-        if !evenIfRecovered { try DataDirectory.checkInUse(withoutTrailingSlashes(path), fileSystem) }
+    public init(_ path: String, fileSystem: any FileSystem = POSIXFileSystem()) throws(RaftError) {
+        try DataDirectory.checkInUse(withoutTrailingSlashes(path), fileSystem)
         let log = try OfflineLog(path, fileSystem: fileSystem)
         let (path, identity) = (log.path, log.identity)
         do throws(RaftError) {
@@ -60,7 +54,17 @@ public final class OfflineDirectory: Sendable {
         }
         self.path = path
         self.log = log
+        entries = log
         self.fileSystem = fileSystem
+    }
+
+    init(_ damaged: SalvagedDirectory, _ filled: FilledLog) throws(RaftError) {
+        (log, path, fileSystem) = (damaged.log, damaged.log.path, damaged.log.fileSystem)
+        (entries, recovered, snapshots) = (filled, filled.recovered, filled.snapshot.map { [$0] } ?? [])
+        survivor = try Survivor(
+            cluster: log.identity.cluster, node: damaged.node, recovered: recovered,
+            snapshots: snapshots.map(\.manifest),
+            met: { damaged.peers?.incarnation(of: $0) }, isReadable: { _ in true })
     }
 
     /// Reports a damaged snapshot. It may hold entries that the log does not.
@@ -85,11 +89,6 @@ public final class OfflineDirectory: Sendable {
             throw RaftError(.storage, "there is no snapshot \(id) in this directory")
         }
         return try SnapshotFileReader(found.file, fileSystem: fileSystem)
-    }
-
-    /// Records, durably, that the cluster was recovered into `successor`. No node starts on this directory any more.
-    func retire(to successor: String) throws(RaftError) {
-        try fileSystem.replace(DataDirectory.recoveredPath(path), with: Array((successor + "\n").utf8))
     }
 
     /// Releases the directory's lock.

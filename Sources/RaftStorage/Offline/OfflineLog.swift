@@ -14,7 +14,7 @@ public final class OfflineLog: LogStore {
     /// The position of a write that a crash cut short, if there is one. It was never acknowledged, and the next start
     /// skips it.
     public let torn: (path: String, offset: Int)?
-    /// The reason why a start refuses this log, if it does. Entries before the damage can still be read.
+    /// The first damage in this log, if there is any. Entries before it can still be read.
     public let damage: RaftError?
     private let recovery: LogRecovery
     let fileSystem: any FileSystem
@@ -22,7 +22,14 @@ public final class OfflineLog: LogStore {
 
     /// - Throws: `.wrongDirectory` when `path` is not a data directory, has a newer format, or is in use; `.corrupt`
     ///   when its identity file is damaged; `.storage`.
-    public init(_ path: String, fileSystem: any FileSystem = POSIXFileSystem()) throws(RaftError) {
+    public convenience init(_ path: String, fileSystem: any FileSystem = POSIXFileSystem()) throws(RaftError) {
+        try self.init(path, passesCoveredDamage: false, fileSystem: fileSystem)
+    }
+
+    /// - Parameter passesCoveredDamage: whether to begin after damage that a snapshot covers, as a start does.
+    package init(_ path: String, passesCoveredDamage: Bool, fileSystem: any FileSystem = POSIXFileSystem())
+        throws(RaftError)
+    {
         let path = withoutTrailingSlashes(path)
         switch try DataDirectory.contents(of: path, fileSystem: fileSystem) {
         case .ours(let found): identity = found
@@ -35,7 +42,7 @@ public final class OfflineLog: LogStore {
             directory: DataDirectory.logPath(path), fileSystem: fileSystem, incarnation: identity.incarnation,
             mode: .read)
         do throws(RaftError) {
-            try recovery.run()
+            if passesCoveredDamage { try recovery.runPastCoveredDamage() } else { try recovery.run() }
             try VoteFile.check(path + "/vote", lastSegment: recovery.segments.last, fileSystem: fileSystem)
             damage = nil
         } catch {
@@ -43,7 +50,7 @@ public final class OfflineLog: LogStore {
                 lock.release()
                 throw error
             }
-            damage = error
+            damage = identity.isOfHost ? error.advising(host: identity.node) : error
         }
         self.path = path
         self.recovery = recovery
@@ -61,6 +68,28 @@ public final class OfflineLog: LogStore {
         if let damage { throw damage }
         return recovered(
             with: try VoteFile.inspect(path + "/vote", incarnation: identity.incarnation, fileSystem: fileSystem).state)
+    }
+
+    /// A replay of this log that has not run yet.
+    var newReplay: LogRecovery {
+        LogRecovery(
+            directory: recovery.directory, fileSystem: fileSystem, incarnation: identity.incarnation, mode: .read)
+    }
+
+    /// ``damage``, with what a start would do about it.
+    var explainedDamage: RaftError? {
+        guard let damage else { return nil }
+        var replay = newReplay
+        replay.separatesRecords = identity.isOfHost
+        guard (try? replay.runPastCoveredDamage()) != nil,
+            (try? VoteFile.check(path + "/vote", lastSegment: replay.segments.last, fileSystem: fileSystem)) != nil,
+            let passed = replay.passed
+        else { return damage }
+        let advice =
+            identity.isOfHost
+            ? "Start the host: it continues if the damage concerns single groups, and otherwise says what to do."
+            : "A snapshot covers the damage: start the node, and it repairs its log."
+        return RaftError(.corrupt, "\(passed.error.finding). \(advice)")
     }
 
     func recovered(with hardState: HardState = HardState()) -> RecoveredLog {
@@ -85,6 +114,11 @@ public final class OfflineLog: LogStore {
     }
 
     public var shortage: RaftError? { nil }
+
+    /// Records, durably, that the cluster was recovered into `successor`. No node starts on this directory any more.
+    func retire(to successor: String) throws(RaftError) {
+        try fileSystem.replace(DataDirectory.recoveredPath(path), with: Array((successor + "\n").utf8))
+    }
 
     /// Releases the directory's lock.
     public func close() { lock.release() }

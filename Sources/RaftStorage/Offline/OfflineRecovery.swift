@@ -7,14 +7,16 @@ public import Raft
 /// After a crash at any point, one of the two is complete, and the same call finishes the recovery.
 public final class OfflineRecovery: Sendable {
     public let plan: RecoveryPlan
-    private let source: OfflineDirectory
-    private let compared: [OfflineDirectory]
+    private let sources: RecoverySources
+
+    /// What is damaged, and which member fills each gap. If there is any, the recovery needs the compared directories.
+    package var damageNotes: [String] { sources.notes }
 
     /// Locks and reads the directories. Changes nothing.
     ///
     /// - Parameters:
     ///   - data: the directory to recover from.
-    ///   - others: the data directories of all other members that are still available.
+    ///   - others: the data directories of all other members that are still available. They fill the gaps that damage has left.
     ///   - address: the node's new address; nil keeps the old one.
     ///   - generator: the random source for the new incarnation and the new cluster generation id.
     /// - Throws: as ``OfflineDirectory/init(_:fileSystem:)`` and
@@ -24,11 +26,7 @@ public final class OfflineRecovery: Sendable {
         fileSystem: any FileSystem = POSIXFileSystem(), using generator: inout some RandomNumberGenerator
     ) throws(RaftError) {
         try self.init(
-            data: data, comparing: others, fileSystem: fileSystem, using: &generator
-        ) { (survivor, others, incarnation, mark) throws(RaftError) in
-            try RecoveryPlan(
-                of: survivor, comparing: others, address: address, incarnation: incarnation, mark: mark)
-        }
+            .open(data, comparing: others, fileSystem: fileSystem), address: address, gap: nil, using: &generator)
     }
 
     /// - Parameter gap: how many indices the new log skips after the end of the old one.
@@ -36,27 +34,20 @@ public final class OfflineRecovery: Sendable {
         data: String, comparing others: [String] = [], gap: UInt64, fileSystem: any FileSystem,
         using generator: inout some RandomNumberGenerator
     ) throws(RaftError) {
-        try self.init(data: data, comparing: others, fileSystem: fileSystem, using: &generator) {
-            (survivor, others, incarnation, mark) throws(RaftError) in
-            try RecoveryPlan(of: survivor, comparing: others, incarnation: incarnation, mark: mark, gap: gap)
-        }
+        try self.init(.open(data, comparing: others, fileSystem: fileSystem), address: nil, gap: gap, using: &generator)
     }
 
     private init(
-        data: String, comparing others: [String], fileSystem: any FileSystem,
-        using generator: inout some RandomNumberGenerator,
-        makePlan: (Survivor, [Survivor], Incarnation, _ mark: UInt64) throws(RaftError) -> RecoveryPlan
+        _ sources: RecoverySources, address: String?, gap: UInt64?, using generator: inout some RandomNumberGenerator
     ) throws(RaftError) {
-        let source = try OfflineDirectory(data, fileSystem: fileSystem)
-        try ServingMarks(in: data, fileSystem: fileSystem).refuseRecovery()
-        var compared: [OfflineDirectory] = []
-        for other in others { compared.append(try OfflineDirectory(other, fileSystem: fileSystem)) }
-        plan = try makePlan(
-            source.survivor, compared.map(\.survivor),
-            Incarnation(rawValue: .random(in: 1...UInt64.max, using: &generator)),
-            .random(in: 1...UInt64.max, using: &generator))
-        self.source = source
-        self.compared = compared
+        try ServingMarks(in: sources.source.path, fileSystem: sources.source.fileSystem).refuseRecovery()
+        let survivor = sources.source.survivor
+        plan = try RecoveryPlan(
+            of: survivor, comparing: sources.others, address: address,
+            incarnation: Incarnation(rawValue: .random(in: 1...UInt64.max, using: &generator)),
+            mark: .random(in: 1...UInt64.max, using: &generator), gap: gap,
+            canStart: !sources.damaged.contains(survivor.node), damaged: sources.damaged)
+        self.sources = sources
     }
 
     /// Carries out the recovery.
@@ -74,7 +65,7 @@ public final class OfflineRecovery: Sendable {
         progress: @escaping @Sendable (Progress) -> Void = { _ in }
     ) throws(RaftError) {
         let path = withoutTrailingSlashes(path)
-        let (plan, source) = (plan, source)
+        let (plan, source) = (plan, sources.source)
         var settings = settings
         settings.skippedEntries.formUnion(try source.log.skippedEntries())
         let identity = Identity(
@@ -87,7 +78,7 @@ public final class OfflineRecovery: Sendable {
                 throw RaftError(error, or: .stateMachine)
             }
             _ = try OfflineReplay.writeSnapshot(
-                of: made, log: WatchedLog(source.log) { progress(.applying($0, of: source.survivor.last.index)) },
+                of: made, log: WatchedLog(source.entries) { progress(.applying($0, of: source.survivor.last.index)) },
                 recovered: source.recovered, manifests: source.manifests,
                 to: RecoveryStore(
                     source.manifests, read: source.reader, into: snapshots,
@@ -96,7 +87,7 @@ public final class OfflineRecovery: Sendable {
                 as: SnapshotID(builder: plan.incarnation, number: 1), settings: settings)
         }
         directory.close()
-        try source.retire(to: path)
+        try source.log.retire(to: path)
     }
 
     /// The progress of a recovery.
@@ -125,17 +116,14 @@ public final class OfflineRecovery: Sendable {
             (try? found.manifest.get())?.configuration.removed.contains(earlier) == true
         }
         guard isIts else { return false }
-        let source = try OfflineDirectory(data, evenIfRecovered: true, fileSystem: fileSystem)
+        let source = try OfflineLog(data, fileSystem: fileSystem)
         defer { source.close() }
         if try DataDirectory.successor(of: data, fileSystem) == nil { try source.retire(to: path) }
         return true
     }
 
     /// Releases the locks of all directories.
-    public func close() {
-        source.close()
-        for directory in compared { directory.close() }
-    }
+    public func close() { sources.close() }
 }
 
 /// Writes a snapshot, and commits it with a rewritten manifest.

@@ -4,16 +4,20 @@ package import Raft
 /// the file `<directory>.recover` beside the new data directory, until a start on that directory has done it.
 package struct RecoveryOrder {
     private static let title = "swift-raft recovery"
+    private static let copyMark = "compare "
 
     /// The survivor's directory.
     package let source: String
     /// The node's new address; nil for its old one.
     private let address: String?
+    /// The directories that fill the gaps of a damaged survivor.
+    private let copies: [String]
     private let directory: String
     private let fileSystem: any FileSystem = POSIXFileSystem()
     package var path: String { directory + ".recover" }
 
-    package init(from source: String, into directory: String, address: String?) {
+    package init(from source: String, into directory: String, address: String?, copies: [String] = []) {
+        self.copies = copies
         self.source = source
         self.directory = withoutTrailingSlashes(directory)
         self.address = address
@@ -23,12 +27,15 @@ package struct RecoveryOrder {
     package init?(for directory: String) throws(RaftError) {
         let path = withoutTrailingSlashes(directory) + ".recover"
         guard (try? POSIXFileSystem().kind(of: path)) == .file else { return nil }
-        guard let lines = POSIXFileSystem().lines(of: path), lines.first == Self.title, (2...3).contains(lines.count)
+        let all = POSIXFileSystem().lines(of: path) ?? []
+        let lines = all.filter { !$0.hasPrefix(Self.copyMark) }
+        let copies = all.filter { $0.hasPrefix(Self.copyMark) }.map { String($0.dropFirst(Self.copyMark.count)) }
+        guard lines.first == Self.title, (2...3).contains(lines.count)
         else {
             throw RaftError(
                 .corrupt, "\(path) cannot be read as a recovery; remove it, and run `raft recover apply` again")
         }
-        self.init(from: lines[1], into: directory, address: lines.count == 3 ? lines[2] : nil)
+        self.init(from: lines[1], into: directory, address: lines.count == 3 ? lines[2] : nil, copies: copies)
     }
 
     /// - Throws: ``RaftError/Code/wrongDirectory`` if the new directory is in use.
@@ -36,7 +43,7 @@ package struct RecoveryOrder {
         guard case .empty = try DataDirectory.contents(of: directory) else {
             throw RaftError(.wrongDirectory, "\(directory) is not empty; name a new directory")
         }
-        let lines = [Self.title, source] + (address.map { [$0] } ?? [])
+        let lines = [Self.title, source] + (address.map { [$0] } ?? []) + copies.map { Self.copyMark + $0 }
         try fileSystem.replace(path, with: Array((lines.joined(separator: "\n") + "\n").utf8))
     }
 
@@ -46,7 +53,7 @@ package struct RecoveryOrder {
     {
         if try !OfflineRecovery.finish(data: source, into: directory) {
             var generator = SystemRandomNumberGenerator()
-            let recovery = try OfflineRecovery(data: source, address: address, using: &generator)
+            let recovery = try OfflineRecovery(data: source, comparing: copies, address: address, using: &generator)
             defer { recovery.close() }
             let survivor = recovery.plan.survivor
             guard survivor.node == settings.id, survivor.cluster == settings.cluster else {

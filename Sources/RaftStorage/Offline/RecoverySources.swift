@@ -1,0 +1,71 @@
+internal import Raft
+
+/// The locked directories of a recovery. If any is damaged, their intact parts are combined.
+struct RecoverySources: Sendable {
+    let source: OfflineDirectory
+    private(set) var others: [Survivor] = []
+    /// The members that damage keeps from starting.
+    private(set) var damaged: Set<NodeID> = []
+    /// What the operator should know about damage.
+    private(set) var notes: [String] = []
+    private let compared: [OfflineLog]
+    /// An ``OfflineDirectory`` releases its lock when it is dropped.
+    private var whole: [OfflineDirectory] = []
+
+    static func open(_ data: String, comparing paths: [String], fileSystem: any FileSystem) throws(RaftError)
+        -> RecoverySources
+    {
+        do throws(RaftError) { return try RecoverySources(whole: data, paths, fileSystem) } catch {
+            guard error.code == .corrupt else { throw error }
+            guard paths.isEmpty else { return try RecoverySources(damaged: data, paths, fileSystem) }
+            // Alone, only damage that has provably cost nothing is passed.
+            if let alone = try? RecoverySources(damaged: data, [], fileSystem), alone.damaged.isEmpty { return alone }
+            throw RaftError(
+                .corrupt, "\(error.finding). To fill the gap from other members, name their directories with --compare")
+        }
+    }
+
+    private init(whole data: String, _ paths: [String], _ fileSystem: any FileSystem) throws(RaftError) {
+        source = try OfflineDirectory(data, fileSystem: fileSystem)
+        for path in paths { whole.append(try OfflineDirectory(path, fileSystem: fileSystem)) }
+        (others, compared) = (whole.map(\.survivor), whole.map(\.log))
+        for path in [data] + paths {
+            for found in try SnapshotDirectory.inspect(path, verifies: true, fileSystem: fileSystem) {
+                _ = try found.manifest.get()
+            }
+        }
+    }
+
+    private init(damaged data: String, _ paths: [String], _ fileSystem: any FileSystem) throws(RaftError) {
+        let own = try SalvagedDirectory(data, fileSystem: fileSystem)
+        var copies: [SalvagedDirectory] = []
+        for path in paths { copies.append(try SalvagedDirectory(path, fileSystem: fileSystem)) }
+        let filled = try FilledLog.longest(of: own, from: copies)
+        source = try OfflineDirectory(own, filled)
+        compared = copies.map(\.log)
+        notes = filled.borrowed
+        for copy in [own] + copies {
+            // What a recovery from that member would reach, so that the plan never names one that has less.
+            let reached = copy.ends.count > 1 ? try? FilledLog.longest(of: copy, from: [own] + copies) : nil
+            let (identity, last) = (copy.log.identity, reached?.recovered.last ?? copy.last)
+            if !copy.canStart { damaged.insert(copy.node) }
+            if copy.isEndDamaged {
+                notes.append(
+                    "the log of node \(copy.node) is unreadable after \(last); acknowledged writes there may be lost")
+            } else if !copy.canStart {
+                notes.append("node \(copy.node) cannot start on its own data")
+            }
+            guard copy.log !== own.log else { continue }
+            others.append(
+                Survivor(
+                    cluster: identity.cluster, node: identity.node, incarnation: identity.incarnation,
+                    hardState: copy.hardState ?? HardState(), last: last, snapshot: copy.snapshots.first?.manifest.last,
+                    configuration: source.survivor.configuration, configurationID: source.survivor.configurationID))
+        }
+    }
+
+    func close() {
+        source.close()
+        for log in compared { log.close() }
+    }
+}

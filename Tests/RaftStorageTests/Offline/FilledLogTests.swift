@@ -1,0 +1,92 @@
+import Raft
+import RaftSimulation
+import RaftStorage
+import Testing
+
+@Suite("Filling the gaps of a damaged directory from other members")
+struct FilledLogTests {
+    private let disk = SimulatedFileSystem()
+
+    private func entry(_ index: UInt64, term: Term? = nil) -> EntryBatch {
+        entries(LogIndex(index), term: term ?? Term(1 + index / 10), sizes: [300])
+    }
+
+    private func state(through last: UInt64) -> [UInt8] { (2...last).flatMap { entry($0)[0].payload } }
+
+    /// Writes entries 2 through 31, five in each frame.
+    private func prepare(_ node: NodeID, history: UInt64 = 1, term: Term? = nil, purges: Bool = false) throws {
+        let directory = try openDirectory(disk, "/\(node)", node: node, seed: node.rawValue)
+        defer { directory.close() }
+        try directory.peers().remember(Incarnation(rawValue: history), of: 0)
+        let log = try SegmentedLog(directory: directory, segmentBytes: 4096)
+        defer { log.close() }
+        _ = try log.open()
+        var builder = EntryBatch.Builder(first: 1, term: 0)
+        builder.append(.configuration, threeVoters.encoded)
+        try log.write([.hardState(HardState(currentTerm: 4)), .append(builder.finish()!)])
+        for first in stride(from: 2 as UInt64, to: 31, by: 5) {
+            try log.write((first..<first + 5).map { .append(entry($0, term: term)) })
+        }
+        guard purges else { return }
+        try SnapshotDirectory(directory: directory).add(through: entry(15).last, state: state(through: 15))
+        try log.write([.purge(through: entry(15).last)])
+    }
+
+    /// Recovers from node 1, expects every command, and returns the notes.
+    @discardableResult
+    private func recover(comparing others: [String]) throws -> [String] {
+        var generator = SeededGenerator(seed: 5)
+        let recovery = try OfflineRecovery(data: "/1", comparing: others, fileSystem: disk, using: &generator)
+        try recovery.apply(into: "/new", settings: Configuration(id: 1), machine: { Tape() })
+        recovery.close()
+        #expect(try OfflineRecovery.finish(data: "/1", into: "/new", fileSystem: disk))
+        let snapshots = SnapshotDirectory(directory: try openDirectory(disk, "/new", mode: .existing))
+        var contents = SnapshotContents(try snapshots.reader(of: try #require(snapshots.open().manifests.first).id))
+        #expect(try contents.all() == state(through: 31))
+        return recovery.damageNotes
+    }
+
+    @Test("One bad bit in each of three logs loses nothing", arguments: [[4, 14, 24], [9, 10, 8], [19, 19, 20], [29, 28, 30]] as [[UInt64]])
+    func threeLogs(indexes: [UInt64]) throws {
+        for (node, index) in zip([1, 2, 3] as [NodeID], indexes) {
+            try prepare(node)
+            try disk.damage(entry(index), in: "/\(node)")
+        }
+        #expect(error(.corrupt) { try recover(comparing: []) }?.message.contains("--compare") == true)
+        #expect(try recover(comparing: ["/2", "/3"]).contains { $0.contains("come from node") })
+    }
+
+    @Test("A damaged snapshot, a missing segment and a missing vote are filled too", arguments: [false, true])
+    func files(fromSnapshot: Bool) throws {
+        try prepare(1, purges: true)
+        try prepare(2, purges: fromSnapshot)
+        disk.damage(try disk.snapshotFile(in: "/1"), at: 50)
+        for name in ["vote", "log/0000000000000002.segment"] { disk.setContents(of: "/1/" + name, to: nil) }
+        try recover(comparing: ["/2"])
+    }
+
+    @Test("Covered damage needs no other member")
+    func covered() throws {
+        try prepare(1, purges: true)
+        disk.damage("/1/log/0000000000000002.segment", at: 520)
+        #expect(try recover(comparing: []).isEmpty)
+    }
+
+    @Test("Entries of another term or another history fill nothing")
+    func strangers() throws {
+        try prepare(1)
+        try prepare(2, term: 1)
+        try prepare(3, history: 2)
+        try disk.damage(entry(14), in: "/1")
+        #expect(error(.corrupt) { try recover(comparing: ["/2", "/3"]) }?.message.contains("entry 14@2") == true)
+    }
+
+    @Test("Recovery is refused if the undamaged members are a majority, or one holds more")
+    func refused() throws {
+        for node in [1, 2, 3] as [NodeID] { try prepare(node) }
+        try disk.damage(entry(14), in: "/1")
+        #expect(error(.invalidConfiguration) { try recover(comparing: ["/2", "/3"]) }?.message.contains("majority") == true)
+        try disk.damage(entry(31), in: "/1")
+        #expect(error(.invalidConfiguration) { try recover(comparing: ["/2"]) }?.message.contains("holds more") == true)
+    }
+}
