@@ -31,10 +31,11 @@ struct ServeOptionsTests {
             Self.complete + Self.members + [
                 "--bootstrap", "--election-timeout", "300ms", "--heartbeat", "50ms", "--max-value-bytes", "1000",
                 "--promote-learners", "--steady-after", "3s", "--preference-interval", "2m",
-                "--clock-drift", "200",
+                "--clock-drift", "200", "--scrub-interval", "4s",
             ])
         #expect(configuration.maximumClockDrift == 200)
         #expect(configuration.promotesLearners)
+        #expect(configuration.scrubInterval == .seconds(4))
         #expect(configuration.steadyInterval == .seconds(3) && configuration.preferenceInterval == .seconds(120))
         #expect(configuration.id == 2)
         #expect(configuration.cluster == "prod")

@@ -176,6 +176,9 @@ public struct Configuration: Sendable {
     /// How many bytes of the log a leader keeps for a peer that is catching up, from the log or from a snapshot. A peer
     /// that falls further behind gets a newer snapshot.
     public var maximumHeldBytes = 1 << 30
+    /// The time in which `withRaftNode` and `withRaftHost` reread log and snapshots once, to replace damaged files. At
+    /// least 100 ms.
+    public var scrubInterval: Duration = .seconds(86_400)
     /// Flow control of snapshot transfers: the bytes of state in one message, the most unanswered messages to one peer,
     /// and the most bytes per second for all peers together. Nil means no rate limit.
     public var snapshotPieceBytes = 256 << 10
@@ -264,6 +267,9 @@ public struct Configuration: Sendable {
         for (name, value) in [("steadyInterval", steadyInterval), ("preferenceInterval", preferenceInterval)]
         where value <= .zero {
             throw refuse("\(name) is \(value); it must be above zero")
+        }
+        guard scrubInterval >= .milliseconds(100) else {
+            throw refuse("scrubInterval is \(scrubInterval); it must be at least 100 ms")
         }
         guard snapshotPolicy.interval.map({ $0 > .zero }) ?? true else {
             throw refuse("snapshotPolicy.interval is not above zero; set nil to build no snapshots by time")

@@ -43,6 +43,8 @@ enum Message: Sendable {
     case snapshotFailed(SnapshotID, RaftError)
     /// One of this node's own snapshots was to be sent, but its bytes are damaged.
     case snapshotUnreadable(SnapshotID, RaftError)
+    /// The log is damaged at or before this entry, and a verified snapshot covers it.
+    case logUnreadable(through: LogIndex)
     indirect case snapshotPiece(SnapshotPieceResult)
     /// The state machine has switched to the state of this snapshot.
     indirect case snapshotInstalled(SnapshotManifest)

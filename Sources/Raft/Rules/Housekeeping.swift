@@ -54,7 +54,7 @@ enum Housekeeping {
             break  // From an earlier time as leader or candidate.
         case .pushSnapshot(_, let call):
             effects.add(.fail([call], state.notLeader()))
-        case .triggerSnapshot, .snapshotBuilt, .snapshotFailed, .snapshotUnreadable, .snapshotInstalled:
+        case .triggerSnapshot, .snapshotBuilt, .snapshotFailed, .snapshotUnreadable, .logUnreadable, .snapshotInstalled:
             _ = Snapshotting.handle(message, &state, &effects)
         case .connectionBroke(let peer):
             if peer == state.leader { state.endRest() }

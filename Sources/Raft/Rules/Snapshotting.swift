@@ -26,6 +26,14 @@ enum Snapshotting {
             state.snapshots.noteDamage(id)
             state.snapshotRecipient = nil
             effects.alarm("snapshot \(id) cannot be read and is being replaced: \(error.message)")
+        case .logUnreadable(let index):
+            // Nothing is kept for peers, which could not be sent these entries anyway.
+            guard state.snapshots.damaged == nil, index > state.log.purged.index,
+                index <= min(state.snapshots.newest?.last.index ?? 0, state.lastApplied),
+                let term = state.log.term(at: index)
+            else { break }
+            state.purge(through: LogID(term: term, index: index), &effects)
+            effects.add(.pruneSnapshots(endingBefore: index))
         case .snapshotInstalled(let manifest):
             effects.info("the state machine continues from \(manifest)")
             if state.repair == .installing(manifest.id) { state.endRepair(&effects) }

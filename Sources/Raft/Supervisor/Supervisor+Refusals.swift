@@ -16,7 +16,7 @@ extension Supervisor {
             .streamEnded, .appendRead, .removed, .connectionBroke, .found, .unreachable, .foundElsewhere, .tick,
             .campaign, .rejoining,
             .overslept,
-            .snapshotBuilt, .snapshotFailed, .snapshotUnreadable, .snapshotPiece,
+            .snapshotBuilt, .snapshotFailed, .snapshotUnreadable, .logUnreadable, .snapshotPiece,
             .snapshotInstalled:
             break
         }

@@ -179,6 +179,11 @@ extension ServeOptions {
         var maxSnapshotBytes: String?
         @Option(
             help: ArgumentHelp(
+                "The time in which log and snapshots are reread once, to replace damaged files. Default: 24h.  [RAFT_SCRUB_INTERVAL]",
+                valueName: "time"))
+        var scrubInterval: String?
+        @Option(
+            help: ArgumentHelp(
                 "Keep the changes of about this many revisions for watches. Default: 100000. Without any --history option, more is kept while a client of etcd compacts the history itself.  [RAFT_HISTORY_REVISIONS]",
                 valueName: "n"))
         var historyRevisions: String?

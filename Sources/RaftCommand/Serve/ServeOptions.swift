@@ -226,6 +226,10 @@ struct ServeOptions: ParsableArguments {
         if let time = try values.time(leading.preferenceInterval, "--preference-interval") {
             configuration.preferenceInterval = time
         }
+        if let time = try values.time(storage.scrubInterval, "--scrub-interval") {
+            guard time >= .milliseconds(100) else { throw Failure(.usage, "--scrub-interval must be at least 100ms") }
+            configuration.scrubInterval = time
+        }
         if let period = try values.time(leading.followWrites, "--follow-writes") {
             guard ServerConfiguration.followingPeriods.contains(period) else {
                 throw Failure(.usage, "--follow-writes \(period.formatted): must be 10s to 1d")

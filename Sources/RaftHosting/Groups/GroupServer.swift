@@ -20,6 +20,8 @@ package final class GroupServer<Machine: StateMachine>: Sendable {
     private let tls: TLSContext
     private let certificates: CertificateWatcher
     private let activity = NodeActivity()
+    private let logger: Logger
+    private let scrubbing = Locked<Scrubbing?>(nil)
     private let auditCheck = Locked<RepeatedTask?>(nil)
 
     /// The threads that the groups share.
@@ -88,8 +90,9 @@ package final class GroupServer<Machine: StateMachine>: Sendable {
             await bound?.stop()
             threads.stop()
             await resources.close()
-            throw error
+            throw error.advising(host: template.id)
         }
+        self.logger = logger
         (self.resources, self.threads, self.failures, tls) = (resources, threads, failures, settings.tls)
         certificates = CertificateWatcher(settings.tls, on: resources.certificates, logger: logger)
     }
@@ -108,7 +111,10 @@ package final class GroupServer<Machine: StateMachine>: Sendable {
         auditCheck.withLock { $0 = task }
         certificates.start()
         await withCheckedContinuation { started in host.start { started.resume() } }
-        listeners.metrics?.open({ nil }, server, tls, directory, nil, { [host] in Self.gauges(host.status) })
+        let started = Scrubbing(host.makeScrubber(), disk: threads.disk, logger: logger)
+        scrubbing.withLock { $0 = started }
+        listeners.metrics?.open(
+            { nil }, server, tls, directory, nil, started.adding { [host] in Self.gauges(host.status) })
         // Whether a group has a leader says little about one host.
         listeners.health?.open { [host] answer in
             let status = host.status
@@ -130,6 +136,7 @@ package final class GroupServer<Machine: StateMachine>: Sendable {
 
     /// Hands the leaderships over, and closes everything. The directory can then be opened again.
     package func close() async {
+        scrubbing.withLock { $0.take() }?.stop()
         await withCheckedContinuation { stopped in host.stop { stopped.resume() } }
         auditCheck.withLock { $0.take() }?.cancel()
         certificates.stop()

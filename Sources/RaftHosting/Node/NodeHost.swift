@@ -38,6 +38,9 @@ package final class NodeHost: Sendable {
     private let rejoiner: Rejoiner
     let logger: Logger
     let replayMark: ReplayMarkFile
+    /// What the scrubber shares with the node, once that is made.
+    private let nodeParts = Locked<(peers: PeerFile, disk: any Loop)?>(nil)
+    private let scrubbing = Locked<Scrubbing?>(nil)
     private let running = Locked<(tasks: [RepeatedTask], backups: RegularBackups?)>(([], nil))
     /// Records how far the node has served, after it has stopped.
     private let leaveMark = Locked<Block?>(nil)
@@ -165,6 +168,7 @@ package final class NodeHost: Sendable {
                 logger.warning("cannot record for the next start whether the state is outvoted: \(error)")
             }
         }
+        nodeParts.withLock { [disk = loops.disk] in $0 = (peers, disk) }
         return (node, SnapshotReads(snapshots, on: loops.reads))
     }
 
@@ -207,6 +211,7 @@ package final class NodeHost: Sendable {
         }
         every(AuditLog.tick) { [audit] in audit.check() }
         certificates.start { [weak node] in node?.announceCertificates($0, isUsed: $1) }
+        let gauges = scrub(node)?.adding(to: gauges) ?? gauges
         listeners.metrics?.open({ node.status }, server, tls, directory, backups?.maker) {
             gauges().merging(["unavailable": node.unavailableReason == nil ? 0 : 1]) { own, _ in own }
         }
@@ -216,6 +221,15 @@ package final class NodeHost: Sendable {
     /// Takes what the status says about the size of the state.
     package var noteSpace: @Sendable (MemberStatus.Space) -> Void {
         { [activity] space in activity.stateSpace.withLock { $0 = space } }
+    }
+
+    private func scrub(_ node: any RepairableNode) -> Scrubbing? {
+        guard let (peers, disk) = nodeParts.withLock({ $0.take() }) else { return nil }
+        let started = Scrubbing(
+            Scrubber(log, snapshots, peers, of: node, interval: configuration.scrubInterval), disk: disk, logger: logger
+        )
+        scrubbing.withLock { $0 = started }
+        return started
     }
 
     /// Repeats work on the node's loop until the host is closed.
@@ -242,6 +256,7 @@ package final class NodeHost: Sendable {
         rejoiner.close()
         backups?.stop()
         try? replayMark.flush()
+        scrubbing.withLock { $0.take() }?.stop()
         certificates.stop()
         await listeners.stop()
         leaveMark.withLock { $0.take() }?.activate()

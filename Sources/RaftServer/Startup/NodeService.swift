@@ -119,6 +119,7 @@ public final class NodeService: Sendable {
         settings.promotesLearners = configuration.promotesLearners
         settings.steadyInterval = configuration.steadyInterval
         settings.preferenceInterval = configuration.preferenceInterval
+        settings.scrubInterval = configuration.scrubInterval
         settings.maximumSnapshotBytesPerSecond = configuration.maximumSnapshotBytesPerSecond
         settings.maximumSnapshotBytes = configuration.maximumSnapshotBytes
         // Twice the amount that may be in flight to a follower. For followers further behind, entries are read from the

@@ -86,6 +86,8 @@ public struct ServerConfiguration: Sendable {
     public var promotesLearners = false
     public var steadyInterval: Duration = .seconds(5)
     public var preferenceInterval: Duration = .seconds(5)
+    /// See ``Configuration/scrubInterval``.
+    public var scrubInterval: Duration = .seconds(86_400)
     /// While this node leads, it transfers leadership to another zone once two thirds of the writes have come from there for
     /// this long. Within ``followingPeriods``; nil for never. Has no effect while a zone or a member is preferred.
     public var followsWritesAfter: Duration?

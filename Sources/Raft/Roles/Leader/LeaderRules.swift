@@ -174,7 +174,7 @@ struct LeaderRules: RoleRules {
         case .snapshotFailed(_, let error):
             _ = Snapshotting.handle(message, &state, &effects)
             failPushes(awaiting: error, state, &effects)
-        case .triggerSnapshot, .snapshotBuilt, .snapshotUnreadable, .snapshotInstalled:
+        case .triggerSnapshot, .snapshotBuilt, .snapshotUnreadable, .logUnreadable, .snapshotInstalled:
             _ = Snapshotting.handle(message, &state, &effects)
         case .snapshotPiece(let piece):
             Snapshotting.finishAbandonedPiece(piece, &state, &effects)
