@@ -89,6 +89,8 @@ tests:
       - { series: 'raft_log_is_full{job="raft",instance="a"}', values: "1x30" }
       - { series: 'raft_disk_bytes{job="raft",instance="b"}', values: "100x30" }
       - { series: 'raft_disk_free_bytes{job="raft",instance="b"}', values: "14x30" }
+      - { series: 'raft_damage_found{job="raft",instance="b"}', values: "2x30" }
+      - { series: 'raft_damage_repaired{job="raft",instance="b"}', values: "1x30" }
       - { series: 'raft_log_sync_seconds_bucket{job="raft",instance="c",le="0.1"}', values: "0+50x30" }
       - { series: 'raft_log_sync_seconds_bucket{job="raft",instance="c",le="0.25"}', values: "0+60x30" }
       - { series: 'raft_log_sync_seconds_bucket{job="raft",instance="c",le="+Inf"}', values: "0+60x30" }
@@ -97,6 +99,7 @@ tests:
         eval_time: 25m
         exp_samples:
           - { labels: 'ALERTS{alertname="RaftStatesDiffer",alertstate="firing",job="raft",severity="critical"}', value: 1 }
+          - { labels: 'ALERTS{alertname="RaftDamageNotRepaired",alertstate="firing",instance="b",job="raft",severity="warning"}', value: 1 }
           - { labels: 'ALERTS{alertname="RaftDiskFull",alertstate="firing",instance="a",job="raft",severity="critical"}', value: 1 }
           - { labels: 'ALERTS{alertname="RaftDiskFillsUp",alertstate="firing",instance="b",job="raft",severity="warning"}', value: 1 }
           - { labels: 'ALERTS{alertname="RaftDiskSlow",alertstate="firing",instance="c",job="raft",severity="warning"}', value: 1 }

@@ -43,6 +43,14 @@ groups:
           summary: "The state of a member of {{ $labels.job }} differs from that of the others"
           description: "`raft status` names the member. Run the same version everywhere, then remove that member and add it again with an empty directory."
 
+      - alert: RaftDamageNotRepaired
+        expr: raft_damage_found > raft_damage_repaired
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has a damaged file that it has not replaced"
+          description: "Its log names the file. Do not restart it: the repair needs its running state, and room for a snapshot."
+
       - alert: RaftDiskFull
         expr: raft_log_is_full == 1
         for: 1m
