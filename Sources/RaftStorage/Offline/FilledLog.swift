@@ -26,14 +26,17 @@ final class FilledLog: LogStore {
         var (parts, next): ([Part], LogID) = ([], last)
         while next != .zero, !snapshots.contains(where: { $0.found.manifest.last == next }) {
             let holders = runs.filter { $0.run.shape.purged.index < next.index && $0.run.shape.holds(next) }
-            guard let (node, run) = holders.first(where: { !$0.run.isBeginningAssumed }) ?? holders.first else {
+            let longest = holders.min { $0.run.shape.purged.index < $1.run.shape.purged.index }
+            guard let (node, run) = holders.first(where: { !$0.run.isBeginningAssumed }) ?? longest else {
                 throw RaftError(
                     .corrupt,
                     "\(source.log.path) is damaged, and entry \(next) is intact in no log or snapshot of nodes \(copies.map(\.node)); witnesses and other histories of the cluster do not count. Nothing was changed. Name more directories with --compare, recover from another member, or restore a backup"
                 )
             }
             let covered = snapshots.map(\.found.manifest.last).filter { $0.index < next.index && run.shape.holds($0) }
-            let before = covered.max() ?? run.shape.purged
+            // Another copy of the run's first entry may know the one before it.
+            let first = run.isBeginningAssumed ? run.shape.termStarts.first.flatMap { $0 == next ? nil : $0 } : nil
+            let before = covered.max() ?? first ?? run.shape.purged
             parts.insert(Part(run: run, entries: before.index.next...next.index, node: node), at: 0)
             next = before
         }

@@ -46,7 +46,7 @@ struct FilledLogTests {
         return recovery.damageNotes
     }
 
-    @Test("One bad bit in each of three logs loses nothing", arguments: [[4, 14, 24], [9, 10, 8], [19, 19, 20], [29, 28, 30]] as [[UInt64]])
+    @Test("One bad bit in each of three logs loses nothing", arguments: [[4, 14, 24], [9, 10, 8], [18, 18, 19], [19, 19, 21], [29, 28, 30]] as [[UInt64]])
     func threeLogs(indexes: [UInt64]) throws {
         for (node, index) in zip([1, 2, 3] as [NodeID], indexes) {
             try prepare(node)
@@ -63,6 +63,15 @@ struct FilledLogTests {
         disk.damage(try disk.snapshotFile(in: "/1"), at: 50)
         for name in ["vote", "log/0000000000000002.segment"] { disk.setContents(of: "/1/" + name, to: nil) }
         try recover(comparing: ["/2"])
+    }
+
+    @Test("Entries of two terms are joined only if some copy shows that one follows the other")
+    func unproven() throws {
+        for (node, index) in [(1, 19), (2, 20)] as [(NodeID, UInt64)] {
+            try prepare(node)
+            try disk.damage(entry(index), in: "/\(node)")
+        }
+        _ = error(.corrupt) { try recover(comparing: ["/2"]) }
     }
 
     @Test("Covered damage needs no other member")
