@@ -28,7 +28,7 @@ enum Snapshotting {
             effects.alarm("snapshot \(id) cannot be read and is being replaced: \(error.message)")
         case .logUnreadable(let index):
             // Nothing is kept for peers, which could not be sent these entries anyway.
-            guard state.snapshots.damaged == nil, index > state.log.purged.index,
+            guard case .none = state.repair, state.snapshots.damaged == nil, index > state.log.purged.index,
                 index <= min(state.snapshots.newest?.last.index ?? 0, state.lastApplied),
                 let term = state.log.term(at: index)
             else { break }

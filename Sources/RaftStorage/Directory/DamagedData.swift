@@ -80,7 +80,7 @@ package struct DamagedData: Sendable {
         }
         let file = try fileSystem.open(identityPath, .read)
         defer { file.close() }
-        let identity = try Identity(checking: try file.bytes(0..<4096), path: identityPath)
+        let identity = try Identity(decoding: try file.bytes(0..<4096), path: identityPath)
         guard identity.node == node, identity.cluster == cluster else { return }
         guard names.contains("log") else { throw RaftError(.corrupt, "\(directory)/log is missing") }
         _ = try VoteFile.inspect(directory + "/vote", incarnation: identity.incarnation, fileSystem: fileSystem)

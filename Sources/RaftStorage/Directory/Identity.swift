@@ -44,17 +44,6 @@ public struct Identity: Hashable, Sendable {
         return Array((text + Self.checksumName + checksum.hex + "\n").utf8)
     }
 
-    /// Like ``init(decoding:path:)``, but tells a changed digit of the format from a newer format.
-    init(checking bytes: [UInt8], path: String) throws(RaftError) {
-        let start = Array("\(Self.title)\n\(Self.formatName)\(Format.version)".utf8)
-        if !bytes.starts(with: start),
-            (try? Identity(decoding: start + bytes.dropFirst(start.count), path: path)) != nil
-        {
-            throw RaftError(.corrupt, "\(path): the file differs from what was written")
-        }
-        try self.init(decoding: bytes, path: path)
-    }
-
     /// - Throws: `.wrongDirectory` for a format newer than this program knows; `.corrupt` for anything that differs
     ///   from what ``encoded`` produces.
     init(decoding bytes: [UInt8], path: String) throws(RaftError) {

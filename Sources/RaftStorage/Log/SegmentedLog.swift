@@ -285,10 +285,9 @@ public final class SegmentedLog: LogStore, @unchecked Sendable {
         do throws(RaftError) {
             return try ExtentReader.read(needed, from: first, through: last, maximumBytes: maximumBytes)
         } catch {
-            if error.code == .corrupt, let end = needed.last {
-                note(LogDamage(segment: end.segment.number, error: error))
-            }
-            throw error
+            guard error.code == .corrupt, let end = needed.last else { throw error }
+            note(LogDamage(segment: end.segment.number, error: error))
+            throw RaftError(.lostEntries, error.message)
         }
     }
 

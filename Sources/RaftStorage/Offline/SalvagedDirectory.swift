@@ -25,6 +25,8 @@ struct SalvagedDirectory {
     let peers: PeerFile?
 
     var node: NodeID { log.identity.node }
+    /// Whether its state differed from that of most members, so that its snapshots may be wrong.
+    var isOutvoted: Bool { (try? ServingMarks(in: log.path, fileSystem: log.fileSystem).refuseRecovery()) == nil }
     var last: LogID { ends.first ?? .zero }
 
     init(_ path: String, fileSystem: any FileSystem) throws(RaftError) {

@@ -72,7 +72,7 @@ extension Scrubber {
         func stop(_ reason: String) {
             let id = log.directory.identity.node
             let advice = shared == nil ? Format.cure : "Run `raft group replace-host \(id) \(id)`."
-            node.stop(forDamage: RaftError(.corrupt, "\(damage.error.finding); \(reason). \(advice)"))
+            node.stop(forDamage: RaftError(.lostEntries, "\(damage.error.finding); \(reason). \(advice)"))
         }
         guard node.makesSnapshots else { return stop("the state machine makes no snapshot that could replace it") }
         let status = node.status

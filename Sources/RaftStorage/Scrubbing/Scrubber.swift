@@ -116,7 +116,9 @@ package final class Scrubber: @unchecked Sendable {
         do throws(RaftError) {
             // The disk may be unmounted, so nothing is written in its place.
             guard try directory.fileSystem.kind(of: directory.logPath) != nil else {
-                throw RaftError(.corrupt, "\(directory.logPath) is missing. \(Format.cure)")
+                let text = "\(directory.logPath) is missing. \(Format.cure)"
+                let isMounted = try directory.fileSystem.kind(of: directory.votePath) != nil
+                throw isMounted ? RaftError(.lostEntries, text) : RaftError(.corrupt, text)
             }
             log.confirm(unconfirmed)
             unconfirmed = []

@@ -46,7 +46,9 @@ struct FilledLogTests {
         return recovery.damageNotes
     }
 
-    @Test("One bad bit in each of three logs loses nothing", arguments: [[4, 14, 24], [9, 10, 8], [18, 18, 19], [19, 19, 21], [29, 28, 30]] as [[UInt64]])
+    @Test(
+        "One bad bit in each of three logs loses nothing",
+        arguments: [[4, 14, 24], [9, 10, 8], [18, 18, 19], [19, 19, 21], [29, 28, 30]] as [[UInt64]])
     func threeLogs(indexes: [UInt64]) throws {
         for (node, index) in zip([1, 2, 3] as [NodeID], indexes) {
             try prepare(node)
@@ -74,6 +76,14 @@ struct FilledLogTests {
         _ = error(.corrupt) { try recover(comparing: ["/2"]) }
     }
 
+    @Test("The snapshot of an outvoted member fills nothing")
+    func outvoted() throws {
+        for node in [1, 2] as [NodeID] { try prepare(node, purges: true) }
+        disk.damage(try disk.snapshotFile(in: "/1"), at: 50)
+        try ServingMarks(in: "/2", fileSystem: disk).set(isOutvoted: true)
+        _ = error(.corrupt) { try recover(comparing: ["/2"]) }
+    }
+
     @Test("Covered damage needs no other member")
     func covered() throws {
         try prepare(1, purges: true)
@@ -94,7 +104,8 @@ struct FilledLogTests {
     func refused() throws {
         for node in [1, 2, 3] as [NodeID] { try prepare(node) }
         try disk.damage(entry(14), in: "/1")
-        #expect(error(.invalidConfiguration) { try recover(comparing: ["/2", "/3"]) }?.message.contains("majority") == true)
+        #expect(
+            error(.invalidConfiguration) { try recover(comparing: ["/2", "/3"]) }?.message.contains("majority") == true)
         try disk.damage(entry(31), in: "/1")
         #expect(error(.invalidConfiguration) { try recover(comparing: ["/2"]) }?.message.contains("holds more") == true)
     }

@@ -19,7 +19,9 @@ struct ScrubberTests {
         init() throws {
             store = try OpenLog(rig.disk, preparation: rig.loop)
             try store.log.write([.hardState(vote)])
-            for index in 1...10 as ClosedRange<UInt64> { try store.log.write([.append(entries(LogIndex(index), term: 1, sizes: [700]))]) }
+            for index in 1...10 as ClosedRange<UInt64> {
+                try store.log.write([.append(entries(LogIndex(index), term: 1, sizes: [700]))])
+            }
             rig.run()
             let peers = try store.directory.peers()
             try peers.remember(Incarnation(rawValue: 5), of: 2)
@@ -98,12 +100,13 @@ struct ScrubberTests {
         it.rig.disk.damage(firstSegment, at: 700)
         switch reason {
         case "no snapshots": it.node.makesSnapshots = false
-        case "uncommitted": (it.node.status.role, it.node.status.commitIndex, it.node.status.lastApplied) = (.leader, 0, 0)
+        case "uncommitted":
+            (it.node.status.role, it.node.status.commitIndex, it.node.status.lastApplied) = (.leader, 0, 0)
         default:
             for name in try it.rig.disk.list("/data/log") { try it.rig.disk.remove("/data/log/" + name) }
             try it.rig.disk.remove("/data/log")
         }
         it.rig.run(for: .seconds(90))
-        #expect(it.node.status.stopReason?.code == .corrupt)
+        #expect(it.node.status.stopReason?.corruption == .lostEntries)
     }
 }
