@@ -71,7 +71,8 @@ struct ScrubbingTests {
         try await host(lab) { host in
             let total = try await RuntimeLab.add(1, host.group("b"))
             #expect(total == 6)
-            #expect(#expect(throws: RaftError.self) { try host.group("a") }?.message.contains("replace-host 1 1") == true)
+            #expect(
+                #expect(throws: RaftError.self) { try host.group("a") }?.message.contains("replace-host 1 1") == true)
         }
     }
 }

@@ -162,7 +162,9 @@ func error(_ code: RaftError.Code, from body: () throws -> Void) -> RaftError? {
 
 extension SnapshotDirectory {
     @discardableResult
-    func add(through last: LogID, number: UInt64 = 1, state: [UInt8] = .init(repeating: 7, count: 100)) throws -> SnapshotManifest {
+    func add(through last: LogID, number: UInt64 = 1, state: [UInt8] = .init(repeating: 7, count: 100)) throws
+        -> SnapshotManifest
+    {
         let manifest = SnapshotManifest(
             id: SnapshotID(builder: Incarnation(rawValue: 5), number: number), last: last, configuration: threeVoters,
             configurationID: LogID(term: 0, index: 1), bootstrap: 9, byteCount: UInt64(state.count),

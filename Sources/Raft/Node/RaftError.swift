@@ -121,9 +121,9 @@ public struct RaftError: Error, Hashable, Sendable, CustomStringConvertible {
         case unknown
     }
 
-    /// The causes of ``Code/corrupt`` that no checksum shows.
+    /// The causes of ``Code/corrupt`` that decide whether a node rejoins.
     package enum Corruption: Sendable {
-        /// Another member knows of entries that this node has lost.
+        /// This node has lost entries: another member knows of them, or they are damaged beyond repair.
         case lostEntries
         /// The bytes are as they were written, perhaps by a later release.
         case unknownFormat

@@ -14,10 +14,6 @@ package protocol RepairableNode: Sendable {
 extension RaftNode: RepairableNode {
     package var makesSnapshots: Bool { Machine.makesSnapshots }
 
-    package func replaceSnapshot(_ id: SnapshotID, because damage: RaftError) {
-        mailbox.post(.snapshotUnreadable(id, damage))
-    }
-
     package func purgeDamagedLog(through index: LogIndex) { mailbox.post(.logUnreadable(through: index)) }
     package func stop(forDamage damage: RaftError) { mailbox.post(.writeFailed(damage)) }
 }

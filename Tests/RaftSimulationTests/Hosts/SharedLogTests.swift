@@ -295,7 +295,8 @@ struct SharedLogTests {
                 do {
                     let open = try OpenLog(disk)
                     var (found, expected) = (try open.read(), script.steps.last?.contents)
-                    if let name = found.replicas.first(where: { open.log.damage(of: $0.value.incarnation) != nil })?.key {
+                    if let name = found.replicas.first(where: { open.log.damage(of: $0.value.incarnation) != nil })?.key
+                    {
                         (found.replicas[name], expected!.replicas[name]) = (nil, nil)
                         confinedCount += 1
                     } else if open.log.log.damage != nil {

@@ -5,7 +5,9 @@ import Testing
 
 @Suite("A start with damage that a snapshot covers")
 struct CoveredDamageTests {
-    private func entry(_ index: UInt64, term: Term = 1) -> EntryBatch { entries(LogIndex(index), term: term, sizes: [700]) }
+    private func entry(_ index: UInt64, term: Term = 1) -> EntryBatch {
+        entries(LogIndex(index), term: term, sizes: [700])
+    }
 
     /// Twelve entries, four in each segment, and a snapshot through the tenth.
     private func written(then more: [LogOperation] = []) throws -> SimulatedFileSystem {
@@ -60,7 +62,9 @@ struct CoveredDamageTests {
 
     @Test("Damage in truncated entries costs nothing, and they never stand in for their damaged successors")
     func truncation() throws {
-        let disk = try written(then: [.truncate(through: entry(10).last), .append(entry(11, term: 2)), .append(entry(12, term: 2))])
+        let disk = try written(then: [
+            .truncate(through: entry(10).last), .append(entry(11, term: 2)), .append(entry(12, term: 2)),
+        ])
         try disk.damage(entry(12))
         let store = try OpenLog(disk)
         #expect(store.recovered.termStarts == [entry(11, term: 2).last])

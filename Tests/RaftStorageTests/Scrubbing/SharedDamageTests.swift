@@ -27,7 +27,9 @@ struct SharedDamageTests {
         let log = try open(rig)
         for replica in [hurt, other] { log.begin(replica, of: "g\(replica)", founding: nil) { _ in } }
         for index in 1...10 as ClosedRange<UInt64> {
-            for replica in [hurt, other] { ReplicaStore(log, replica).write([.append(entry(index, of: replica))]) { _ in } }
+            for replica in [hurt, other] {
+                ReplicaStore(log, replica).write([.append(entry(index, of: replica))]) { _ in }
+            }
             rig.run()
         }
         return log
@@ -45,12 +47,16 @@ struct SharedDamageTests {
         let again = try open(rig)
         #expect(again.log.damage == nil && again.damage(of: other) == nil)
         for index in 1...10 as ClosedRange<UInt64> {
-            #expect(try again.read(of: other, from: LogIndex(index), through: 10, maximumBytes: 1) == entry(index, of: other))
+            #expect(
+                try again.read(of: other, from: LogIndex(index), through: 10, maximumBytes: 1)
+                    == entry(index, of: other))
         }
         return again
     }
 
-    @Test("A damaged entry costs only its replica, which stays stopped until it is replaced", arguments: [4, 10] as [UInt64], [false, true])
+    @Test(
+        "A damaged entry costs only its replica, which stays stopped until it is replaced",
+        arguments: [4, 10] as [UInt64], [false, true])
     func confined(index: UInt64, restarts: Bool) throws {
         let rig = ScrubRig()
         let first = try written(rig)
@@ -85,7 +91,9 @@ struct SharedDamageTests {
         #expect(log.damage(of: hurt) == nil && log.header(of: hurt)?.last.index == 10)
     }
 
-    @Test("A host without its vote file or newest segment gives the advice for hosts", arguments: ["vote", "log/" + Segment.name(of: 3)])
+    @Test(
+        "A host without its vote file or newest segment gives the advice for hosts",
+        arguments: ["vote", "log/" + Segment.name(of: 3)])
     func advice(name: String) throws {
         let rig = ScrubRig()
         try written(rig).close()
@@ -94,6 +102,8 @@ struct SharedDamageTests {
         rig.disk.killProcess()
         let findings = try DirectoryCheck(directoryPath, fileSystem: rig.disk).findings.filter { $0.state == .damaged }
         #expect(!findings.isEmpty)
-        for text in [refusal] + findings.map(\.text) { #expect(text.contains("replace-host 1 1") && !text.contains("new id")) }
+        for text in [refusal] + findings.map(\.text) {
+            #expect(text.contains("replace-host 1 1") && !text.contains("new id"))
+        }
     }
 }
