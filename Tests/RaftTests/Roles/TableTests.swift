@@ -19,7 +19,7 @@ struct TableTests {
         case tick, electionTimeout
         case overslept
         case snapshot, snapshotReply, triggerSnapshot, pushSnapshot, snapshotBuilt, snapshotFailed, snapshotUnreadable
-        case snapshotInstalled, pieceWritten, pieceDurable, pieceFailed, awaitCopies
+        case snapshotInstalled, pieceWritten, pieceDurable, pieceFailed, awaitCopies, logUnreadable
 
         static func of(_ message: Message) -> Set<Row> {
             switch message {
@@ -66,6 +66,7 @@ struct TableTests {
             case .pushSnapshot: [.pushSnapshot]
             case .snapshotBuilt: [.snapshotBuilt]
             case .snapshotFailed: [.snapshotFailed]
+            case .logUnreadable: [.logUnreadable]
             case .snapshotUnreadable: [.snapshotUnreadable]
             case .snapshotInstalled: [.snapshotInstalled]
             case .snapshotPiece: [.pieceWritten, .pieceDurable, .pieceFailed]
@@ -152,6 +153,7 @@ struct TableTests {
             case .pushSnapshot: return .pushSnapshot(to: 2, PendingSnapshot { _ in })
             case .snapshotBuilt: return .snapshotBuilt(manifest(1, 1))
             case .snapshotFailed: return .snapshotFailed(manifest(1, 1).id, RaftError(.snapshotFailed, "test"))
+            case .logUnreadable: return .logUnreadable(through: 1)
             case .snapshotUnreadable: return .snapshotUnreadable(manifest(1, 1).id, RaftError(.corrupt, "test"))
             case .snapshotInstalled: return .snapshotInstalled(manifest(1, 1))
             case .pieceWritten: return .snapshotPiece(result(.written(through: 3), of: manifest(7, 4)))
@@ -303,6 +305,7 @@ struct TableTests {
         ],
         .snapshotBuilt: Array(repeating: Cell(.stay, "succeed snapshot", "info"), count: 5),
         .snapshotFailed: Array(repeating: Cell(.stay, "fail snapshotFailed", "warning"), count: 5),
+        .logUnreadable: Array(repeating: Cell(.stay), count: 5),
         .snapshotUnreadable: Array(repeating: Cell(.stay, "error"), count: 5),
         .snapshotInstalled: Array(repeating: Cell(.stay, "info"), count: 5),
         .pieceWritten: [Cell(.stay, "reply"), drop, drop, drop, Cell(.stay, "reply")],

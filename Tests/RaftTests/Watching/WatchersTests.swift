@@ -115,7 +115,7 @@ struct WatchersTests {
             (status(.follower, 1), false)
         } whenEmpty: {
         }
-        watchers.notify(.certificates("renewed", isUsed: true))
+        watchers.notify(.certificates("renewed", isUsed: true)) { status(.follower, 1) }
         room.withLock { $0 = 2 }
         watchers.notify {
             (status(.learner, 1), false)
