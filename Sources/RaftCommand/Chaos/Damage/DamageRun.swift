@@ -117,7 +117,8 @@ final class DamageRun: Sendable {
                 do {
                     try await execute(executable, arguments)
                     break
-                } catch  where attempt < 10 {
+                } catch {
+                    guard attempt < 10 else { throw error }
                     try await Task.sleep(for: .seconds(1))
                 }
             }
