@@ -13,6 +13,8 @@ struct SpaceTests {
     /// The size of the files, as the file system reports it.
     private func size(_ suffix: String = "") throws -> Int {
         try FileManager.default.contentsOfDirectory(atPath: directory.file("state")).filter { $0.hasSuffix(suffix) }
+            // The seals belong to the index, although they are named like records.
+            .filter { suffix.isEmpty || $0 != PageSeals.name }
             .reduce(0) {
                 $0 + (try FileManager.default.attributesOfItem(atPath: directory.file("state/\($1)"))[.size] as! Int)
             }
