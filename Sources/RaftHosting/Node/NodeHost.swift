@@ -212,7 +212,8 @@ package final class NodeHost: Sendable {
         every(AuditLog.tick) { [audit] in audit.check() }
         certificates.start { [weak node] in node?.announceCertificates($0, isUsed: $1) }
         let gauges = scrub(node)?.adding(to: gauges) ?? gauges
-        listeners.metrics?.open({ node.status }, server, tls, directory, backups?.maker) {
+        let status: @Sendable () -> NodeStatus? = { node.status }
+        listeners.metrics?.open(status, server, tls, directory, backups?.maker) {
             gauges().merging(["unavailable": node.unavailableReason == nil ? 0 : 1]) { own, _ in own }
         }
         listeners.health?.open(Readiness(node, isWitness: isWitness).check)
