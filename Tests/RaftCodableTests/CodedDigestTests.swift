@@ -31,7 +31,7 @@ struct CodedDigestTests {
     }
 
     @Test("It is the same in every process and release of one format")
-    func pinned() throws { #expect(try [CodedDigest.format, digest(State())] == [1, 0]) }
+    func pinned() throws { #expect(try [CodedDigest.format, digest(State())] == [1, 17_152_476_799_123_073_880]) }
 
     @Test("A type that writes its set as a list by hand has one digest")
     func codedByHand() throws {
