@@ -118,7 +118,11 @@ final class DurableNode<Machine: StateMachine>: Sendable {
         }
         if let order = try RecoveryOrder(for: settings.directory) {
             settings.logger.notice("recovering from \(order.source), as \(order.path) says")
-            try order.carryOut(settings: configuration, machine: machine)
+            try order.carryOut(
+                settings: configuration,
+                check: {
+                    ReplayCheck(earlier: $0, build: Release.build ?? "", fingerprint: StateFingerprint.of) { _ in }
+                }, machine: machine)
         }
         let start = NodeStart(
             configuration, in: settings.directory, settings.members.origin, members: try settings.members.configuration,

@@ -12,13 +12,13 @@ struct ChangeYourProgramTests {
         for id in 1...3 { try shop.start(id, "data", "1") }
         let buyer = try shop.example(["buy"])
         defer { buyer.signal(SIGKILL) }
-        func bought() -> [Bool] { buyer.output.matches(of: /bought (\d+) as (\d+)\n/).map { $0.1 == $0.2 } }
+        func boughtCount() -> Int { buyer.output.utf8.count { $0 == 10 } }
         func state(_ id: Int) -> Substring? {
             shop.nodes[id]?.output.split(separator: "\n").last { $0.hasPrefix("state ") }
         }
         func buySome() async throws {
-            let count = bought().count + 10
-            try await eventually("more orders") { bought().count >= count }
+            let count = boughtCount() + 10
+            try await eventually("more orders") { boughtCount() >= count }
         }
         func replace(_ ids: [Int], by version: String) async throws {
             for id in ids {
@@ -33,7 +33,9 @@ struct ChangeYourProgramTests {
         }
         /// The ids of the effects of each order.
         func effects(_ kind: String) -> [Int?: Set<Substring>] {
-            shop.started.flatMap { $0.output.matches(of: /effect (\S+): (\w+)\("(\d+)"\)/) }.filter { $0.2 == kind }
+            shop.started.flatMap { $0.output.split(separator: "\n") }.compactMap {
+                $0.wholeMatch(of: /effect (\S+): (\w+)\("(\d+)"\)/)
+            }.filter { $0.2 == kind }
                 .reduce(into: [:]) { $0[Int($1.3), default: []].insert($1.1) }
         }
 
@@ -53,7 +55,7 @@ struct ChangeYourProgramTests {
         try await replace([1, 2, 3], by: "2")
         #expect(effects("mail").isEmpty)
 
-        let oldCount = bought().count
+        let oldCount = boughtCount()
         try await eventually("the version rises") {
             try await shop.run(["cluster", "version", "\(ClusterVersion.newest)"]).code == 0
         }
@@ -66,12 +68,12 @@ struct ChangeYourProgramTests {
 
         buyer.signal(SIGKILL)
         _ = try await buyer.ending()
-        let count = bought().count
+        let count = boughtCount()
         try await eventually("all charges, and the last mail") {
             Set(effects("charge").keys).isSuperset(of: (1...count).map { $0 }) && effects("mail")[count] != nil
         }
         try await eventually("equal states") { Set((1...3).map(state)).count == 1 }
-        #expect(!bought().contains(false))
+        #expect(buyer.output == (1...count).map { "bought \($0) as \($0)\n" }.joined())
         #expect(effects("charge").values.allSatisfy { $0.count == 1 })
         #expect(effects("mail").allSatisfy { $0.key ?? 0 > oldCount && $0.value.count == 1 })
         try await shop.kill([1, 2, 3])

@@ -86,6 +86,8 @@ struct FingerprintTests {
 
     @Test("The hashes stay as they are, because data directories hold them")
     func pinned() {
-        #expect(fingerprint(Book(byName: ["a": Order()], all: [Order(note: "x")])).fields.values.reduce(0, &+) == 12345)
+        #expect(
+            fingerprint(Book(byName: ["a": Order()], all: [Order(note: "x")])).fields.values.reduce(0, &+)
+                == 12_595_002_870_737_302_268)
     }
 }

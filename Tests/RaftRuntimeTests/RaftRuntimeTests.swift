@@ -264,7 +264,7 @@ struct RaftRuntimeTests {
     }
 
     /// Addresses of this machine that nobody listens on now.
-    private func freeAddresses(_ count: Int) throws -> [String] {
+    func freeAddresses(_ count: Int) throws -> [String] {
         var sockets: [Int32] = []
         defer { for socket in sockets { close(socket) } }
         return try (0..<count).map { _ in

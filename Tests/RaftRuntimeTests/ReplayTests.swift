@@ -1,4 +1,5 @@
 import Foundation
+import RaftStorage
 import TestSupport
 import Testing
 
@@ -65,6 +66,27 @@ struct ReplayTests {
             #expect(error?.code == .stateMachine && error?.message.contains("differs in: total") == true)
         }
         #expect(try await add(Counter()) == 2)
+    }
+
+    @Test("A recovery checks its replay, too")
+    func recovery() async throws {
+        let members: InitialMembers = [1: "127.0.0.1:9", 2: try RaftRuntimeTests().freeAddresses(1)[0]]
+        // The second member never runs, so a mark has to be made up.
+        let status = try await lab.run(members: members) { node in
+            try await node.until { $0.durableIndex >= 1 }
+            return node.status
+        }
+        let file = ReplayMarkFile(in: lab.data(1), of: status.incarnation)
+        file.set(ReplayMark(entry: status.last, version: 0, state: .of(Doubling(total: 5))))
+        try file.flush()
+        try RecoveryOrder(from: lab.data(1), into: lab.data(9), address: nil).write()
+        let error = await #expect(throws: RaftError.self) {
+            try await withRaftNode(
+                id: 1, directory: lab.data(9), machine: Counter(), listen: "127.0.0.1:0", tls: lab.files(1),
+                members: members, logger: lab.logger
+            ) { _ in }
+        }
+        #expect(error?.message.contains("differs in: total") == true)
     }
 
     @Test("An intended change must be accepted once")

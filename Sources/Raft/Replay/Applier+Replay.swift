@@ -7,6 +7,8 @@ extension Applier {
     /// earlier one can take its place.
     func checkReplay(_ start: ApplierStart) throws(RaftError) {
         guard let check = settings.replayCheck, let mark = check.earlier, machine.lastApplied == nil else { return }
+        // The mark of an outvoted state is wrong, and the state is about to be replaced.
+        guard settings.past != .outvoted else { return }
         let (first, last) = (lastAppliedID.index.next, mark.entry.index)
         guard first <= last, last <= start.logEnd.index,
             !settings.skippedEntries.contains(where: { (first...last).contains($0.index) }),

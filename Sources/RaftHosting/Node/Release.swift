@@ -8,7 +8,7 @@ package enum Release {
     package static let description = build.map { "\(version) (build \($0))" } ?? version
 
     /// The beginning of the linker's hash of the program. It is in a note behind the headers of the file.
-    static var build: String? {
+    package static var build: String? {
         let file = open("/proc/self/exe", O_RDONLY | O_CLOEXEC)
         guard file >= 0 else { return nil }
         defer { close(file) }

@@ -22,6 +22,7 @@ final class TestUpgrade: @unchecked Sendable {
             if isCompared { compare($0, of: id) }
         }
         if isNew { return try new.makeMember(parts, world) }
+        // The simulation has one thread.
         nonisolated(unsafe) let new = new
         world.perform = { [self, perform = world.perform] effect, id in
             do { return perform(try new.adopt(effect), id) } catch {

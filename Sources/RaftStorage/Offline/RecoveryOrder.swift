@@ -48,7 +48,11 @@ package struct RecoveryOrder {
     }
 
     /// Carries out the recovery, or finishes an interrupted one, and removes the order.
-    package func carryOut<Machine: StateMachine>(settings: Configuration, machine: () -> sending Machine)
+    ///
+    /// - Parameter check: returns the check of the replay, given the survivor's mark.
+    package func carryOut<Machine: StateMachine>(
+        settings: Configuration, check: (ReplayMark) -> ReplayCheck? = { _ in nil }, machine: () -> sending Machine
+    )
         throws(RaftError)
     {
         if try !OfflineRecovery.finish(data: source, into: directory) {
@@ -62,6 +66,8 @@ package struct RecoveryOrder {
                     "\(path) recovers node \(survivor.node) of cluster \(survivor.cluster), and this is node \(settings.id) of \(settings.cluster)"
                 )
             }
+            var settings = settings
+            settings.replayCheck = (try? ReplayMarkFile(in: source, of: survivor.incarnation).read()).flatMap(check)
             try recovery.apply(into: directory, settings: settings, machine: machine)
         }
         try fileSystem.remove(path)
