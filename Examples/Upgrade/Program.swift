@@ -49,10 +49,11 @@ struct Program {
         guard let id = UInt64(id), (1...3).contains(id) else { throw usage }
         var options = NodeOptions<Release>()
         options.clients.allowCommands()
+        func configure(_ configuration: inout Configuration) { configuration.applicationVersion = version }
         try await withRaftNode(
             id: NodeID(id), directory: directory, application: shop, listen: address(id), tls: tls("node-\(id)"),
             members: [1: address(1), 2: address(2), 3: address(3)], options: options,
-            configure: { $0.applicationVersion = version }
+            configure: configure
         ) { node in
             async let _ = node.performEffects { effect, id in try say("effect \(id): \(effect)") }
             for try await state in node.changes(of: { "\(copy $0)" }) { try say("state \(state.value)") }

@@ -44,13 +44,14 @@ struct ReplayTests {
         _ machine: sending Machine, version: UInt32 = 0, accepts: Bool = false, policy: SnapshotPolicy = .manual,
         snapshots: Bool = false
     ) async throws -> Int where Machine.Command == Counter.Add, Machine.Output == Int {
-        try await withRaftNode(
+        let configure: (inout Configuration) -> Void = {
+            RuntimeLab.quick(&$0)
+            ($0.applicationVersion, $0.acceptsChangedReplay, $0.snapshotPolicy) = (version, accepts, policy)
+        }
+        return try await withRaftNode(
             id: 1, directory: lab.data(1), machine: machine, listen: "127.0.0.1:0", tls: lab.files(1),
             members: [1: "127.0.0.1:9"],
-            configure: {
-                RuntimeLab.quick(&$0)
-                ($0.applicationVersion, $0.acceptsChangedReplay, $0.snapshotPolicy) = (version, accepts, policy)
-            }, logger: lab.logger
+            configure: configure, logger: lab.logger
         ) { node in
             let total = try await RuntimeLab.propose(.init(amount: 1), node)
             if snapshots { try await node.triggerSnapshot() }

@@ -119,7 +119,9 @@ public final class TestCluster<Machine: StateMachine> {
         on node: NodeID? = nil, _ body: @escaping @Sendable (borrowing Machine) -> Value
     ) throws -> Value {
         let value: Value = try call(node) { member, done in
-            let wait = StateWait(node == nil ? .linearizable : .local, timeout: nil, waitsForLeader: false, seesPast: true) {
+            let wait = StateWait(
+                node == nil ? .linearizable : .local, timeout: nil, waitsForLeader: false, seesPast: true
+            ) {
                 done(.failure($0))
             }
             member.state.add(wait) { machine, _ in
