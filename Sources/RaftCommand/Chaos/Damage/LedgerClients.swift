@@ -21,7 +21,16 @@ final class LedgerClients: Sendable {
 
     func fill() async throws {
         _ = try await client.put(Self.secret, "for nobody")
-        for number in 0..<KeyLedger.keyCount { try await advance(number, to: 1) }
+        try await withThrowingTaskGroup { group in
+            for first in 0..<32 {
+                group.addTask {
+                    for number in stride(from: first, to: KeyLedger.keyCount, by: 32) {
+                        try await self.advance(number, to: 1)
+                    }
+                }
+            }
+            try await group.waitForAll()
+        }
     }
 
     // MARK: Writes
