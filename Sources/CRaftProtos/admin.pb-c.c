@@ -2612,7 +2612,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__certificates__descriptor =
   (ProtobufCMessageInit) raft__admin__v1__certificates__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__activity__field_descriptors[18] =
+static const ProtobufCFieldDescriptor raft__admin__v1__activity__field_descriptors[20] =
 {
   {
     "uptime",
@@ -2747,6 +2747,30 @@ static const ProtobufCFieldDescriptor raft__admin__v1__activity__field_descripto
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "scrub_count",
+    12,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__Activity, scrub_count),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "damage_count",
+    13,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__Activity, damage_count),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "state_bytes",
     50,
     PROTOBUF_C_LABEL_NONE,
@@ -2833,19 +2857,21 @@ static const ProtobufCFieldDescriptor raft__admin__v1__activity__field_descripto
 };
 static const unsigned raft__admin__v1__activity__field_indices_by_name[] = {
   7,   /* field[7] = connection_count */
+  12,   /* field[12] = damage_count */
   9,   /* field[9] = disk_bytes */
   3,   /* field[3] = failure_count */
   10,   /* field[10] = free_disk_bytes */
-  12,   /* field[12] = history_bytes */
-  17,   /* field[17] = leftover_bytes */
+  14,   /* field[14] = history_bytes */
+  19,   /* field[19] = leftover_bytes */
   8,   /* field[8] = log_bytes */
-  16,   /* field[16] = needed_quota_bytes */
-  15,   /* field[15] = own_quota_bytes */
-  13,   /* field[13] = quota_bytes */
-  14,   /* field[14] = quota_member */
+  18,   /* field[18] = needed_quota_bytes */
+  17,   /* field[17] = own_quota_bytes */
+  15,   /* field[15] = quota_bytes */
+  16,   /* field[16] = quota_member */
   2,   /* field[2] = read_count */
   5,   /* field[5] = read_latencies */
-  11,   /* field[11] = state_bytes */
+  11,   /* field[11] = scrub_count */
+  13,   /* field[13] = state_bytes */
   6,   /* field[6] = sync_latencies */
   0,   /* field[0] = uptime */
   1,   /* field[1] = write_count */
@@ -2854,8 +2880,8 @@ static const unsigned raft__admin__v1__activity__field_indices_by_name[] = {
 static const ProtobufCIntRange raft__admin__v1__activity__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 50, 11 },
-  { 0, 18 }
+  { 50, 13 },
+  { 0, 20 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__activity__descriptor =
 {
@@ -2865,7 +2891,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__activity__descriptor =
   "Raft__Admin__V1__Activity",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__Activity),
-  18,
+  20,
   raft__admin__v1__activity__field_descriptors,
   raft__admin__v1__activity__field_indices_by_name,
   2,  raft__admin__v1__activity__number_ranges,

@@ -272,6 +272,11 @@ struct  Raft__Admin__V1__Activity
   uint64_t disk_bytes;
   uint64_t free_disk_bytes;
   /*
+   * How often log and snapshots were reread, and how much of the damage that was found is not repaired yet.
+   */
+  uint64_t scrub_count;
+  uint64_t damage_count;
+  /*
    * The rest is only for a key-value state, in bytes: its size as it counts for the quota, and that of its history.
    */
   uint64_t state_bytes;
@@ -293,7 +298,7 @@ struct  Raft__Admin__V1__Activity
 };
 #define RAFT__ADMIN__V1__ACTIVITY__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__activity__descriptor) \
-    , 0, 0, 0, 0, 0,NULL, 0,NULL, 0,NULL, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0 }
+    , 0, 0, 0, 0, 0,NULL, 0,NULL, 0,NULL, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0 }
 
 
 /*

@@ -20,6 +20,9 @@ extension MemberStatus {
         /// The size and free space of the file system with the data directory; 0 if they are unknown.
         package var diskBytes: UInt64 = 0
         package var freeDiskBytes: UInt64 = 0
+        /// How often log and snapshots were reread, and how much of the damage that was found is not repaired yet.
+        package var scrubCount: UInt64 = 0
+        package var damageCount: UInt64 = 0
         package var space = Space()
 
         package init(uptime: Duration) { self.uptime = uptime }

@@ -19,6 +19,7 @@ extension MemberStatus.Activity {
         logBytes = message.log_bytes
         diskBytes = message.disk_bytes
         freeDiskBytes = message.free_disk_bytes
+        (scrubCount, damageCount) = (message.scrub_count, message.damage_count)
         space.stateBytes = message.state_bytes
         space.historyBytes = message.history_bytes
         space.quotaBytes = message.quota_bytes
@@ -42,6 +43,7 @@ extension MemberStatus.Activity {
         message.n_sync_latencies = syncs.classes.count
         message.sync_latencies = arena.numbers(syncs.classes)
         message.connection_count = connectionCount
+        (message.scrub_count, message.damage_count) = (scrubCount, damageCount)
         message.log_bytes = logBytes
         message.disk_bytes = diskBytes
         message.free_disk_bytes = freeDiskBytes

@@ -272,6 +272,9 @@ struct ClusterStatus: Hashable {
             }
             if let shortage = node.status?.logShortage { notes.append("\(name): its disk is full: \(shortage)") }
             if let problem = node.status?.certificates?.problem { notes.append("\(name): \(problem)") }
+            if node.status?.activity?.damageCount ?? 0 > 0 {
+                notes.append("\(name) is repairing damaged files; see its log")
+            }
             if let problem = node.status?.backups?.problem { notes.append("\(name) makes no backups: \(problem)") }
             if let reason = node.status?.noLeaderReason { notes.append("\(name) finds no leader: \(reason)") }
             if let reason = node.status?.unavailableReason { notes.append("\(name) serves no clients: \(reason)") }

@@ -24,6 +24,7 @@ final class NodeActivity: Sendable {
     private let start = ContinuousClock.now
     private let syncs = Locked(LatencyCounts())
     let stateSpace = Locked(MemberStatus.Space())
+    let scrubbing = Locked<Scrubbing?>(nil)
 
     /// Records the duration of a sync of the log. Can be called from any thread.
     func noteSync(_ time: Duration) { syncs.withLock { $0.record(time) } }
@@ -60,6 +61,10 @@ final class NodeActivity: Sendable {
         let space = DiskSpace(of: directory.path)
         (activity.diskBytes, activity.freeDiskBytes) = (space?.byteCount ?? 0, space?.freeByteCount ?? 0)
         activity.space = stateSpace.withLock { $0 }
+        if let counts = scrubbing.withLock({ $0 })?.counts {
+            activity.scrubCount = UInt64(counts.passCount)
+            activity.damageCount = UInt64(clamping: counts.foundCount - counts.repairedCount)
+        }
         return activity
     }
 }

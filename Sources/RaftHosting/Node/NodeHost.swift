@@ -40,7 +40,6 @@ package final class NodeHost: Sendable {
     let replayMark: ReplayMarkFile
     /// What the scrubber shares with the node, once that is made.
     private let nodeParts = Locked<(peers: PeerFile, disk: any Loop)?>(nil)
-    private let scrubbing = Locked<Scrubbing?>(nil)
     private let running = Locked<(tasks: [RepeatedTask], backups: RegularBackups?)>(([], nil))
     /// Records how far the node has served, after it has stopped.
     private let leaveMark = Locked<Block?>(nil)
@@ -229,7 +228,7 @@ package final class NodeHost: Sendable {
         let started = Scrubbing(
             Scrubber(log, snapshots, peers, of: node, interval: configuration.scrubInterval), disk: disk, logger: logger
         )
-        scrubbing.withLock { $0 = started }
+        activity.scrubbing.withLock { $0 = started }
         return started
     }
 
@@ -257,7 +256,7 @@ package final class NodeHost: Sendable {
         rejoiner.close()
         backups?.stop()
         try? replayMark.flush()
-        scrubbing.withLock { $0.take() }?.stop()
+        activity.scrubbing.withLock { $0.take() }?.stop()
         certificates.stop()
         await listeners.stop()
         leaveMark.withLock { $0.take() }?.activate()

@@ -7,6 +7,8 @@ final class Scrubbing: Sendable {
     private let scrubber: Scrubber
     private let thread = ThreadLoop(name: "raft-scrub", isBackground: true)
 
+    var counts: Scrubber.Counts { scrubber.counts }
+
     init(_ scrubber: Scrubber, disk: any Loop, logger: Logger) {
         self.scrubber = scrubber
         scrubber.start(on: thread, disk: disk) { event in

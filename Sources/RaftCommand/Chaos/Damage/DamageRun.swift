@@ -16,7 +16,6 @@ final class DamageRun: Sendable {
 
     /// In MiB.
     private static let diskSizes = [2048, 512, 768, 640]
-    private static let scrubSeconds = 2
     private static let patience = Duration.seconds(120)
 
     private let plan: ChaosRun.Plan
@@ -28,7 +27,7 @@ final class DamageRun: Sendable {
         var settings = settings
         settings.nodeCount = Self.diskSizes.count
         settings.arguments = [
-            "--rejoin", "--max-rejoins", "10000", "--scrub-interval", "\(Self.scrubSeconds)s", "--steady-after", "1s",
+            "--rejoin", "--max-rejoins", "10000", "--scrub-interval", "2s", "--steady-after", "1s",
         ]
         (self.plan, executable) = (plan, settings.executable)
         cluster = try await ChaosCluster(directory, settings)
@@ -123,7 +122,7 @@ final class DamageRun: Sendable {
                 }
             }
         }
-        try await awaitHealth(lasting: .zero)
+        try await awaitHealth(scrubbing: 1)
         for id in living { try await clients.audit(id) }
     }
 
@@ -169,8 +168,7 @@ final class DamageRun: Sendable {
             Console.error(
                 "\(seconds) s, node \(id)\(id == leader ? ", the leader" : ""): \(fault.kind)\(fault.detail)",
                 prefix: "")
-            // Two passes over its files, so that only one member is damaged at a time.
-            try await awaitHealth(lasting: .seconds(2 * Self.scrubSeconds + 1))
+            try await awaitHealth(scrubbing: living.contains(id) ? id : living[0])
             guard writeCount() > before else { throw ChaosFailure("the members look healthy, but take no write") }
         }
     }
@@ -190,31 +188,37 @@ final class DamageRun: Sendable {
 
     // MARK: Health
 
-    private func awaitHealth(lasting duration: Duration) async throws {
+    /// Waits until the cluster stays healthy while a node rereads all its files. So one member is damaged at a time.
+    private func awaitHealth(scrubbing id: Int) async throws {
         let begin = ContinuousClock.now
-        var since = begin
-        while true {
+        var healthy: (since: ContinuousClock.Instant, scrubCount: UInt64)?
+        var reason = ""
+        while .now - begin < Self.patience {
             try await Task.sleep(for: .milliseconds(250))
-            if let trouble = try await trouble() {
-                since = .now
-                guard since - begin < Self.patience else {
-                    throw ChaosFailure("after \(Self.patience.formatted), \(trouble)")
-                }
-            } else if .now - since >= duration {
-                return state.withLock { $0.longestHealing = max($0.longestHealing, since - begin) }
+            let status = await cluster.status()
+            if let trouble = try trouble(in: status) {
+                (healthy, reason) = (nil, trouble)
+                continue
             }
+            reason = "node \(id) has not reread its files"
+            let count = status?.nodes.first { $0.id == UInt64(id) }?.status?.activity?.scrubCount ?? 0
+            if count < healthy?.scrubCount ?? .max { healthy = (.now, count) }
+            // The first pass was under way, and the last one begins after the findings of the second are confirmed.
+            guard let healthy, count >= healthy.scrubCount + 3 else { continue }
+            return state.withLock { $0.longestHealing = max($0.longestHealing, healthy.since - begin) }
         }
+        throw ChaosFailure("after \(Self.patience.formatted), \(reason)")
     }
 
     /// Why the cluster is not healthy. Starts a process that has ended.
-    private func trouble() async throws -> String? {
+    private func trouble(in status: ClusterStatus?) throws -> String? {
         do { try cluster.check() } catch {
             Console.error("\(error)", prefix: "")
             state.withLock { $0.exitCount += 1 }
             for id in living where !cluster.runningNodes.contains(id) { try cluster.launch(id) }
             return "\(error)"
         }
-        guard let status = await cluster.status(), let leader = status.leading else { return "there is no leader" }
+        guard let status, let leader = status.leading else { return "there is no leader" }
         state.withLock { $0.incarnations.formUnion(leader.members.compactMap(\.incarnation)) }
         for id in living {
             guard let own = status.nodes.first(where: { $0.id == UInt64(id) })?.status else {
@@ -223,6 +227,7 @@ final class DamageRun: Sendable {
             if let reason = own.stopReason ?? own.unavailableReason ?? own.logShortage {
                 return "node \(id): \(reason)"
             }
+            guard own.activity?.damageCount == 0 else { return "node \(id) has damaged files" }
             guard !own.isRemoved, own.configuration == leader.configuration,
                 own.applied.rawValue + 1000 > leader.commit.rawValue
             else { return "node \(id) is behind" }
