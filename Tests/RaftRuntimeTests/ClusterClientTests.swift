@@ -3,6 +3,7 @@ import NIOCore
 import NIOPosix
 import RaftClient
 import RaftRuntime
+import RaftStorage
 import TestSupport
 import Testing
 
@@ -318,6 +319,25 @@ struct ClusterClientTests {
         let audit = try String(contentsOfFile: lab.directory.file("audit"), encoding: .utf8)
         #expect(audit.contains(#"ops","event":"application","action":"drop timer \#(bad)","result":"done""#))
         #expect(!audit.contains(#"app","event":"application""#))
+    }
+
+    @Test("A program starts on a recovered directory with its first list of members")
+    func recovered() async throws {
+        let members: InitialMembers = [1: addresses[0], 2: addresses[1]]
+        try await lab.run(1, listen: addresses[0], members: members) { first in
+            try await lab.run(2, listen: addresses[1], members: members) { _ in
+                _ = try await first.state.until { _ in true }
+            }
+        }
+        let new = lab.directory.file("new")
+        try RecoveryOrder(from: lab.data(1), into: new, address: nil).write()
+        for total in 1...2 {
+            let output = try await withRaftNode(
+                id: 1, directory: new, machine: Counter(), listen: "127.0.0.1:0", tls: lab.files(1), members: members,
+                logger: lab.logger
+            ) { try await RuntimeLab.add(1, $0) }
+            #expect(output == total)
+        }
     }
 
     @Test("A node without rules tells a client so, and an application is not started as a plain machine")

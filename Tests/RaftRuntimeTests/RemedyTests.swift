@@ -1,6 +1,5 @@
 import Foundation
 import RaftRuntime
-import RaftStorage
 import ServiceLifecycle
 import TestSupport
 import Testing
@@ -44,21 +43,6 @@ struct RemedyTests {
         try bytes.write(to: file)
         for _ in 1...2 { try await lab.run(with: Forgetful()) { _ in } }
         #expect(said.count == 1 && said[0].contains("raft log skip \(id) "))
-    }
-
-    @Test("A program starts on a recovered directory with a list of members that is no longer true")
-    func recovered() async throws {
-        let lab = try RuntimeLab()
-        _ = try await lab.run { try await RuntimeLab.add(1, $0) }
-        let new = lab.directory.file("new")
-        try RecoveryOrder(from: lab.data(1), into: new, address: nil).write()
-        for total in 2...3 {
-            let output = try await withRaftNode(
-                id: 1, directory: new, machine: Counter(), listen: "127.0.0.1:0", tls: lab.files(1),
-                members: [1: "127.0.0.1:9", 2: "127.0.0.1:10"], logger: lab.logger
-            ) { try await RuntimeLab.add(1, $0) }
-            #expect(output == total)
-        }
     }
 
     @Test("A service group runs effects, and shuts down during one", arguments: [true, false])

@@ -33,8 +33,10 @@ final class NodeTime: CommandClock {
 
     func lead(_ term: Term, voters: VoterQuorum) {
         state.withLock { state in
-            if state.leadership?.term != term { state.clock = LeaderClock() }
-            state.leadership = (term, voters)
+            guard exchange(&state.leadership, with: (term, voters))?.term != term else { return }
+            state.clock = LeaderClock()
+            // From here on, an answer that arrives late cannot hold the time back.
+            _ = read(&state, after: nil)
         }
     }
 
