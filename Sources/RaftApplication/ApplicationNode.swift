@@ -11,8 +11,11 @@ public final class ApplicationNode<Machine: Application>: Sendable {
     public let state: ReplicatedState<Machine>
     let duties: Duties<Machine>
     let clock: NodeTime
-    /// Returns when the service group of the calling task shuts down, or the task is cancelled. Set by a service.
-    package let untilShutdown = Locked<(@Sendable () async -> Void)?>(nil)
+    private struct Shutdown {
+        /// Returns when the service group of the calling task shuts down, or the task is cancelled. Set by a service.
+        let wait: @Sendable () async -> Void
+    }
+    private let shutdown = Locked<Shutdown?>(nil)
 
     /// - Parameters:
     ///   - loop: that of the node.
@@ -119,7 +122,7 @@ public final class ApplicationNode<Machine: Application>: Sendable {
 
     /// A service group stops its services one by one, so one that waited for the node to stop would wait for ever.
     func endingAtShutdown(_ body: @escaping @Sendable () async throws -> Void) async throws {
-        guard let untilShutdown = untilShutdown.withLock({ $0 }) else { return try await body() }
+        guard let untilShutdown = shutdown.withLock({ $0 })?.wait else { return try await body() }
         try await withThrowingTaskGroup { group in
             group.addTask { try await body() }
             group.addTask { await untilShutdown() }
@@ -129,6 +132,10 @@ public final class ApplicationNode<Machine: Application>: Sendable {
     }
 
     // MARK: For hosts
+
+    package func setShutdown(_ wait: @escaping @Sendable () async -> Void) {
+        shutdown.withLock { $0 = Shutdown(wait: wait) }
+    }
 
     /// - Returns: false if another one is set already.
     @discardableResult

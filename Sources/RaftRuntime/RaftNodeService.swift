@@ -75,7 +75,7 @@ public final class ApplicationService<Machine: Application>: Service {
         let settings = NodeSettings(
             id: id, directory: directory, listen: listen, tls: tls, members: members, logger: logger)
         (durable, node) = try await DurableNode.open(settings, application: application, options, configure)
-        node.untilShutdown.withLock { $0 = { try? await gracefulShutdown() } }
+        node.setShutdown { try? await gracefulShutdown() }
     }
 
     /// Makes ``run()`` do the application's effects with this closure. Call it once, on every member.

@@ -11,7 +11,7 @@ package final class StateWait: Sendable {
     let seesPast: Bool
     private let failure: @Sendable (RaftError) -> Void
     private let hasEnded = Atomic(false)
-    private let cancelRead = Locked<(@Sendable () -> Void)?>(nil)
+    private let cancelRead = LockedFunction<Void>()
     private let cleanups = Locked<[@Sendable () -> Void]>([])
 
     package init(
@@ -42,13 +42,13 @@ package final class StateWait: Sendable {
 
     /// Notes how to cancel the first read, which replaces any earlier one.
     func setRead(_ cancel: @escaping @Sendable () -> Void) {
-        cancelRead.withLock { $0 = cancel }
+        cancelRead.set { _ in cancel() }
         if isSettled { cleanUp() }
     }
 
     private func cleanUp() {
         for body in cleanups.withLock({ exchange(&$0, with: []) }) { body() }
-        cancelRead.withLock { $0.take() }?()
+        cancelRead(())
     }
 
     package func fail(_ error: RaftError) { if settle() { failure(error) } }
