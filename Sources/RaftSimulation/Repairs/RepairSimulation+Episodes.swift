@@ -24,7 +24,7 @@ extension RepairSimulation {
     /// Does what a host does, while the power fails at any point. The node keeps its initial members.
     private func rejoin(_ node: SimulatedNode, after damage: RaftError) throws {
         guard DamagedData.isDamage(damage) else {
-            throw world.failed("M1", "node \(node.id) does not rejoin: \(damage)")
+            throw world.failed("L18", "node \(node.id) does not rejoin: \(damage)")
         }
         try node.damagedData.begin(after: damage, maximumCount: 10, now: 0)
         for _ in 0..<pick([0, 1, 3]) {
@@ -39,7 +39,7 @@ extension RepairSimulation {
         node.start()
         try wait("I21", "node \(node.id) did not start") { node.role != .stopped }
         guard node.node?.status.last == .zero else {
-            throw world.failed("M4", "node \(node.id) has begun a second cluster")
+            throw world.failed("I42", "node \(node.id) has begun a second cluster")
         }
     }
 
@@ -54,7 +54,7 @@ extension RepairSimulation {
         if !node.settings.isRejoining { outages[node.id]?.until = now }
     }
 
-    /// M5: an old copy is noticed, also by a leader that has never heard from the node.
+    /// I43: an old copy is noticed, also by a leader that has never heard from the node.
     func restoreOldCopy() throws {
         let (node, checker, strays) = (pick(voters), world.checker, world.network.profile.strayPerMille)
         // A node that has caught up before the first heartbeat arrives lacks nothing.
@@ -77,7 +77,7 @@ extension RepairSimulation {
         let newest = checker.lost[node.id]
         (checker.mirrors[node.id], checker.snapshots[node.id], node.isRotten) = (copy, snapshots, true)
         node.start()
-        try wait("M5", "node \(node.id) runs on an old copy") { node.stopReason?.corruption == .lostEntries }
+        try wait("I43", "node \(node.id) runs on an old copy") { node.stopReason?.corruption == .lostEntries }
         (checker.mirrors[node.id], world.network.profile.strayPerMille) = (newest, strays)
         if let reason = node.stopReason { try rejoin(node, after: reason) }
     }
@@ -100,7 +100,7 @@ extension RepairSimulation {
         guard !node.settings.isWitness else { return try pass(Self.delay * 2) }
         if pick([true, false]) {
             var chosen: SimulatedNode?
-            try wait("M1", "no standby replaces node \(node.id)") {
+            try wait("L18", "no standby replaces node \(node.id)") {
                 guard let next = leader?.node?.withStatus(\.configuration), next.member(node.id)?.isStandby == true
                 else { return false }
                 chosen = world.nodes.first { $0.isUp && next.isVoter($0.id) && next.member($0.id)?.isStandby == true }
@@ -113,7 +113,7 @@ extension RepairSimulation {
                 start(chosen)
             }
         }
-        try wait("M1", "no standby has replaced node \(node.id)") {
+        try wait("L18", "no standby has replaced node \(node.id)") {
             members?.isJoint == false && voters.count(where: \.isUp) == world.profile.nodeCount
         }
     }
@@ -127,7 +127,7 @@ extension RepairSimulation {
         start(node)
     }
 
-    /// M4: a removal is final, whenever it comes.
+    /// I42: a removal is final, whenever it comes.
     func removeWhileRejoining() throws {
         let node = pick(voters)
         try damage(node)

@@ -1,7 +1,7 @@
 internal import Raft
 internal import RaftStorage
 
-/// Damages and silences one member after another, under load, and checks that the cluster repairs itself (M1 to M5). All
+/// Damages and silences one member after another, under load, and checks that the cluster repairs itself. All
 /// checks of a ``Simulation`` apply, too. The same seed gives the same run.
 package final class RepairSimulation {
     static let delay = Duration.seconds(3)
@@ -118,12 +118,12 @@ package final class RepairSimulation {
 
     // MARK: Checks
 
-    /// M2: a standby gets only the vote of a member of its kind and zone that was really down for the delay.
+    /// I40: a standby gets only the vote of a member of its kind and zone that was really down for the delay.
     private func judge() throws {
         let before = world.checker.configurations[judged]
         judged = world.checker.committedMembers
         guard let members, let before else { return }
-        if let id = removed.first(where: members.contains) { throw world.failed("M4", "removed node \(id) is back") }
+        if let id = removed.first(where: members.contains) { throw world.failed("I42", "removed node \(id) is back") }
         guard members.isJoint, !before.isJoint else { return }
         for new in voters where before.member(new.id)?.isStandby == true {
             let old = world.nodes.first {
@@ -132,14 +132,14 @@ package final class RepairSimulation {
             // A leader notices a return only with its next attempt to connect.
             guard let old, old.place == new.place, !members.policy.areStandbysPaused, let outage = outages[old.id],
                 (outage.until.map { $0 + .seconds(1) } ?? now) - outage.since >= Self.delay - .milliseconds(500)
-            else { throw world.failed("M2", "standby \(new.id) got a vote without cause: \(members)") }
+            else { throw world.failed("I40", "standby \(new.id) got a vote without cause: \(members)") }
         }
     }
 
-    /// M1: every node is a member again, the voters are in their first places, and all others are standbys.
+    /// L18: every node is a member again, the voters are in their first places, and all others are standbys.
     private func settle() throws {
         let places = world.nodes.prefix(world.profile.nodeCount).map(\.place).sorted()
-        try wait("M1", "the cluster has not repaired itself") {
+        try wait("L18", "the cluster has not repaired itself") {
             guard let members, !members.isJoint, !world.nodes.contains(where: \.settings.isRejoining) else {
                 return false
             }
@@ -163,16 +163,16 @@ extension SimulatedNode {
 
     var damagedData: DamagedData { DamagedData(in: path, cluster: settings.cluster, node: id, fileSystem: fileSystem) }
 
-    /// M3: the old data is deleted only when the new incarnation holds every committed entry that the old one had.
+    /// I41: the old data is deleted only when the new incarnation holds every committed entry that the old one had.
     fileprivate func discardDamagedData() throws {
         guard let status = node?.status, try damagedData.discard(ifReplacedBy: status, now: 0) else { return }
         settings.isRejoining = false
         let had = zip(checker.lost[id]?.entries ?? [], checker.committed).prefix { $0.prefix == $1.prefix }.count
         if max(checker.mirrors[id]?.entries.count ?? 0, Int(checker.snapshotEnd(of: id).rawValue)) < had {
-            checker.fail("M3", "node \(id) deleted its old data before it had entry \(had) again")
+            checker.fail("I41", "node \(id) deleted its old data before it had entry \(had) again")
         }
         if fileSystem.snapshot().keys.contains(where: { $0.hasPrefix(damagedData.path) }) {
-            checker.fail("M3", "node \(id) keeps its old data for ever")
+            checker.fail("I41", "node \(id) keeps its old data for ever")
         }
     }
 }

@@ -43,8 +43,9 @@ extension LeaderRules {
         _ id: NodeID, _ configuration: ClusterConfiguration, _ state: inout NodeState, _ effects: inout Effects
     ) -> String {
         let next: ClusterConfiguration
-        do { next = try checked(MembershipChange.rejoining(id, in: configuration), state) } catch {
-            return "it waits, because \(error.message)"
+        switch checked(MembershipChange.rejoining(id, in: configuration), state) {
+        case .success(let allowed): next = allowed
+        case .failure(let error): return "it waits, because \(error.message)"
         }
         if !next.isJoint {
             // Nothing that the old incarnation has said may count for the new one.
@@ -101,15 +102,15 @@ extension LeaderRules {
         var obstacle = "no standby for it is ready"
         for standby in standbys where unreadiness(of: standby, state) == nil {
             guard silence >= delay else { return "standby \(standby) replaces it after \(delay.components.seconds) s" }
-            do throws(RaftError) {
-                let next = try checked(MembershipChange.replacing(member.id, by: standby, in: configuration), state)
+            switch checked(MembershipChange.replacing(member.id, by: standby, in: configuration), state) {
+            case .success(let next):
                 effects.warn(
                     "term \(state.currentTerm): standby \(standby) replaces node \(member.id), which \(self.silence(of: member.id, state))"
                 )
                 membershipWork.replacement = (member.id, standby)
                 enter(next, &state, &effects)
                 return "standby \(standby) replaces it"
-            } catch {
+            case .failure(let error):
                 obstacle = "standby \(standby) waits, because \(error.message)"
             }
         }
@@ -133,25 +134,26 @@ extension LeaderRules {
     /// Returns the next configuration if it may be appended now, and the members that answer can commit it.
     private func checked(
         _ outcome: MembershipChange.Outcome, _ state: borrowing NodeState
-    ) throws(RaftError) -> ClusterConfiguration {
-        if case .refused(let error) = outcome { throw error }
+    ) -> Result<ClusterConfiguration, RaftError> {
+        if case .refused(let error) = outcome { return .failure(error) }
         let busy = RaftError(.changeInProgress, "another change of the members or of the leader is in progress")
-        guard case .next(let next) = outcome else { throw busy }
+        guard case .next(let next) = outcome else { return .failure(busy) }
         let wanted = next.policy.durableZones
         let zoneCount = DataCopies(next, progress, state).zones { isInContact($0, state) }.count
         guard wanted == 1 || zoneCount >= wanted else {
-            throw RaftError(
-                .quorumAtRisk,
-                "each entry needs copies in \(wanted) zones, and members of only \(zoneCount) answer; start another one, or lower `raft member copies` until this is done"
-            )
+            return .failure(
+                RaftError(
+                    .quorumAtRisk,
+                    "each entry needs copies in \(wanted) zones, and members of only \(zoneCount) answer; start another one, or lower `raft member copies` until this is done"
+                ))
         }
         guard transfer == nil, !state.isStopping, membershipWork.isIdle, state.commitIndex >= openingIndex,
             state.isConfigurationCommitted, state.membership.current?.isJoint == false
-        else { throw busy }
+        else { return .failure(busy) }
         guard lostQuorum(of: next, state) == nil else {
-            throw RaftError(.quorumAtRisk, "too few voters answer: \(silentVoters(state))")
+            return .failure(RaftError(.quorumAtRisk, "too few voters answer: \(silentVoters(state))"))
         }
-        return next
+        return .success(next)
     }
 }
 
