@@ -114,6 +114,7 @@ package final class Scrubber: @unchecked Sendable {
     private func tendLog(checksVote: Bool) -> [Incarnation: LogIndex]? {
         guard log.layout != nil else { return nil }
         do throws(RaftError) {
+            try checkOwner()
             // The disk may be unmounted, so nothing is written in its place.
             guard try directory.fileSystem.kind(of: directory.logPath) != nil else {
                 let text = "\(directory.logPath) is missing. \(Format.cure)"
@@ -132,7 +133,7 @@ package final class Scrubber: @unchecked Sendable {
                 members[$0].map { $0.node == nil || $0.node?.status.stopReason != nil } ?? false
             }
         } catch {
-            guard error.code == .corrupt || log.layout == nil else {
+            guard error.code == .corrupt || error.code == .wrongDirectory || log.layout == nil else {
                 noteDelay(error)
                 return [:]
             }
@@ -141,12 +142,25 @@ package final class Scrubber: @unchecked Sendable {
         }
     }
 
+    /// Repairs go by name. After a late mount, the names are those of another directory, and all of it looks damaged.
+    private func checkOwner() throws(RaftError) {
+        let path = DataDirectory.identityPath(directory.path)
+        guard let bytes = try directory.fileSystem.reread(path, upTo: 4096),
+            let found = try? Identity(decoding: bytes, path: path), found.incarnation != directory.identity.incarnation
+        else { return }
+        throw RaftError(
+            .wrongDirectory,
+            "\(directory.path) was mounted or replaced while in use: it holds incarnation \(found.incarnation) of node \(found.node), not \(directory.identity.incarnation). Start again to use that data"
+        )
+    }
+
     // MARK: Reading
 
     private func restoreSmallFiles(at now: Instant) {
         smallFilesDue = now + .seconds(60)
         let (path, fileSystem) = (directory.path, directory.fileSystem)
         do throws(RaftError) {
+            try checkOwner()
             if try fileSystem.restore(DataDirectory.identityPath(path), to: directory.identity.encoded) {
                 noteRestored("identity")
             }

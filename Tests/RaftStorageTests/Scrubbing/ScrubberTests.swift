@@ -64,6 +64,17 @@ struct ScrubberTests {
         #expect(try again.directory.peers().count == 1 && again.directory.skippedEntries() == [Self.last])
     }
 
+    @Test("A directory that is mounted over that of a running node is not repaired, and the node stops")
+    func lateMount() throws {
+        let (it, other) = (try Running(), SimulatedFileSystem())
+        try openDirectory(other, seed: 99).close()
+        for (path, bytes) in other.snapshot() where !bytes.isEmpty { it.rig.disk.setContents(of: path, to: bytes) }
+        let before = it.rig.disk.snapshot()
+        it.rig.run()
+        #expect(it.rig.disk.snapshot() == before)
+        #expect(it.node.status.stopReason?.code == .wrongDirectory)
+    }
+
     @Test("A damaged segment stays until a snapshot has been read back intact")
     func verifiesFirst() throws {
         let it = try Running()
