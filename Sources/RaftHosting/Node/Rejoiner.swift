@@ -63,8 +63,17 @@ final class Rejoiner: Sendable {
             do throws(RaftError) {
                 if !state.hasDiscarded {
                     let wasRejoining = try data.isRejoining()
+                    var kept: [String] = []
+                    if status.hasRejoined, let joined = status.configuration {
+                        kept = try data.keepOtherHistories(than: joined)
+                    }
+                    for folder in kept {
+                        logger.warning(
+                            "this node has rejoined, but the cluster was bootstrapped again, restored or recovered, and may lack the writes in \(folder); recover from that folder, or delete it"
+                        )
+                    }
                     state.hasDiscarded = try data.discard(ifReplacedBy: status, now: now)
-                    if state.hasDiscarded, wasRejoining {
+                    if state.hasDiscarded, wasRejoining, kept.isEmpty {
                         logger.notice("this node has rejoined; its old data is deleted")
                     }
                 }

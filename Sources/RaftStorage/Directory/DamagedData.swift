@@ -8,6 +8,7 @@ package import Raft
 ///     moved        all are here, and the new incarnation is being created
 ///     T            the old data directory, set aside T seconds after 1970
 ///     T.replaced   emptied, because the new incarnation has caught up; counts towards the limit for a day
+///     T.kept       of another history than the one that the node has joined; left to the operator
 package struct DamagedData: Sendable {
     /// Other names are the operator's, and stay. The identity is first: without it no release starts on the rest.
     private static let names = [
@@ -56,6 +57,11 @@ package struct DamagedData: Sendable {
     package func isRejoining() throws(RaftError) -> Bool {
         if try folders().contains(where: { !$0.isReplaced }) { return true }
         return try list(directory).contains("rejoining")
+    }
+
+    /// The old data directories that are not replaced yet.
+    func unreplaced() throws(RaftError) -> [String] {
+        try folders().filter { !$0.isReplaced }.map { "\(path)/\($0.time)" }
     }
 
     // MARK: Finding damage
@@ -175,6 +181,28 @@ package struct DamagedData: Sendable {
     }
 
     // MARK: Afterwards
+
+    /// Exempts old data from deletion if the node has joined another history, which may lack all of it. Returns its paths.
+    package func keepOtherHistories(than joined: ClusterConfiguration) throws(RaftError) -> [String] {
+        var kept: [String] = []
+        for folder in try unreplaced() where isOfOtherHistory(folder, than: joined) {
+            try rename(folder, to: folder + ".kept")
+            kept.append(folder + ".kept")
+        }
+        return kept
+    }
+
+    private func isOfOtherHistory(_ folder: String, than joined: ClusterConfiguration) -> Bool {
+        if let peers = try? PeerFile(directory: folder, fileSystem: fileSystem) {
+            if let history = peers.incarnation(of: 0) { return history.rawValue != joined.historyID }
+            // It was itself still joining.
+            if peers.incarnation(of: node) != nil { return false }
+        }
+        guard case .ours(let old)? = try? DataDirectory.contents(of: folder, fileSystem: fileSystem) else {
+            return false
+        }
+        return !joined.removed.contains(.init(id: node, incarnation: old.incarnation))
+    }
 
     /// Deletes the old data if the node's status shows that it is replaced. Returns whether it does.
     package func discard(ifReplacedBy status: NodeStatus, now: Int64) throws(RaftError) -> Bool {

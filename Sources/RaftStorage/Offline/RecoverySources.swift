@@ -15,6 +15,7 @@ struct RecoverySources: Sendable {
     static func open(_ data: String, comparing paths: [String], fileSystem: any FileSystem) throws(RaftError)
         -> RecoverySources
     {
+        for path in [data] + paths { try checkNothingIsSetAside(in: path, fileSystem) }
         do throws(RaftError) { return try RecoverySources(whole: data, paths, fileSystem) } catch {
             guard error.code == .corrupt else { throw error }
             guard paths.isEmpty else { return try RecoverySources(damaged: data, paths, fileSystem) }
@@ -23,6 +24,23 @@ struct RecoverySources: Sendable {
             throw RaftError(
                 .corrupt, "\(error.finding). To fill the gap from other members, name their directories with --compare")
         }
+    }
+
+    /// A member that rejoins may have the only copy of acknowledged writes in its old data.
+    private static func checkNothingIsSetAside(in path: String, _ fileSystem: any FileSystem) throws(RaftError) {
+        func end(_ path: String) -> LogID? {
+            guard let found = try? SalvagedDirectory(path, fileSystem: fileSystem) else { return nil }
+            found.log.close()
+            return found.last
+        }
+        guard case .ours(let owner)? = try? DataDirectory.contents(of: path, fileSystem: fileSystem) else { return }
+        let folders = try DamagedData(in: path, cluster: owner.cluster, node: owner.node, fileSystem: fileSystem)
+            .unreplaced().map { (path: $0, end: end($0) ?? .zero) }
+        guard let best = folders.max(by: { $0.end < $1.end }), let own = end(path), own < best.end else { return }
+        throw RaftError(
+            .wrongDirectory,
+            "node \(owner.node) has set its data aside in order to rejoin, and that holds more, through \(best.end); name \(best.path) instead of \(path)"
+        )
     }
 
     private init(whole data: String, _ paths: [String], _ fileSystem: any FileSystem) throws(RaftError) {

@@ -111,8 +111,10 @@ struct SalvagedDirectory {
 
     /// Whether equal ids mean equal entries in both directories. They do not in two histories of a cluster, and a witness
     /// has ids without their commands.
-    func canFill(_ other: SalvagedDirectory) -> Bool {
-        let isWitness = (configurations + other.configurations).compactMap { $0.member(node) }.contains {
+    ///
+    /// - Parameter all: every directory, because damage may have left only one that knows the witness.
+    func canFill(_ other: SalvagedDirectory, among all: [SalvagedDirectory]) -> Bool {
+        let isWitness = all.flatMap(\.configurations).compactMap { $0.member(node) }.contains {
             $0.isWitness && $0.incarnation ?? log.identity.incarnation == log.identity.incarnation
         }
         guard !isWitness, log.identity.cluster == other.log.identity.cluster else { return false }

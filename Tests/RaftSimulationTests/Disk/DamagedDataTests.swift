@@ -81,6 +81,26 @@ struct DamagedDataTests {
         try member.begin(at: 100_000)
     }
 
+    @Test("Old data is kept if the node has joined another history", arguments: [true, false])
+    func otherHistory(hasPeers: Bool) throws {
+        let member = try Member()
+        let directory = try DataDirectory.open(
+            "/data", cluster: "c", node: 1, mode: .existing, fileSystem: member.files, using: &member.random)
+        if hasPeers { try directory.peers().remember(Incarnation(rawValue: 5), of: 0) }
+        directory.close()
+        try member.begin()
+        try member.finish()
+        func kept(history: UInt64, removed: Incarnation) throws -> [String] {
+            try member.data.keepOtherHistories(
+                than: ClusterConfiguration(
+                    voterSets: [[1]], members: [.init(id: 1, address: "n:1")],
+                    removed: [.init(id: 1, incarnation: removed)], historyID: history))
+        }
+        #expect(try kept(history: 5, removed: directory.identity.incarnation).isEmpty)
+        #expect(try kept(history: 6, removed: Incarnation(rawValue: .max)) == ["/data/damaged/7.kept"])
+        #expect(member.files.contents(of: "/data/damaged/7.kept/identity") != nil)
+    }
+
     @Test("The only member keeps its data in place")
     func sole() throws {
         let member = try Member()

@@ -14,7 +14,10 @@ struct FilledLogTests {
     private func state(through last: UInt64) -> [UInt8] { (2...last).flatMap { entry($0)[0].payload } }
 
     /// Writes entries 2 through 31, five in each frame.
-    private func prepare(_ node: NodeID, history: UInt64 = 1, term: Term? = nil, purges: Bool = false) throws {
+    private func prepare(
+        _ node: NodeID, history: UInt64 = 1, term: Term? = nil, purges: Bool = false,
+        members: ClusterConfiguration = threeVoters
+    ) throws {
         let directory = try openDirectory(disk, "/\(node)", node: node, seed: node.rawValue)
         defer { directory.close() }
         try directory.peers().remember(Incarnation(rawValue: history), of: 0)
@@ -22,7 +25,7 @@ struct FilledLogTests {
         defer { log.close() }
         _ = try log.open()
         var builder = EntryBatch.Builder(first: 1, term: 0)
-        builder.append(.configuration, threeVoters.encoded)
+        builder.append(.configuration, members.encoded)
         try log.write([.hardState(HardState(currentTerm: 4)), .append(builder.finish()!)])
         for first in stride(from: 2 as UInt64, to: 31, by: 5) {
             try log.write((first..<first + 5).map { .append(entry($0, term: term)) })
@@ -82,6 +85,31 @@ struct FilledLogTests {
         disk.damage(try disk.snapshotFile(in: "/1"), at: 50)
         try ServingMarks(in: "/2", fileSystem: disk).set(isOutvoted: true)
         _ = error(.corrupt) { try recover(comparing: ["/2"]) }
+    }
+
+    @Test("The directory of a member that rejoins is refused while its old data holds more")
+    func setAside() throws {
+        for (node, index) in [(1, 14), (2, 24)] as [(NodeID, UInt64)] {
+            try prepare(node)
+            try disk.damage(entry(index), in: "/\(node)")
+        }
+        var generator = SeededGenerator(seed: 9)
+        let data = DamagedData(in: "/2", cluster: "test", node: 2, fileSystem: disk)
+        try data.begin(after: RaftError(.corrupt, "bad"), maximumCount: 1, now: 7)
+        _ = try data.finish(now: 7, using: &generator)
+        #expect(error(.wrongDirectory) { try recover(comparing: ["/2"]) }?.message.contains("/2/damaged/7") == true)
+        try recover(comparing: ["/2/damaged/7"])
+    }
+
+    @Test("A witness fills nothing, even if only a third directory says that it is one")
+    func witness() throws {
+        for node in [1, 2] as [NodeID] { try prepare(node) }
+        let members = threeVoters.members.map {
+            ClusterConfiguration.Member(id: $0.id, address: $0.address, isWitness: $0.id == 2)
+        }
+        try prepare(3, members: ClusterConfiguration(voters: members))
+        for (path, index) in [("/1", 14), ("/3", 24)] as [(String, UInt64)] { try disk.damage(entry(index), in: path) }
+        #expect(try recover(comparing: ["/2", "/3"]).allSatisfy { !$0.contains("from node 2") })
     }
 
     @Test("Covered damage needs no other member")
