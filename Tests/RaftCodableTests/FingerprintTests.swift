@@ -84,6 +84,23 @@ struct FingerprintTests {
         #expect(differences(old, old.mapValues { $0 + 1 }) == ["[]"])
     }
 
+    @Test("Keys with fields are sampled too, and a new optional field leaves the sample as it is")
+    func compoundKeys() {
+        struct Key: Codable, Hashable { var number: Int }
+        struct LaterKey: Codable, Hashable {
+            var region: String?
+            var number: Int
+        }
+        func sampled(_ value: Int, _ key: (Int) -> some Codable & Hashable) -> StateFingerprint {
+            // The inner dictionaries share the limit, so 200 keys are too many.
+            let large = Dictionary(uniqueKeysWithValues: (0..<200).map { (key($0), value) })
+            return fingerprint([large] + Array(repeating: [:], count: 99))
+        }
+        let old = sampled(1) { Key(number: $0) }
+        #expect(sampled(2) { Key(number: $0) }.differences(from: old, start: old) == ["[][]"])
+        #expect(sampled(1) { LaterKey(number: $0) }.differences(from: old, start: old) == [])
+    }
+
     @Test("The hashes stay as they are, because data directories hold them")
     func pinned() {
         #expect(

@@ -13,6 +13,8 @@ struct FingerprintEncoder: Encoder, SingleValueEncodingContainer {
     private var shape = Fingerprinter.Shape()
     /// False for an array that is no stored property, because its type may have made it from a set.
     fileprivate var isOrdered = true
+    /// Set within a key: the sum of all its values but nil, which a new optional field leaves as it is.
+    private var wholeKey: Fingerprinter.Field?
     var codingPath: [any CodingKey] { [] }
     var userInfo: [CodingUserInfoKey: Any] { [:] }
 
@@ -21,7 +23,11 @@ struct FingerprintEncoder: Encoder, SingleValueEncodingContainer {
         self.field = field
     }
 
-    private func add(_ hash: UInt64) { field.sum &+= Fingerprinter.mix(place, hash) }
+    private func add(_ hash: UInt64) {
+        let mixed = Fingerprinter.mix(place, hash)
+        field.sum &+= mixed
+        wholeKey?.sum &+= mixed
+    }
 
     private func inner(_ key: String) -> FingerprintEncoder {
         var inner = self
@@ -29,7 +35,7 @@ struct FingerprintEncoder: Encoder, SingleValueEncodingContainer {
         return inner
     }
 
-    func encodeNil() { add(0x6E69_6C6E_696C_6E69) }
+    func encodeNil() { field.sum &+= Fingerprinter.mix(place, 0x6E69_6C6E_696C_6E69) }
 
     func encode<Value: Encodable>(_ value: Value) throws {
         guard field.depth <= Self.maximumDepth else { return }
@@ -86,11 +92,12 @@ struct FingerprintEncoder: Encoder, SingleValueEncodingContainer {
         }
         let scratch = owner.child(Fingerprinter.scratch, of: field)
         var keys = FingerprintEncoder(owner, scratch)
-        (keys.weight, keys.sampleCount) = (0, 4)
+        let whole = Fingerprinter.Field(depth: 0)
+        (keys.weight, keys.sampleCount, keys.wholeKey) = (0, 4, whole)
         for element in all {
-            scratch.sum = 0
+            (scratch.sum, whole.sum) = (0, 0)
             try keys.encode(key(element))
-            if (scratch.sum &+ 1) % UInt64(stride) == 0 { try add(element, elements.at(scratch.sum)) }
+            if (whole.sum &+ 1) % UInt64(stride) == 0 { try add(element, elements.at(scratch.sum)) }
         }
     }
 
