@@ -153,6 +153,17 @@ struct ReleaseTests {
         #expect(text.contains(isReplayed ? "differs in: total" : "differ in: total"))
     }
 
+    @Test("Releases may differ if the program turns comparisons off")
+    func notCompared() throws {
+        let cluster = try TestCluster(
+            configure: { ($0.snapshotPolicy, $0.comparesCodableStates) = (.manual, false) },
+            from: Shop.release(1) { _, _ in 1 }, to: Shop.release(2) { _, _ in 2 })
+        try cluster.upgrade(1)
+        try cluster.propose(Buy(order: 1))
+        try cluster.advance(by: .seconds(2))
+        #expect(try cluster.readEverywhere { $0.total } == [2, 1, 1])
+    }
+
     @Test(
         "An entry without a time cannot use the context",
         arguments: ["reads the time", "sets a timer", "requests an effect", ""])

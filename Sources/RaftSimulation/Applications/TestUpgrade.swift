@@ -13,7 +13,8 @@ final class TestUpgrade: @unchecked Sendable {
     ) throws -> SimulatedMember<New> {
         var (parts, world) = (parts, TestSurroundings(guest))
         let id = parts.configuration.id
-        let (isNew, isCompared) = (upgraded.contains(id), !parts.configuration.acceptsChangedReplay)
+        let isNew = upgraded.contains(id)
+        let isCompared = parts.configuration.comparesCodableStates && !parts.configuration.acceptsChangedReplay
         parts.configuration.applicationVersion = isNew ? new.version : old.version
         parts.configuration.replayCheck = ReplayCheck(
             earlier: marks[id], build: isNew ? "new" : "old", fingerprint: StateFingerprint.of
