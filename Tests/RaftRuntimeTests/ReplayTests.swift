@@ -42,11 +42,12 @@ struct ReplayTests {
     @discardableResult
     private func add<Machine: StateMachine>(
         _ machine: sending Machine, version: UInt32 = 0, accepts: Bool = false, policy: SnapshotPolicy = .manual,
-        snapshots: Bool = false
+        snapshots: Bool = false, holds: Bool = false
     ) async throws -> Int where Machine.Command == Counter.Add, Machine.Output == Int {
         let configure: (inout Configuration) -> Void = {
             RuntimeLab.quick(&$0)
             ($0.applicationVersion, $0.acceptsChangedReplay, $0.snapshotPolicy) = (version, accepts, policy)
+            $0.raisesClusterVersion = !holds
         }
         return try await withRaftNode(
             id: 1, directory: lab.data(1), machine: machine, listen: "127.0.0.1:0", tls: lab.files(1),
@@ -88,6 +89,15 @@ struct ReplayTests {
             ) { _ in }
         }
         #expect(error?.message.contains("differs in: total") == true)
+    }
+
+    @Test("The clean stop of a faulty release does not leave its state to the earlier one")
+    func goingBack() async throws {
+        try await add(Counter(), snapshots: true)
+        #expect(try await add(Doubling(), version: 2, policy: SnapshotPolicy(), holds: true) == 3)
+        let error = await #expect(throws: RaftError.self) { try await add(Counter()) }
+        #expect(error?.message.contains("If you go back") == true)
+        #expect(try await add(Counter(), accepts: true) == 3)
     }
 
     @Test("An intended change must be accepted once")

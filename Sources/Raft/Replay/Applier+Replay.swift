@@ -36,9 +36,13 @@ extension Applier {
         guard !settings.acceptsChangedReplay, settings.comparesCodableStates else {
             return start.findings.withLock { $0.warnings.append(finding) }
         }
+        let cause =
+            settings.applicationVersion < mark.version
+            ? "Version \(mark.version) has applied them differently. If you go back from it, accept the new state"
+            : "Either `apply` has changed for old entries, or it is not deterministic. Nothing was changed, so the earlier program still starts"
         throw RaftError(
             .stateMachine,
-            "\(finding). Either `apply` has changed for old entries, or it is not deterministic. Nothing was changed, so the earlier program still starts. To accept the new state, set acceptsChangedReplay, or remove the file `applied` from the data directory: see docs/library/change-your-program.md"
+            "\(finding). \(cause). To accept the new state, set acceptsChangedReplay, or remove the file `applied` from the data directory: see docs/library/change-your-program.md"
         )
     }
 

@@ -1,9 +1,13 @@
 extension RaftNode {
     /// Calls `stop` once, after a snapshot if that is cheap. The next program then has little to replay.
+    ///
+    /// A program that is newer than the cluster makes none. It may be taken back, and the earlier one would inherit its
+    /// mistakes, or be left with snapshots that it cannot read.
     func afterLastSnapshot(_ stop: @escaping @Sendable () -> Void) {
         guard let check = settings.replayCheck, settings.snapshotPolicy != .manual,
             check.state.withLock({ !exchange(&$0.isStopping, with: true) && $0.isSmall }),
             let store = (applier as? Applier<Machine>)?.builder?.store,
+            withStatus({ $0.applicationVersion }) >= settings.applicationVersion,
             withStatus({ $0.stopReason == nil && $0.snapshot?.byteCount ?? 0 <= ReplayCheck.maximumSnapshotBytes })
         else { return stop() }
         let waiting = Locked<Block?>(Block(stop))
