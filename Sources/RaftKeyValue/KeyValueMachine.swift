@@ -53,7 +53,7 @@ public final class KeyValueMachine: StateMachine {
     var unindexedCount = Int.max
     package private(set) var renewals = LeaseRenewals(after: nil)
     let budget = ReadBudget()
-    let creationOrders = CreationOrders()
+    private(set) var creationOrders = CreationOrders()
     /// The changes of the batch that is being applied.
     private let changes = ChangeBuffer()
     /// The last revision whose history is deleted; 0 if the history is complete.
@@ -422,6 +422,8 @@ public final class KeyValueMachine: StateMachine {
         environment = fresh
         if hasOlderState { removeOlderState() }
         upkeep = Upkeep()
+        // The replaced state may have been wrong, so the history cannot bring them up to date.
+        creationOrders = CreationOrders()
         unindexedCount = .max
         renewals = LeaseRenewals(after: last)
         lastApplied = last

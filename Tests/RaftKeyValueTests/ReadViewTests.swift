@@ -134,4 +134,17 @@ struct ReadViewTests {
             #expect(Int.max - (state.budget?.leftBytes ?? 0) < 10 * ReadBudget.visitBytes)
         }
     }
+
+    @Test("The order of a queue is forgotten when a snapshot replaces a wrong state")
+    func queueAfterRepair() throws {
+        let (right, wrong) = (try KeyValueMachine(in: directory, "right"), try KeyValueMachine(in: directory, "wrong"))
+        try right.run(from: 1, [.put("owner", ""), .put("waiter", "")])
+        try wrong.run(from: 1, [.delete("owner"), .put("waiter", "")])
+        let oldest = KeyQuery(KeyRange(), limit: 1, order: .init(by: .created))
+        let before = try wrong.makeReadView().read { try $0.read(oldest, maximumBytes: .max) }
+        #expect(before.entries.map(\.created) == [2])
+        try wrong.restore(from: right, through: 2)
+        let after = try wrong.makeReadView().read { try $0.read(oldest, maximumBytes: .max) }
+        #expect(after.entries.map(\.created) == [1])
+    }
 }
