@@ -43,9 +43,17 @@ package struct StateFloor: Sendable {
         switch past {
         case .served(let index): return index
         case .beyondLog, .outvoted: return nil
-        case .founding: return state.membership.current?.members.map(\.id) == [state.me] ? 0 : leaderCommit
+        case .founding: return state.membership.current?.members.map(\.id) == [state.me] ? 0 : committed(state)
         case .withinLog: return Self.admission(state).map { max($0, logEnd) }
         }
+    }
+
+    /// What the cluster had committed. A leader knows that only once it has committed an entry of its own term (Raft §8),
+    /// unless it is the first.
+    private func committed(_ state: borrowing NodeState) -> LogIndex? {
+        guard let leaderCommit, state.currentTerm > 1 else { return leaderCommit }
+        guard state.log.term(at: state.commitIndex) == state.currentTerm else { return nil }
+        return max(leaderCommit, state.commitIndex)
     }
 
     /// An entry that was written after this node had joined. Its id alone proves nothing: an earlier member may have had it.

@@ -174,4 +174,15 @@ struct StateFloorTests {
         desk.state.freshness.note(at: desk.now, index: 9)
         #expect(desk.step([]).acts == [.setGate(.floor(9))])
     }
+
+    @Test("A late initial member does not trust the commit index of a leader that has just restarted")
+    func restartedLeader() {
+        for (commit, expected) in [(0, nil), (2, nil), (3, 3)] as [(LogIndex, LogIndex?)] {
+            let desk = Desk(FollowerRules(), term: 2, log: [1, 1, 2], commit: commit)
+            var floor = StateFloor(.founding, logEnd: 0)
+            floor.leaderCommit = 0
+            _ = floor.lower(desk.state)
+            #expect(floor.index == expected)
+        }
+    }
 }
