@@ -151,8 +151,11 @@ public final class NodeService: Sendable {
             directory: state, initialMapBytes: budget.initialMapBytes, background: host.preparation,
             verifySource: { try source.verify(because: $0) })
         machine.isWitness = isWitness
+        let shown = machine.lastApplied ?? .zero
         try machine.discard(ifAbove: host.recovered.last) {
             try source.verify(because: $0)
+            // The next start finds no state that tells it so.
+            try ServingMarks(in: configuration.data).leave(servedThrough: shown.index, logEnd: shown)
             past = .beyondLog
         }
         if let reason = machine.discardReason { logger.notice("rebuilding the key-value state: \(reason)") }

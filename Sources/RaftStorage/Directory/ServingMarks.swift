@@ -2,7 +2,7 @@ package import Raft
 
 /// The files `served` and `outvoted` in a data directory, which tell a start when the node may serve.
 ///
-/// Without `served`, the floor is the end of the log. So its loss or damage can only make a node wait longer.
+/// Without `served`, the floor is the end of the log. So while the log is whole, its loss can only make a node wait longer.
 package struct ServingMarks: Sendable {
     private let directory: String
     private let fileSystem: any FileSystem
@@ -22,20 +22,28 @@ package struct ServingMarks: Sendable {
         )
     }
 
-    /// Reads the marks, and removes `served`, which this run will outdate.
+    /// Reads the marks, and removes `served`, which this run will outdate. It stays while the log does not reach it.
     package func take(logEnd: LogID) throws(RaftError) -> StateFloor.Past {
-        let line = fileSystem.lines(of: served)?.first
-        try remove(served)
+        let mark = readServed()
+        let isBeyondLog = mark.map { $0.index > logEnd.index } ?? false
+        if !isBeyondLog { try remove(served) }
         if try fileSystem.kind(of: outvoted) != nil { return .outvoted }
+        if isBeyondLog { return .beyondLog }
         // The log's end differs if an earlier release has run meanwhile.
-        guard let index = line?.split(separator: " ").first.flatMap({ UInt64($0) }),
-            line == Self.line(LogIndex(index), logEnd)
-        else { return .withinLog }
-        return .served(through: LogIndex(index))
+        guard let mark, mark.logEnd == "\(logEnd)" else { return .withinLog }
+        return .served(through: mark.index)
+    }
+
+    private func readServed() -> (index: LogIndex, logEnd: String)? {
+        guard let line = fileSystem.lines(of: served)?.first else { return nil }
+        let words = line.split(separator: " ").map { String($0) }
+        guard words.count == 3, let index = UInt64(words[0]), line == Self.line(LogIndex(index), words[1])
+        else { return nil }
+        return (LogIndex(index), words[1])
     }
 
     package func leave(servedThrough index: LogIndex, logEnd: LogID) throws(RaftError) {
-        try fileSystem.replace(served, with: Array((Self.line(index, logEnd) + "\n").utf8))
+        try fileSystem.replace(served, with: Array((Self.line(index, "\(logEnd)") + "\n").utf8))
     }
 
     package func set(isOutvoted: Bool) throws(RaftError) {
@@ -50,7 +58,7 @@ package struct ServingMarks: Sendable {
         try fileSystem.syncDirectory(directory)
     }
 
-    private static func line(_ index: LogIndex, _ logEnd: LogID) -> String {
+    private static func line(_ index: LogIndex, _ logEnd: String) -> String {
         let text = "\(index) \(logEnd)"
         return "\(text) \(Array(text.utf8).withUnsafeBytes { Format.checksum($0) })"
     }

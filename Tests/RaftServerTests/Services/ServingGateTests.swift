@@ -139,4 +139,14 @@ struct ServingGateTests {
         #expect(error?.code == .corrupt)
         #expect(!FileManager.default.fileExists(atPath: lab.directory.file("copy")))
     }
+
+    @Test("A node that has shown more than its log holds needs a leader at every start, until the log has it again")
+    func markBeyondLog() throws {
+        let marks = ServingMarks(in: lab.directory.file(""))
+        try marks.leave(servedThrough: 17, logEnd: LogID(term: 2, index: 17))
+        #expect(try marks.take(logEnd: LogID(term: 2, index: 9)) == .beyondLog)
+        #expect(try marks.take(logEnd: LogID(term: 2, index: 16)) == .beyondLog)
+        #expect(try marks.take(logEnd: LogID(term: 2, index: 18)) == .withinLog)
+        #expect(!FileManager.default.fileExists(atPath: lab.directory.file("served")))
+    }
 }
