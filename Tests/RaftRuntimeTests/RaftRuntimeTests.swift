@@ -121,6 +121,22 @@ struct RaftRuntimeTests {
         #expect(try await lab.run { try await RuntimeLab.add(5, $0) } == 5)
     }
 
+    @Test("A member that may rejoin does not take an empty directory for a lost disk")
+    func unmounted() async throws {
+        let lab = try RuntimeLab()
+        try await lab.run { _ in }
+        try FileManager.default.removeItem(atPath: lab.data(1))
+        let error = await #expect(throws: RaftError.self) {
+            var options = NodeOptions<Counter>()
+            options.rejoins = true
+            _ = try await RaftNodeService(
+                id: 1, directory: lab.data(1), machine: Counter(), listen: "127.0.0.1:0", tls: lab.files(1),
+                members: .join, options: options, logger: lab.logger)
+        }
+        #expect(error?.code == .wrongDirectory && error?.message.contains("new-disk") == true)
+        #expect(!FileManager.default.fileExists(atPath: lab.data(1)))
+    }
+
     @Test("An empty directory is refused when the program says that there must be data")
     func mustHaveData() async throws {
         let lab = try RuntimeLab()

@@ -12,8 +12,10 @@ package import Raft
 package struct DamagedData: Sendable {
     /// Other names are the operator's, and stay. The identity is first: without it no release starts on the rest.
     private static let names = [
-        "identity", "vote", "log", "snapshots", "peers", "skipped", "machine", "state", "served", "outvoted",
+        "identity", "vote", "log", "snapshots", "peers", "skipped", "machine", "state", "served", "outvoted", newDisk,
     ]
+    /// The file by which an operator says that an empty directory is not an unmounted disk. It counts once.
+    static let newDisk = "new-disk"
     private static let day: Int64 = 86_400
 
     private let directory: String
@@ -77,6 +79,9 @@ package struct DamagedData: Sendable {
         let (names, identityPath) = (try list(directory), DataDirectory.identityPath(directory))
         guard !names.contains("recovered") else { return }
         guard names.contains("identity") else {
+            if Set(names).subtracting(["lock", "lost+found", "damaged"]) == [Self.newDisk] {
+                throw RaftError(.corrupt, "\(directory)/\(Self.newDisk) says that its data is lost")
+            }
             guard !names.contains("unfinished"),
                 try DataDirectory.contents(of: directory, fileSystem: fileSystem) != .empty
             else { return }

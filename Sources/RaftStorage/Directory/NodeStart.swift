@@ -77,11 +77,13 @@ package struct NodeStart {
         }
     }
 
-    /// - Throws: `.corrupt` if the directory is empty although this node has had data there.
+    /// - Throws: `.wrongDirectory` if the directory is empty although this node has had data there.
     package func checkIsNotLost() throws(RaftError) {
         guard case .empty = try DataDirectory.contents(of: path), try mark.isThere() else { return }
         throw RaftError(
-            .corrupt, "there is no data in \(path), but \(hadData); to begin a new cluster instead, remove both")
+            .wrongDirectory,
+            "there is no data in \(path), but \(hadData); mount its disk. If the data is lost, create the empty file \(path)/\(DamagedData.newDisk), and the node rejoins. For a first start, remove \(mark.path)"
+        )
     }
 
     package mutating func note(isRejoining: Bool) { settings.isRejoining = isRejoining }

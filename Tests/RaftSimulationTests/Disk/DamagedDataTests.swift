@@ -108,4 +108,20 @@ struct DamagedDataTests {
         #expect(throws: RaftError.self) { try member.begin() }
         #expect(try !member.data.isBegun())
     }
+
+    @Test("The file new-disk lets an empty directory rejoin once, and means nothing beside data")
+    func newDisk() throws {
+        let member = try Member()
+        member.files.setContents(of: "/data/new-disk", to: [])
+        try member.data.check()
+        try member.files.makeDirectory("/new")
+        let data = DamagedData(in: "/new", cluster: "c", node: 1, fileSystem: member.files)
+        try data.check()
+        member.files.setContents(of: "/new/new-disk", to: [])
+        #expect(#expect(throws: RaftError.self) { try data.check() }.map(DamagedData.isDamage) == true)
+        try data.begin(after: RaftError(.corrupt, "lost"), maximumCount: 1, now: 7)
+        _ = try data.finish(now: 7, using: &member.random)
+        try data.check()
+        #expect(try data.isRejoining() && member.files.contents(of: "/new/new-disk") == nil)
+    }
 }
