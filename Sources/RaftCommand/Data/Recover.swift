@@ -27,6 +27,9 @@ struct RecoverOptions: ParsableArguments {
     @Option(help: ArgumentHelp("The new address of the node. Default: its old address.", valueName: "host:port"))
     var address: String?
 
+    @Flag(help: "Without --compare, recover what is intact even if the end of the log is damaged.")
+    var acceptLoss = false
+
     static func absolute(_ path: String) -> String { URL(fileURLWithPath: path).standardizedFileURL.path }
 
     func load() throws(Failure) -> OfflineRecovery {
@@ -36,7 +39,8 @@ struct RecoverOptions: ParsableArguments {
         }
         var generator = SystemRandomNumberGenerator()
         do throws(RaftError) {
-            return try OfflineRecovery(data: data, comparing: compare, address: address, using: &generator)
+            return try OfflineRecovery(
+                data: data, comparing: compare, address: address, acceptsLoss: acceptLoss, using: &generator)
         } catch {
             throw Failure(error)
         }
@@ -136,7 +140,7 @@ struct RecoverApply: ParsableCommand {
     private func order(for node: NodeID, copies: [String]) throws {
         let order = RecoveryOrder(
             from: RecoverOptions.absolute(options.data), into: RecoverOptions.absolute(into), address: options.address,
-            copies: copies.map(RecoverOptions.absolute))
+            copies: copies.map(RecoverOptions.absolute), acceptsLoss: options.acceptLoss)
         do throws(RaftError) { try order.write() } catch { throw Failure(error) }
         try Console.out(
             """

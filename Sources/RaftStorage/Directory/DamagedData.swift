@@ -203,10 +203,20 @@ package struct DamagedData: Sendable {
             // It was itself still joining.
             if peers.incarnation(of: node) != nil { return false }
         }
+        // The list of removed members comes last, because a recovery puts the old history's members there too.
+        if let history = recordedHistory(in: folder) { return history != joined.historyID }
         guard case .ours(let old)? = try? DataDirectory.contents(of: folder, fileSystem: fileSystem) else {
             return false
         }
         return !joined.removed.contains(.init(id: node, incarnation: old.incarnation))
+    }
+
+    private func recordedHistory(in folder: String) -> UInt64? {
+        let snapshots = (try? SnapshotDirectory.inspect(folder, verifies: false, fileSystem: fileSystem)) ?? []
+        if let id = snapshots.compactMap({ try? $0.manifest.get().configuration.historyID }).first { return id }
+        guard let old = try? SalvagedDirectory(folder, fileSystem: fileSystem) else { return nil }
+        old.log.close()
+        return old.configurations.compactMap(\.historyID).last
     }
 
     /// Deletes the old data if the node's status shows that it is replaced. Returns whether it does.

@@ -14,11 +14,16 @@ package struct ServingMarks: Sendable {
         self.fileSystem = fileSystem
     }
 
-    func refuseRecovery() throws(RaftError) {
-        guard try fileSystem.kind(of: outvoted) != nil else { return }
-        throw RaftError(
+    /// Why a recovery must not use this directory's snapshots; nil if it may.
+    var doubtAboutSnapshots: RaftError? {
+        do throws(RaftError) {
+            guard try fileSystem.kind(of: directory) == .directory, try fileSystem.kind(of: outvoted) != nil else {
+                return nil
+            }
+        } catch { return error }
+        return RaftError(
             .corrupt,
-            "the state in \(directory) differed from that of most members, so its snapshot may be wrong; recover from another member, or remove \(outvoted) to accept it"
+            "the state in \(directory) differed from that of most members, so its snapshot may be wrong; name a member with --compare whose data reaches this log, recover from another member without this one, or remove \(outvoted) to accept it"
         )
     }
 

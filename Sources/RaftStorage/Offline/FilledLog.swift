@@ -21,7 +21,7 @@ final class FilledLog: LogStore {
     /// - Throws: `.corrupt` if an entry through `last` is intact nowhere.
     init(of source: SalvagedDirectory, through last: LogID, from others: [SalvagedDirectory]) throws(RaftError) {
         let copies = [source] + others.filter { $0.canFill(source, among: [source] + others) }
-        let trusted = copies.filter { $0.node == source.node || !$0.isOutvoted }
+        let trusted = copies.filter { !$0.isOutvoted }
         let snapshots = trusted.flatMap { copy in copy.snapshots.map { (node: copy.node, found: $0) } }
         let runs = copies.flatMap { copy in copy.runs.map { (node: copy.node, run: $0) } }
         var (parts, next): ([Part], LogID) = ([], last)

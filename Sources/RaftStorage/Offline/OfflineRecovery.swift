@@ -29,6 +29,16 @@ public final class OfflineRecovery: Sendable {
             .open(data, comparing: others, fileSystem: fileSystem), address: address, gap: nil, using: &generator)
     }
 
+    /// - Parameter acceptsLoss: whether a damaged directory is used although no other is compared.
+    package convenience init(
+        data: String, comparing others: [String], address: String?, acceptsLoss: Bool,
+        fileSystem: any FileSystem = POSIXFileSystem(), using generator: inout some RandomNumberGenerator
+    ) throws(RaftError) {
+        try self.init(
+            .open(data, comparing: others, acceptsLoss: acceptsLoss, fileSystem: fileSystem), address: address,
+            gap: nil, using: &generator)
+    }
+
     /// - Parameter gap: how many indices the new log skips after the end of the old one.
     package convenience init(
         data: String, comparing others: [String] = [], gap: UInt64, fileSystem: any FileSystem,
@@ -40,7 +50,6 @@ public final class OfflineRecovery: Sendable {
     private init(
         _ sources: RecoverySources, address: String?, gap: UInt64?, using generator: inout some RandomNumberGenerator
     ) throws(RaftError) {
-        try ServingMarks(in: sources.source.path, fileSystem: sources.source.fileSystem).refuseRecovery()
         let survivor = sources.source.survivor
         plan = try RecoveryPlan(
             of: survivor, comparing: sources.others, address: address,

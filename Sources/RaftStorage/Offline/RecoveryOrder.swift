@@ -5,6 +5,7 @@ package import Raft
 package struct RecoveryOrder {
     private static let title = "swift-raft recovery"
     private static let copyMark = "compare "
+    private static let lossMark = "accept loss"
 
     /// The survivor's directory.
     package let source: String
@@ -12,11 +13,15 @@ package struct RecoveryOrder {
     private let address: String?
     /// The directories that fill the gaps of a damaged survivor.
     private let copies: [String]
+    private let acceptsLoss: Bool
     private let directory: String
     private let fileSystem: any FileSystem = POSIXFileSystem()
     package var path: String { directory + ".recover" }
 
-    package init(from source: String, into directory: String, address: String?, copies: [String] = []) {
+    package init(
+        from source: String, into directory: String, address: String?, copies: [String] = [], acceptsLoss: Bool = false
+    ) {
+        self.acceptsLoss = acceptsLoss
         self.copies = copies
         self.source = source
         self.directory = withoutTrailingSlashes(directory)
@@ -28,14 +33,16 @@ package struct RecoveryOrder {
         let path = withoutTrailingSlashes(directory) + ".recover"
         guard (try? POSIXFileSystem().kind(of: path)) == .file else { return nil }
         let all = POSIXFileSystem().lines(of: path) ?? []
-        let lines = all.filter { !$0.hasPrefix(Self.copyMark) }
+        let lines = all.filter { !$0.hasPrefix(Self.copyMark) && $0 != Self.lossMark }
         let copies = all.filter { $0.hasPrefix(Self.copyMark) }.map { String($0.dropFirst(Self.copyMark.count)) }
         guard lines.first == Self.title, (2...3).contains(lines.count)
         else {
             throw RaftError(
                 .corrupt, "\(path) cannot be read as a recovery; remove it, and run `raft recover apply` again")
         }
-        self.init(from: lines[1], into: directory, address: lines.count == 3 ? lines[2] : nil, copies: copies)
+        self.init(
+            from: lines[1], into: directory, address: lines.count == 3 ? lines[2] : nil, copies: copies,
+            acceptsLoss: all.contains(Self.lossMark))
     }
 
     /// - Throws: ``RaftError/Code/wrongDirectory`` if the new directory is in use.
@@ -43,7 +50,8 @@ package struct RecoveryOrder {
         guard case .empty = try DataDirectory.contents(of: directory) else {
             throw RaftError(.wrongDirectory, "\(directory) is not empty; name a new directory")
         }
-        let lines = [Self.title, source] + (address.map { [$0] } ?? []) + copies.map { Self.copyMark + $0 }
+        var lines = [Self.title, source] + (address.map { [$0] } ?? []) + copies.map { Self.copyMark + $0 }
+        if acceptsLoss { lines.append(Self.lossMark) }
         try fileSystem.replace(path, with: Array((lines.joined(separator: "\n") + "\n").utf8))
     }
 
@@ -57,7 +65,8 @@ package struct RecoveryOrder {
     {
         if try !OfflineRecovery.finish(data: source, into: directory) {
             var generator = SystemRandomNumberGenerator()
-            let recovery = try OfflineRecovery(data: source, comparing: copies, address: address, using: &generator)
+            let recovery = try OfflineRecovery(
+                data: source, comparing: copies, address: address, acceptsLoss: acceptsLoss, using: &generator)
             defer { recovery.close() }
             let survivor = recovery.plan.survivor
             guard survivor.node == settings.id, survivor.cluster == settings.cluster else {

@@ -8,22 +8,51 @@ struct RecoverySources: Sendable {
     private(set) var damaged: Set<NodeID> = []
     /// What the operator should know about damage.
     private(set) var notes: [String] = []
+    private var isEndDamaged = false
     private let compared: [OfflineLog]
     /// An ``OfflineDirectory`` releases its lock when it is dropped.
     private var whole: [OfflineDirectory] = []
 
-    static func open(_ data: String, comparing paths: [String], fileSystem: any FileSystem) throws(RaftError)
-        -> RecoverySources
-    {
+    static func open(
+        _ data: String, comparing paths: [String], acceptsLoss: Bool = false, fileSystem: any FileSystem
+    ) throws(RaftError) -> RecoverySources {
         for path in [data] + paths { try checkNothingIsSetAside(in: path, fileSystem) }
+        var sources = try read(data, paths, acceptsLoss: acceptsLoss, fileSystem)
+        for log in [sources.source.log] + sources.compared where isSetAside(log.path) {
+            sources.damaged.insert(log.identity.node)
+        }
+        return sources
+    }
+
+    private static func read(
+        _ data: String, _ paths: [String], acceptsLoss: Bool, _ fileSystem: any FileSystem
+    ) throws(RaftError) -> RecoverySources {
+        if let refusal = ServingMarks(in: data, fileSystem: fileSystem).doubtAboutSnapshots {
+            guard !paths.isEmpty else { throw refusal }
+            // Its log is not in doubt, and can continue another member's snapshot.
+            do throws(RaftError) { return try RecoverySources(damaged: data, paths, fileSystem) } catch {
+                throw error.code == .corrupt ? refusal : error
+            }
+        }
         do throws(RaftError) { return try RecoverySources(whole: data, paths, fileSystem) } catch {
             guard error.code == .corrupt else { throw error }
-            guard paths.isEmpty else { return try RecoverySources(damaged: data, paths, fileSystem) }
-            // Alone, only damage that has provably cost nothing is passed.
-            if let alone = try? RecoverySources(damaged: data, [], fileSystem), alone.damaged.isEmpty { return alone }
-            throw RaftError(
-                .corrupt, "\(error.finding). To fill the gap from other members, name their directories with --compare")
+            guard paths.isEmpty, !acceptsLoss else { return try RecoverySources(damaged: data, paths, fileSystem) }
+            var advice = "To fill the gap from other members, name their directories with --compare"
+            if let alone = try? RecoverySources(damaged: data, [], fileSystem) {
+                // Alone, only damage that has provably cost nothing is passed.
+                if alone.damaged.isEmpty || (isSetAside(data) && !alone.isEndDamaged) { return alone }
+                advice +=
+                    ". If there are none, --accept-loss recovers the entries through \(alone.source.survivor.last)"
+                alone.close()
+            }
+            throw RaftError(.corrupt, "\(error.finding). \(advice)")
         }
+    }
+
+    /// Whether this is the data of an incarnation that has ended, on which no node starts again.
+    private static func isSetAside(_ path: String) -> Bool {
+        let names = path.split(separator: "/")
+        return names.dropLast().last == "damaged" && names.last.flatMap { UInt32($0.prefix { $0 != "." }) } != nil
     }
 
     /// A member that rejoins may have the only copy of acknowledged writes in its old data.
@@ -61,7 +90,8 @@ struct RecoverySources: Sendable {
         let filled = try FilledLog.longest(of: own, from: copies)
         source = try OfflineDirectory(own, filled)
         compared = copies.map(\.log)
-        notes = filled.borrowed
+        (notes, isEndDamaged) = (filled.borrowed, own.isEndDamaged)
+        if own.isOutvoted { notes.append("node \(own.node) was outvoted, so its snapshots are not used") }
         for copy in [own] + copies {
             // What a recovery from that member would reach, so that the plan never names one that has less.
             let reached = copy.ends.count > 1 ? try? FilledLog.longest(of: copy, from: [own] + copies) : nil

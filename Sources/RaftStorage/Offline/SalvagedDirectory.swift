@@ -26,7 +26,7 @@ struct SalvagedDirectory {
 
     var node: NodeID { log.identity.node }
     /// Whether its state differed from that of most members, so that its snapshots may be wrong.
-    var isOutvoted: Bool { (try? ServingMarks(in: log.path, fileSystem: log.fileSystem).refuseRecovery()) == nil }
+    var isOutvoted: Bool { ServingMarks(in: log.path, fileSystem: log.fileSystem).doubtAboutSnapshots != nil }
     var last: LogID { ends.first ?? .zero }
 
     init(_ path: String, fileSystem: any FileSystem) throws(RaftError) {
@@ -104,7 +104,7 @@ struct SalvagedDirectory {
             isBeginningAssumed: before == nil)
     }
 
-    private var configurations: [ClusterConfiguration] {
+    var configurations: [ClusterConfiguration] {
         snapshots.map(\.manifest.configuration)
             + runs.flatMap(\.configurations).compactMap { try? ClusterConfiguration(decoding: $0.payload) }
     }

@@ -37,15 +37,18 @@ struct FilledLogTests {
 
     /// Recovers from node 1, expects every command, and returns the notes.
     @discardableResult
-    private func recover(comparing others: [String]) throws -> [String] {
+    private func recover(
+        _ data: String = "/1", comparing others: [String], acceptsLoss: Bool = false, through last: UInt64 = 31
+    ) throws -> [String] {
         var generator = SeededGenerator(seed: 5)
-        let recovery = try OfflineRecovery(data: "/1", comparing: others, fileSystem: disk, using: &generator)
+        let recovery = try OfflineRecovery(
+            data: data, comparing: others, address: nil, acceptsLoss: acceptsLoss, fileSystem: disk, using: &generator)
         try recovery.apply(into: "/new", settings: Configuration(id: 1), machine: { Tape() })
         recovery.close()
-        #expect(try OfflineRecovery.finish(data: "/1", into: "/new", fileSystem: disk))
+        #expect(try OfflineRecovery.finish(data: data, into: "/new", fileSystem: disk))
         let snapshots = SnapshotDirectory(directory: try openDirectory(disk, "/new", mode: .existing))
         var contents = SnapshotContents(try snapshots.reader(of: try #require(snapshots.open().manifests.first).id))
-        #expect(try contents.all() == state(through: 31))
+        #expect(try contents.all() == state(through: last))
         return recovery.damageNotes
     }
 
@@ -136,5 +139,48 @@ struct FilledLogTests {
             error(.invalidConfiguration) { try recover(comparing: ["/2", "/3"]) }?.message.contains("majority") == true)
         try disk.damage(entry(31), in: "/1")
         #expect(error(.invalidConfiguration) { try recover(comparing: ["/2"]) }?.message.contains("holds more") == true)
+    }
+
+    @Test("A sole survivor with a damaged end is recovered only if the loss is accepted")
+    func damagedEnd() throws {
+        try prepare(1)
+        try disk.damage(entry(31), in: "/1")
+        #expect(error(.corrupt) { try recover(comparing: []) }?.message.contains("--accept-loss") == true)
+        #expect(try recover(comparing: [], acceptsLoss: true, through: 30).contains { $0.contains("may be lost") })
+    }
+
+    @Test("The log of an outvoted member continues another member's snapshot")
+    func outvotedSource() throws {
+        for node in [1, 2] as [NodeID] { try prepare(node, purges: true) }
+        try disk.damage(entry(31), in: "/2")
+        try ServingMarks(in: "/1", fileSystem: disk).set(isOutvoted: true)
+        _ = error(.corrupt) { try recover(comparing: [], acceptsLoss: true) }
+        #expect(try recover(comparing: ["/2"]).contains("the snapshot through 15@2 comes from node 2"))
+    }
+
+    @discardableResult
+    private func setFirstAside() throws -> DamagedData {
+        var generator = SeededGenerator(seed: 9)
+        let data = DamagedData(in: "/1", cluster: "test", node: 1, fileSystem: disk)
+        try data.begin(after: RaftError(.corrupt, "bad"), maximumCount: 1, now: 7)
+        _ = try data.finish(now: 7, using: &generator)
+        return data
+    }
+
+    @Test(
+        "Data that was set aside needs no intact peers file, and is not part of a majority", arguments: [false, true])
+    func fromSetAside(isAlone: Bool) throws {
+        for node in [1, 2] as [NodeID] { try prepare(node) }
+        if isAlone { disk.damage("/1/peers", at: 3) }
+        try setFirstAside()
+        try recover("/1/damaged/7", comparing: isAlone ? [] : ["/2"])
+    }
+
+    @Test("Without a peers file, the log says whether old data is of another history", arguments: [1, 2] as [UInt64])
+    func otherHistory(history: UInt64) throws {
+        try prepare(1, members: threeVoters.withHistory(1))
+        disk.damage("/1/peers", at: 3)
+        let kept = try setFirstAside().keepOtherHistories(than: threeVoters.withHistory(history))
+        #expect(kept == (history == 1 ? [] : ["/1/damaged/7.kept"]))
     }
 }
