@@ -75,7 +75,7 @@ internal import CChecksum
 enum Format {
     /// The advice for a directory whose data cannot be trusted any more. Restoring a backup would bring back old votes.
     static let cure =
-        "Replace this member by one with a new id and an empty directory. Do not bootstrap it again under its own id: the others refuse a member that has lost its data."
+        "Replace this member by one with a new id and an empty directory, unless it is set to rejoin by itself. Do not bootstrap it again under its own id: the others refuse a member that has lost its data."
 
     static let version: UInt32 = 1
     static let sectorSize = 512

@@ -66,6 +66,7 @@ struct ForwardReceiver: Sendable {
             return refuse(.notLeader, "node \(sender) is not a member and may not forward writes; ask another node")
         }
         if let reason = refusal(sender, caller) {
+            guard !reason.isEmpty else { return refuse(.notAuthorized, reason) }
             note(
                 Diagnostic(
                     weight: .warning,

@@ -43,7 +43,8 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
     ///   - peers: Remembers which incarnation of each other member this node has met. It must be as durable as the log.
     ///   - seed: Seeds the node's random numbers. It must differ between nodes.
     ///   - refusesForwarded: Called on the leader for each write that another member forwards, with that member and the
-    ///     original caller. Returns the reason to refuse the write, or nil to accept it. Called on any thread. The
+    ///     original caller. Returns the reason to refuse the write, or nil to accept it. An empty reason is not logged.
+    ///     Called on any thread. The
     ///     default accepts every write, which suits a cluster where only the program itself calls its nodes.
     /// - Throws: ``RaftError/Code/invalidConfiguration``.
     public init(

@@ -52,7 +52,7 @@ final class Rejoiner: Sendable {
             return false
         }
         try data.begin(after: error, maximumCount: maximumCount, now: now)
-        logger.error("this node sets its data aside and rejoins by itself, because: \(error.message)")
+        logger.error("this node sets its data aside and rejoins by itself, because: \(error.finding)")
         return true
     }
 

@@ -100,7 +100,12 @@ final class EtcdStore: EtcdBackend {
     func probe(isSerializable: Bool, for caller: EtcdCaller, answer: @escaping Answer<Void>) {
         // The serializable probe asks whether the process lives. A restart would only delay a node that catches up.
         if let unavailability { return answer(isSerializable ? .success(()) : .failure(unavailability)) }
-        look(isSerializable ? .local : .linearizable, caller, answer) { _ = try $0.reader() }
+        look(isSerializable ? .local : .linearizable, caller, answer) { machine in
+            do { _ = try machine.reader() } catch {
+                // The state is closed while a snapshot waits for room. A new process could not even start then.
+                guard isSerializable, (error as? RaftError)?.code == .stopped else { throw error }
+            }
+        }
     }
 
     /// Reads what the state machine knows besides its keys and leases, and answers with the result or with the error that

@@ -180,6 +180,7 @@ final class StateKeeper: Sendable {
 final class QuotaGate: Sendable {
     private struct State {
         weak var node: RaftNode<KeyValueMachine>?
+        var refused: Set<NodeID> = []
     }
     private let state = Locked(State())
 
@@ -187,6 +188,8 @@ final class QuotaGate: Sendable {
 
     func refusal(of member: NodeID) -> String? {
         let isVoter = state.withLock { $0.node }?.status.configuration?.isVoter(member) ?? false
-        return isVoter ? nil : "only the quotas of voters apply"
+        guard !isVoter else { return nil }
+        // The learner tries twice a second. An empty reason is not logged.
+        return state.withLock { $0.refused.insert(member).inserted } ? "only the quotas of voters apply" : ""
     }
 }

@@ -229,9 +229,9 @@ extension RaftError {
     var asFailure: RaftError { code == .outOfSpace ? RaftError(.storage, message, outcome: outcome) : self }
 
     /// What is damaged, without the advice for damage that cannot be repaired.
-    var finding: String {
-        let advice = ". Nothing was changed. \(Format.cure)"
-        return message.hasSuffix(advice) ? String(message.dropLast(advice.count)) : message
+    package var finding: String {
+        let endings = [". Nothing was changed. \(Format.cure)", ". \(Format.cure)"]
+        return endings.first { message.hasSuffix($0) }.map { String(message.dropLast($0.count)) } ?? message
     }
 
     /// The same error, with the advice for a host of many groups instead of that for a single node.

@@ -149,4 +149,20 @@ struct ServingGateTests {
         #expect(try marks.take(logEnd: LogID(term: 2, index: 18)) == .withinLog)
         #expect(!FileManager.default.fileExists(atPath: lab.directory.file("served")))
     }
+
+    @Test("A node whose state is closed, as while a snapshot waits for room, counts as alive")
+    func closedState() async throws {
+        let lab = try await EtcdLab()
+        try await lab.answer { (answer: @escaping EtcdAnswer<Void>) in
+            lab.store.look(.linearizable, lab.caller, answer) { try $0.close() }
+        }
+        try await lab.answer { lab.store.probe(isSerializable: true, for: lab.caller, answer: $0) }
+        await lab.stop()
+    }
+
+    @Test("The quota of a member without a vote is always refused, but logged once")
+    func learnerQuota() {
+        let gate = QuotaGate()
+        #expect(([4, 4, 5] as [NodeID]).map { gate.refusal(of: $0)?.isEmpty } == [false, true, false])
+    }
 }

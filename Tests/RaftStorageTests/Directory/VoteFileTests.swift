@@ -57,6 +57,7 @@ struct VoteFileTests {
         let refusal = error(.corrupt) { _ = try OpenLog(disk) }
         #expect(refusal?.message.contains("/data/vote") == true)
         #expect(refusal?.message.contains("Replace this member") == true)
+        #expect(refusal?.finding.contains("Replace this member") == false)
         #expect(disk.contents(of: path) == before)
     }
 

@@ -62,4 +62,15 @@ struct StateRoomTests {
         desk.step([.stateRoom(.shortage(nil)), .command("b")])
         #expect(desk.summary.last.index == 4)
     }
+
+    @Test("An outvoted follower with a backlog gets entries while its snapshot needs a commit")
+    func outvotedBacklog() {
+        let desk = Health.leader(promotedWhenReady: false)
+        var reply = HeartbeatReply(term: 3, stream: LeaderRulesTests.stream(2), round: 0, isRejected: false)
+        (reply.isBacklogged, reply.neededState) = (true, desk.state.commitIndex.next)
+        desk.step([.reply(.heartbeat(reply), from: 2), beats(3, isBacklogged: true), .command("a")])
+        let last = desk.state.log.last.index
+        let waiting = desk.rules.progress.filter { $0.nextIndex <= last }.map(\.peer)
+        #expect(waiting == [3])
+    }
 }

@@ -89,7 +89,10 @@ extension LeaderRules {
         if isOutvoted(peer.peer, state) {
             return RaftError(
                 .mayNotLead,
-                "the state of node \(peer.peer) differs from that of most members; remove it, and add it again with an empty data directory"
+                "the state of node \(peer.peer) differs from that of most members; "
+                    + (state.settings.replacesOutvotedState
+                        ? "wait until it has replaced its state. If it does not, " : "")
+                    + "remove it, and add it again with an empty data directory"
             )
         }
         let silence = state.now - peer.contact.answeredAt

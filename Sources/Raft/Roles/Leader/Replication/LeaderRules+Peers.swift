@@ -112,7 +112,10 @@ extension LeaderRules {
             guard let previousTerm = state.log.term(at: previousIndex) else {
                 return sendSnapshot(at, stream, state, &effects)
             }
-            if phase == .replicate, progress[at].facts.isBacklogged { return }
+            if phase == .replicate, progress[at].facts.isBacklogged {
+                // An outvoted peer applies nothing until it gets a snapshot, for which this leader may have to commit first.
+                guard let needed = progress[at].facts.neededState, needed > state.commitIndex else { return }
+            }
             guard var window = progress[at].window(state.settings) else { return state.settings.reached(.windowFull) }
             if state.settings.shouldInject(.shortAppend) { window = 1 }
             var request = AppendRequest(
