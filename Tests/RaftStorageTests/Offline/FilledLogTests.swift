@@ -178,9 +178,12 @@ struct FilledLogTests {
 
     @Test("Without a peers file, the log says whether old data is of another history", arguments: [1, 2] as [UInt64])
     func otherHistory(history: UInt64) throws {
-        try prepare(1, members: threeVoters.withHistory(1))
+        func members(_ id: UInt64) throws -> ClusterConfiguration {
+            try ClusterConfiguration(voterSets: threeVoters.voterSets, members: threeVoters.members, historyID: id)
+        }
+        try prepare(1, members: members(1))
         disk.damage("/1/peers", at: 3)
-        let kept = try setFirstAside().keepOtherHistories(than: threeVoters.withHistory(history))
+        let kept = try setFirstAside().keepOtherHistories(than: members(history))
         #expect(kept == (history == 1 ? [] : ["/1/damaged/7.kept"]))
     }
 }
