@@ -338,6 +338,27 @@ struct ClusterClientTests {
             ) { try await RuntimeLab.add(1, $0) }
             #expect(output == total)
         }
+        try await withRaftNode(
+            id: 1, directory: new, machine: Counter(), listen: addresses[0], tls: lab.files(1), members: members,
+            logger: lab.logger
+        ) { node in
+            try await node.untilLeader()
+            let attemptCount = Locked(0)
+            // An answer that comes too late counts as none.
+            try await eventually("an empty member refuses to begin a second cluster") {
+                attemptCount.withLock { $0 += 1 }
+                let empty = lab.directory.file("empty-\(attemptCount.withLock { $0 })")
+                do {
+                    try await withRaftNode(
+                        id: 2, directory: empty, machine: Counter(), listen: "127.0.0.1:0", tls: lab.files(2),
+                        members: members, logger: lab.logger
+                    ) { _ in }
+                    return false
+                } catch {
+                    return "\(error)".contains("would begin a second one")
+                }
+            }
+        }
     }
 
     @Test("A node without rules tells a client so, and an application is not started as a plain machine")

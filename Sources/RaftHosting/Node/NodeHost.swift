@@ -73,6 +73,11 @@ package final class NodeHost: Sendable {
         let loop = NIOLoop(resources.loops.node)
         var bound: Listeners?
         do throws(RaftError) {
+            // Before it listens, so that members that start together do not wait for each other.
+            if mode == .create, start.host == .program, let members = start.initialMembers {
+                try await RecoveredMembers.refuseBootstrap(
+                    of: members, tls: settings.tls, on: loop.eventLoop, limits: limits)
+            }
             let listeners = try await Listeners(settings, limits, resources.loops)
             bound = listeners
             let measured = activity.fileSystem(alsoTelling: listeners.metrics?.metrics)

@@ -32,6 +32,9 @@ package struct NodeStart {
     /// The newest snapshot, after ``check(_:_:)``.
     package private(set) var snapshot: SnapshotManifest?
 
+    /// The members with which an empty directory begins a cluster, if it does.
+    package var initialMembers: ClusterConfiguration? { origin == .bootstrap ? members : nil }
+
     private var id: NodeID { settings.id }
     private var mark: StartedMark { StartedMark(beside: path, cluster: settings.cluster, node: id) }
     private var hadData: String { "node \(id) has had data there, as \(mark.path) says" }

@@ -19,6 +19,8 @@ enum PeerService {
 
     /// The details of a permanent refusal: the caller was removed from the cluster.
     static let removal = Array("removed".utf8)
+    /// The details with which a restored or recovered cluster refuses an empty hello: see ``RecoveredMembers``.
+    static let recovery = Array("recovered".utf8)
 
     /// Marks a connection whose hello was accepted.
     fileprivate final class Admitted: @unchecked Sendable {
@@ -40,6 +42,9 @@ enum PeerService {
             .connected { call, connection in
                 do throws(RPCStatus) {
                     connection.attachment = nil
+                    if call.request.isEmpty, IndexGap.isBefore(receiver.hello.configuration.index) {
+                        throw RPCStatus(.failedPrecondition, "the cluster was restored or recovered", details: recovery)
+                    }
                     connection.attachment = Admitted(try admit(call.request, connection.principal, receiver))
                     call.respond(PeerCodec.encode(receiver.hello))
                 } catch {
