@@ -5,6 +5,7 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include "CIndexPages.h"
@@ -15,7 +16,6 @@ struct raft_fault_region {
     raft_fault_region *next, *next_unused;
 };
 
-static const int signals[] = {SIGBUS, SIGSEGV, SIGABRT, SIGFPE};
 static struct sigaction earlier[NSIG];
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static raft_fault_region *_Atomic regions;
@@ -32,7 +32,10 @@ static raft_fault_region *cause(int number, const siginfo_t *info) {
 
 static void handle(int number, siginfo_t *info, void *context) {
     const raft_fault_region *region = cause(number, info);
-    if (region) {
+    if (region && !region->message) {
+        const int flags = MAP_FIXED | MAP_PRIVATE | MAP_ANONYMOUS;
+        if (mmap((void *)region->start, region->size, PROT_READ | PROT_WRITE, flags, -1, 0) != MAP_FAILED) return;
+    } else if (region) {
         if (region->flag) close(open(region->flag, O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
         (void)!write(STDERR_FILENO, region->message, strlen(region->message));
         _exit(1);
@@ -49,14 +52,23 @@ static void handle(int number, siginfo_t *info, void *context) {
     }
 }
 
-static void install(void) {
+static void install(int number) {
     struct sigaction action = {.sa_sigaction = handle, .sa_flags = SA_SIGINFO | SA_ONSTACK};
-    for (size_t i = 0; i < sizeof signals / sizeof *signals; i++) sigaction(signals[i], &action, &earlier[signals[i]]);
+    sigaction(number, &action, &earlier[number]);
+}
+
+static void install_bus(void) { install(SIGBUS); }
+
+static void install_others(void) {
+    install(SIGSEGV);
+    install(SIGABRT);
+    install(SIGFPE);
 }
 
 raft_fault_region *raft_fault_watch(const void *start, size_t size, const char *message, const char *flag) {
-    static pthread_once_t once = PTHREAD_ONCE_INIT;
-    pthread_once(&once, install);
+    static pthread_once_t bus = PTHREAD_ONCE_INIT, others = PTHREAD_ONCE_INIT;
+    pthread_once(&bus, install_bus);
+    if (message) pthread_once(&others, install_others);
     pthread_mutex_lock(&lock);
     raft_fault_region *region = unused;
     if (region) {
@@ -67,9 +79,9 @@ raft_fault_region *raft_fault_watch(const void *start, size_t size, const char *
     }
     pthread_mutex_unlock(&lock);
     if (!region) return NULL;
-    region->message = strdup(message);
+    region->message = message ? strdup(message) : NULL;
     region->flag = flag ? strdup(flag) : NULL;
-    if (!region->message) {
+    if (message && !region->message) {
         raft_fault_forget(region);
         return NULL;
     }

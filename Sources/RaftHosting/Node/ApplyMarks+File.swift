@@ -1,3 +1,4 @@
+internal import CIndexPages
 internal import Glibc
 internal import Logging
 internal import Raft
@@ -27,6 +28,11 @@ extension ApplyMarks {
         guard pwrite(file, zeros, byteCount, 0) == byteCount,
             let memory = mmap(nil, byteCount, PROT_READ | PROT_WRITE, MAP_SHARED, file, 0), memory != MAP_FAILED
         else { return nil }
-        return ApplyMarks(memory) { munmap(memory, byteCount) }
+        // A store faults if the file is truncated or unreadable, or if a file system that copies on write is full.
+        let region = raft_fault_watch(memory, byteCount, nil, nil)
+        return ApplyMarks(memory) {
+            raft_fault_forget(region)
+            munmap(memory, byteCount)
+        }
     }
 }

@@ -124,4 +124,14 @@ struct DamagedDataTests {
         try data.check()
         #expect(try data.isRejoining() && member.files.contents(of: "/new/new-disk") == nil)
     }
+
+    @Test("The new incarnation inherits no mark", arguments: ["applying", "applied", "served", "outvoted"])
+    func marks(name: String) throws {
+        let member = try Member()
+        member.files.setContents(of: "/data/\(name)", to: [1])
+        try member.begin()
+        try member.finish()
+        #expect(member.files.contents(of: "/data/\(name)") == nil)
+        #expect(member.files.contents(of: "/data/damaged/7/\(name)") == [1])
+    }
 }
