@@ -48,4 +48,11 @@ struct DutyRulesTests {
         let new = request(5)
         #expect(step(at: 12, slotCount: 4).start.map(\.id) == [new])
     }
+
+    @Test("An effect behind many that hang gets its turn")
+    mutating func queued() {
+        let ids = (1...21 as ClosedRange<UInt64>).map { request(LogIndex($0)) }
+        let attempts = (0..<10).flatMap { step(at: $0 * 15, slotCount: 4).start }
+        #expect(attempts.filter { $0.number == 1 }.map(\.id) == ids)
+    }
 }

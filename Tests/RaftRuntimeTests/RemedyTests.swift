@@ -71,4 +71,38 @@ struct RemedyTests {
         try await running
         #expect(raft.node.status.role == .stopped && raft.node.status.stopReason == nil)
     }
+
+    @Test("A service group shuts down although an effect ignores its cancellation")
+    func stuckEffect() async throws {
+        let lab = try RuntimeLab()
+        let raft = try await ApplicationService(
+            id: 1, directory: lab.data(1), application: Mailer(), listen: "127.0.0.1:0", tls: lab.files(1),
+            members: [1: "127.0.0.1:9"], logger: lab.logger)
+        let stuck = Locked<[CheckedContinuation<Void, Never>]>([])
+        raft.onEffect { _, _, _ in await withCheckedContinuation { attempt in stuck.withLock { $0.append(attempt) } } }
+        let group = ServiceGroup(services: [raft], logger: lab.logger)
+        async let running: Void = group.run()
+        try await raft.node.untilLeader()
+        try await raft.node.propose(.init(amount: 7))
+        try await eventually("the effect runs") { stuck.withLock { !$0.isEmpty } }
+        await group.triggerGracefulShutdown()
+        try await running
+        #expect(raft.node.status.role == .stopped)
+        for attempt in stuck.withLock({ $0 }) { attempt.resume() }
+    }
+
+    @Test("Damaged marks stop neither a start nor a running node", arguments: [0, 7, 20_000])
+    func damagedMarks(byteCount: Int) async throws {
+        let lab = try RuntimeLab()
+        let data = lab.data(1)
+        _ = try await lab.run { try await RuntimeLab.add(1, $0) }
+        for name in ["applying", "applied", "served"] {
+            try Data(repeating: 0xFF, count: byteCount).write(to: URL(fileURLWithPath: "\(data)/\(name)"))
+        }
+        let total = try await lab.run { node in
+            #expect(truncate(data + "/applying", 0) == 0)
+            return try await RuntimeLab.add(1, node)
+        }
+        #expect(total == 2)
+    }
 }

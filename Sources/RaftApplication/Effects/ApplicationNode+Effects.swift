@@ -2,7 +2,8 @@ public import Raft
 
 extension ApplicationNode {
     /// Runs the effects that the application asks for, whenever this node leads. Call it on every member. Returns when the
-    /// task is cancelled, its service group shuts down, or the node has stopped.
+    /// task is cancelled, its service group shuts down, or the node has stopped. Running attempts are then cancelled, and
+    /// get five seconds to end.
     ///
     /// An effect runs only after its entry is committed, and at least once. It is tried again with the same id after an error,
     /// with pauses from 0.1 to 30 seconds, and by the next leader if its end was not yet in the log. Effects begin in the
@@ -43,16 +44,31 @@ extension ApplicationNode {
             throw RaftError(.invalidConfiguration, "performEffects is already running on this node; call it once")
         }
         defer { setPerformer(nil) }
-        try? await endingAtShutdown { [raft] in
+        let (ends, end) = AsyncStream.makeStream(of: Void.self)
+        // Not a child task: an attempt that ignores its cancellation would keep the program from ending.
+        let worker = Task { [raft] in
             await withDiscardingTaskGroup { group in
-                group.addTask {
-                    _ = try? await raft.until { _ in false }
-                    queue.finish()
-                }
                 for await attempt in attempts { group.addTask { await attempt.make(on: raft, within: timeout) } }
             }
+            end.finish()
         }
+        try? await endingAtShutdown { [raft] in _ = try? await raft.until { _ in false } }
+        queue.finish()
+        worker.cancel()
+        await wait(for: ends, atMost: DutyRules.grace)
     }
+}
+
+/// Waits for the end of a stream, also if the caller is cancelled and the node's loop has ended.
+private func wait(for stream: AsyncStream<Void>, atMost limit: Duration) async {
+    await Task {
+        await withTaskGroup(of: Void.self) { group in
+            group.addTask { for await _ in stream {} }
+            group.addTask { try? await Task.sleep(for: limit) }
+            await group.next()
+            group.cancelAll()
+        }
+    }.value
 }
 
 private struct Attempt: Sendable {
