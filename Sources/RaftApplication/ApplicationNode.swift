@@ -19,10 +19,11 @@ public final class ApplicationNode<Machine: Application>: Sendable {
 
     /// - Parameters:
     ///   - loop: that of the node.
+    ///   - watch: lets the simulator see what the node's clock is told.
     ///   - makeNode: creates the node, which is not started yet, with the completed configuration.
     package init(
         _ configuration: Configuration, on loop: any Loop, wallClock: @escaping @Sendable () -> LeaderTime,
-        logger: Logger,
+        logger: Logger, watch: (any CommandClock) -> any CommandClock = { $0 },
         makeNode: (Configuration) throws(RaftError) -> RaftNode<HostedApplication<Machine>>
     ) throws(RaftError) {
         guard configuration.applicationVersion >= Machine.firstVersion else {
@@ -36,7 +37,7 @@ public final class ApplicationNode<Machine: Application>: Sendable {
         configuration.codesValues = true
         // Commands that travel in a group would get no time.
         configuration.usesFastPath = false
-        configuration.clocks = ClockExchange(for: clock) { wallClock().nanoseconds }
+        configuration.clocks = ClockExchange(for: watch(clock)) { wallClock().nanoseconds }
         self.clock = clock
         raft = try makeNode(configuration)
         state = raft.state.part { $0.application }

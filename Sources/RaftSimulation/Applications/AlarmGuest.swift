@@ -15,6 +15,8 @@ final class AlarmGuest: SimulationGuest, @unchecked Sendable {
     private var isClockWrong = false
     /// Whether that node has ever been a quorum by itself.
     private var mayJump = false
+    /// How far the leader of each term may have been behind the slowest clock.
+    private var lateness: [Term: Duration] = [:]
     private var failurePercent: UInt64 = 0
     private var isActive = true
     private var auditCount = 0
@@ -40,9 +42,20 @@ final class AlarmGuest: SimulationGuest, @unchecked Sendable {
     }
 
     /// The leader may rely on the slowest clock, and its readings are as late as the answers that carry them.
-    private func earliestTime(of command: Alarms.Command) -> LeaderTime {
-        let lateness: Duration = skews.count == 1 ? .zero : .seconds(10)
-        return SimulatedMember<Alarms>.epoch + (.nanoseconds(command.sentAt) + (skews.values.min() ?? .zero) - lateness)
+    private func earliestTime(of command: Alarms.Command, in term: Term) -> LeaderTime {
+        slowestClock(at: .nanoseconds(command.sentAt)) - lateness[term, default: .zero]
+    }
+
+    private func slowestClock(at time: Instant) -> LeaderTime {
+        SimulatedMember<Alarms>.epoch + time + (skews.values.min() ?? .zero)
+    }
+
+    private func watch(_ clock: any CommandClock, _ parts: NodeParts) -> any CommandClock {
+        ClockWatch(clock, of: parts.configuration.id, parts.loops.loop) { [unowned self] in
+            slowestClock(at: world?.scheduler.now ?? .zero)
+        } report: { [unowned self] term, allowed in
+            lateness[term] = max(lateness[term, default: .zero], allowed)
+        }
     }
 
     private func fail(_ violation: Violation?) { if let violation { world?.fail(violation.invariant, violation.text) } }
@@ -59,14 +72,16 @@ final class AlarmGuest: SimulationGuest, @unchecked Sendable {
         }
         var alarms = Alarms()
         alarms.report = { [unowned self] number, event in
-            fail(model.check(event, number: number, on: id, earliest: earliestTime))
+            fail(model.check(event, number: number, on: id) { earliestTime(of: $0, in: event.entry.term) })
             if !mayJump, event.time > SimulatedMember<Alarms>.epoch + .seconds(300 * 86_400) {
                 fail(
                     Violation(
                         invariant: "A2", text: "one clock has moved the time to \(event.time) at entry \(event.entry)"))
             }
         }
-        let node = try parts.makeNode(application: alarms) { [unowned self] in
+        let node = try parts.makeNode(application: alarms) {
+            watch($0, parts)
+        } wallClock: { [unowned self] in
             wallClock(of: id, at: world?.scheduler.now ?? .zero)
         }
         node.setPerformer(

@@ -36,11 +36,12 @@ extension NodeParts {
     }
 
     func makeNode<Machine: Application>(
-        application: sending Machine, wallClock: @escaping @Sendable () -> LeaderTime
+        application: sending Machine, watch: (any CommandClock) -> any CommandClock = { $0 },
+        wallClock: @escaping @Sendable () -> LeaderTime
     ) throws(RaftError) -> ApplicationNode<Machine> {
         // The closure is called once, and nothing else refers to the application.
         nonisolated(unsafe) let machine = HostedApplication(application)
-        return try ApplicationNode(configuration, on: loops.loop, wallClock: wallClock, logger: logger) {
+        return try ApplicationNode(configuration, on: loops.loop, wallClock: wallClock, logger: logger, watch: watch) {
             configuration throws(RaftError) in try makeNode(machine, configuration)
         }
     }
