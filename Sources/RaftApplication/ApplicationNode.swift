@@ -56,7 +56,7 @@ public final class ApplicationNode<Machine: Application>: Sendable {
     // MARK: Commands
 
     /// Replicates a command, and returns its output once it is committed and applied. A follower forwards it, unless
-    /// the options say ``Forwarding/never``.
+    /// the options say ``Forwarding/never``, or name a term in which this node must lead.
     ///
     /// - Throws: the errors of ``RaftNode/propose(_:options:)``.
     @discardableResult
@@ -64,7 +64,7 @@ public final class ApplicationNode<Machine: Application>: Sendable {
         _ command: Machine.Command, options: ProposalOptions = ProposalOptions(forwarding: .toLeader())
     ) async throws(RaftError) -> Machine.Output {
         var options = options
-        if !options.isForwardingChosen { options.forwarding = .toLeader() }
+        if !options.isForwardingChosen, options.term == nil { options.forwarding = .toLeader() }
         return try await raft.propose(entry(command, for: nil), options: options).output(for: nil)
     }
 

@@ -240,6 +240,17 @@ struct WaitingTests {
         try await eventually("the clock is named") {
             nodes.contains { $0.agendaStatus?.problems.contains { $0.contains("clock of node \(wrong)") } == true }
         }
+        try await eventually("a follower refuses a command that names the current term") {
+            guard let follower = nodes.first(where: { $0.status.role == .follower }) else { return false }
+            do throws(RaftError) {
+                try await follower.propose(.cancel(""), options: .init(term: follower.status.currentTerm))
+                return false
+            } catch {
+                return error.code == .notLeader || error.code == .leaderChanged
+            }
+        }
+        let make = ProposalOptions.init
+        #expect(make(nil, nil, nil, .never).isForwardingChosen)
         var options = ProposalOptions()
         #expect(!options.isForwardingChosen && ProposalOptions(forwarding: .never).isForwardingChosen)
         options.forwarding = .never
