@@ -36,6 +36,7 @@ struct AuthorisationTests {
         "raft.admin.v1.Node/ReloadCertificates": [.admin], "raft.admin.v1.Node/ListSessions": [.admin],
         "raft.admin.v1.Node/RequestBackupTurn": [.peer], "raft.client.v1.KeyValue/RaiseRevision": [.client],
         "raft.admin.v1.Node/ReadAccess": [.admin], "raft.admin.v1.Node/ChangeAccess": [.admin],
+        "raft.admin.v1.Node/ListAgenda": [.admin], "raft.admin.v1.Node/RepairAgenda": [.admin],
     ]
 
     let directory: TemporaryDirectory
