@@ -31,6 +31,9 @@ struct RejoinTests {
         }
         for id in 1...3 { try await start(id, cluster) }
         try await write("0", cluster)
+        try await eventually("every member is bound to its incarnation") {
+            try await cluster.members().members.allSatisfy { $0.incarnation != nil }
+        }
         try await cluster.stop(3, SIGKILL)
         try files.removeItem(atPath: data + "/vote")
         try await start(3, cluster)
@@ -78,6 +81,10 @@ struct RejoinTests {
         try await run("resume")
         try await eventually("node 3 is the standby") {
             try await cluster.run("status").text.contains("standby 3 is not ready")
+        }
+        try await eventually("the change is complete") {
+            let members = try await cluster.members()
+            return members.voters == [1, 2, 4] && !members.changing
         }
         try await cluster.putUntilDone("key", "1")
         try await cluster.stop(2, SIGKILL)

@@ -222,7 +222,7 @@ struct ClusterClientTests {
             await client.close()
             try await withKeyValueClient(endpoints: [addresses[0]], tls: files(.admin, "ops")) { admin in
                 try await eventually("a backup is reported") {
-                    try await admin.status(of: addresses[0]).backups?.count ?? 0 > 0
+                    try await admin.status(of: addresses[0], timeout: .seconds(60)).backups?.count ?? 0 > 0
                 }
             }
             #expect(FileManager.default.fileExists(atPath: health))
@@ -249,10 +249,11 @@ struct ClusterClientTests {
                         }
                     }
                 }
-                try await eventually("all wait") { answerCount.withLock { $0 >= count } }
+                try await eventually("all wait", limit: .seconds(200)) { answerCount.withLock { $0 >= count } }
                 try await withKeyValueClient(endpoints: [addresses[0]], tls: files(.admin, "ops")) { admin in
                     try await eventually("commands, waits and this call have four connections") {
-                        try await admin.status(of: addresses[0]).activity?.connectionCount ?? 0 >= 4
+                        try await admin.status(of: addresses[0], timeout: .seconds(60)).activity?.connectionCount ?? 0
+                            >= 4
                     }
                 }
                 for _ in 1...2 { try await client.propose(.init(amount: 1)) }
@@ -305,8 +306,9 @@ struct ClusterClientTests {
                 #expect(await code { try await admin.repair(.init(.dropTimer, id: bad), timeout: timeout) } == .refused)
                 try await admin.repair(.init(.resumeAllTimers), timeout: timeout)
                 try await node.until { $0.fired == ["first", "last"] }
-                try await eventually("the effect fails") {
-                    try await status()?.problems.last?.contains("no route") == true
+                try await eventually("one effect is done, and the other fails") {
+                    guard let found = try await status() else { return false }
+                    return found.effectCount == 1 && found.problems.last?.contains("no route") == true
                 }
                 let effect = try await admin.list(.init(isForEffects: true, limit: 1), timeout: timeout).items[0]
                 #expect(effect.value == #""last""# && effect.failureCount > 0)

@@ -127,7 +127,9 @@ struct KeptSnapshotTests {
             _ = try await RuntimeLab.add(1, node)
             try FileManager.default.removeItem(atPath: folder)
             try await node.triggerSnapshot(timeout: .seconds(60))
+            // The stop may add another one.
+            let names = try FileManager.default.contentsOfDirectory(atPath: folder)
+            #expect(names.count == 1)
         }
-        #expect(try files.count == 1)
     }
 }

@@ -111,6 +111,10 @@ enum RecordedData: String, CaseIterable {
         try startQueue(queue)
         try await queue.add(["finished"], in: 0)
         try await queue.work(until: ["finished"])
+        // Two members are enough for the calls so far, but all three must make a snapshot.
+        try await eventually("every member answers") {
+            try await queue.run(["status", "-o", "json"]).text.matches(of: /"applied":[1-9]/).count == 3
+        }
         try await queue.add(["ready-in-snapshot"], in: 0)
         try await queue.add(["timer-in-snapshot"], in: 8)
         try await queue.raft("snapshot", "trigger")

@@ -44,7 +44,9 @@ final class Bank {
         var text = ""
         try await eventually(line, limit: .seconds(180)) {
             let ending = try await self.run(line)
-            guard [0, 4, 5].contains(ending.code) else { throw Unexpected("\(line): \(ending.code) \(ending.errors)") }
+            guard ending.code == 0 || ending.isTemporary else {
+                throw Unexpected("\(line): \(ending.code) \(ending.errors)")
+            }
             text = ending.text
             return ending.code == 0
         }

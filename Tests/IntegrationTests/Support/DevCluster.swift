@@ -74,6 +74,7 @@ final class DevCluster {
         let applied: Int?
         let commit: Int?
         let reachable: Bool
+        let unavailableReason: String?
     }
     struct StatusLine: Decodable {
         let leader: Int?
@@ -96,14 +97,15 @@ final class DevCluster {
         return try #require(leader)
     }
 
-    /// Waits until every node is reachable and has applied as much as the leader.
+    /// Waits until every node serves and has applied as much as the leader.
     ///
     /// - Parameter writing: whether writes continue, so that only nodes far behind can be distinguished from others.
     func waitUntilAllCaughtUp(writing: Bool = false) async throws {
         try await eventually("every node has caught up") {
             let nodes = try await self.status().nodes
             let applied = nodes.map { $0.applied ?? -1 }
-            return nodes.allSatisfy(\.reachable) && nodes.contains { $0.role == "leader" }
+            return nodes.allSatisfy { $0.reachable && $0.unavailableReason == nil }
+                && nodes.contains { $0.role == "leader" }
                 && applied.max()! - applied.min()! <= (writing ? 1000 : 0)
         }
     }

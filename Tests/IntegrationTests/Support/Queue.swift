@@ -48,7 +48,7 @@ final class Queue {
         var text = ""
         try await eventually("\(arguments)") {
             let ending = try await self.run(arguments)
-            guard [0, 4, 5].contains(ending.code) else {
+            guard ending.code == 0 || ending.isTemporary else {
                 throw Unexpected("\(arguments): \(ending.code) \(ending.errors)")
             }
             text = ending.text

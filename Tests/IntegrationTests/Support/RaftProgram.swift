@@ -121,3 +121,8 @@ final class RunningProgram: @unchecked Sendable {
             code: code, output: try Data(contentsOf: URL(fileURLWithPath: outputFile)), errors: errors)
     }
 }
+
+extension RaftProgram.Ending {
+    /// Whether the command may succeed later. One that asks every node exits with 1 if only some still catch up.
+    var isTemporary: Bool { [4, 5].contains(code) || (code == 1 && errors.contains("serves no clients")) }
+}

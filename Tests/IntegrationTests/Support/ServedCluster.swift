@@ -56,7 +56,7 @@ final class ServedCluster {
         try await eventually(arguments.joined(separator: " ")) {
             let ending = try await self.run(arguments)
             text = ending.text
-            guard [0, 4, 5].contains(ending.code) else {
+            guard ending.code == 0 || ending.isTemporary else {
                 throw Unexpected("\(arguments.joined(separator: " ")): \(ending.code) \(ending.errors)")
             }
             return ending.code == 0

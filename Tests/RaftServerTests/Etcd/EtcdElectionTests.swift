@@ -39,10 +39,7 @@ struct EtcdElectionTests {
 
     @Test("Each member can read a revision that another one has named, also from its own state")
     func revisionsOfOthers() async throws {
-        let network = LocalNetwork()
-        let labs = [
-            try await EtcdLab(id: 1, of: [1, 2], on: network), try await EtcdLab(id: 2, of: [1, 2], on: network),
-        ]
+        let labs = try await EtcdLab.pair()
         for number in 0..<100 as Range<UInt8> {
             let revision = try await labs[0].put([1], [number]).revision
             for lab in labs {

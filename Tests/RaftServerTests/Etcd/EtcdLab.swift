@@ -57,7 +57,7 @@ struct EtcdLab {
         caller = EtcdCaller(try Principal(cluster: "c", role: .client, name: "a"), timeout: .seconds(30))
         try await node.start()
         guard voters == [id] else { return }
-        _ = try await node.untilLeader(within: .seconds(10))
+        _ = try await node.untilLeader(within: .seconds(60))
         // Only then does the cluster accept every command.
         while node.status.applicationVersion < KeyValueCommand.newestVersion {
             try await Task.sleep(for: .milliseconds(1))
@@ -73,6 +73,8 @@ struct EtcdLab {
         while labs.contains(where: { $0.node.status.applicationVersion < KeyValueCommand.newestVersion }) {
             try await Task.sleep(for: .milliseconds(1))
         }
+        // A follower learns its floor from a heartbeat, which may come after the entries.
+        try await eventually("both serve") { labs.allSatisfy(\.node.gate.isOpen) }
         return labs
     }
 

@@ -154,6 +154,8 @@ struct ServingGateTests {
     @Test("A node whose state is closed, as while a snapshot waits for room, counts as alive")
     func closedState() async throws {
         let lab = try await EtcdLab()
+        // The entries of the start must be applied before the state is closed.
+        _ = try await lab.put([1])
         try await lab.answer { (answer: @escaping EtcdAnswer<Void>) in
             lab.store.look(.linearizable, lab.caller, answer) { try $0.close() }
         }

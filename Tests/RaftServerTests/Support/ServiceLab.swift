@@ -70,7 +70,9 @@ struct ServiceLab {
         let service = try await NodeService.start(try changed ?? configuration(), logger: logger)
         let client = try client("client", service, usesSessions: usesSessions)
         // Only then does the cluster accept every command.
-        while service.status.applicationVersion == 0 { try await Task.sleep(for: .milliseconds(1)) }
+        while service.status.applicationVersion == 0 || !service.gate.isOpen {
+            try await Task.sleep(for: .milliseconds(1))
+        }
         try await body(service, client)
         await client.close()
         await service.stop()
