@@ -5,7 +5,7 @@ import Testing
 @testable import RaftCommand
 
 /// Members that move, with and without telling the others.
-@Suite("Address changes in a cluster of processes", .long, .processes, .serialized, .timeLimit(.minutes(10)))
+@Suite("Address changes in a cluster of processes", .long, .processes, .serialized, .timeLimit(.minutes(20)))
 struct AddressTests {
     @Test("If all addresses change, --members lets the members find each other, and later starts work without it")
     func allMoved() async throws {

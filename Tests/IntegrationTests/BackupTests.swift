@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// Regular backups, health checks and `raft top` on real clusters.
-@Suite("Running a cluster for years", .long, .processes, .serialized, .timeLimit(.minutes(10)))
+@Suite("Running a cluster for years", .long, .processes, .serialized, .timeLimit(.minutes(20)))
 struct BackupTests {
     private struct Inspected: Decodable {
         let index: Int

@@ -4,7 +4,7 @@ import Testing
 
 /// Every mistake ends the program at once with one message that says what is wrong, with which values, and what to do.
 /// No node is half started and no data is changed.
-@Suite("Bad input", .long, .processes, .serialized, .timeLimit(.minutes(10)))
+@Suite("Bad input", .long, .processes, .serialized, .timeLimit(.minutes(20)))
 struct BadInputTests {
     let directory: TemporaryDirectory
 

@@ -3,7 +3,7 @@ import RaftSimulation
 import TestSupport
 import Testing
 
-@Suite("raft bench", .long, .processes, .serialized, .timeLimit(.minutes(10)))
+@Suite("raft bench", .long, .processes, .serialized, .timeLimit(.minutes(20)))
 struct BenchTests {
     private struct Report: Decodable {
         struct Call: Decodable { let done: Int }

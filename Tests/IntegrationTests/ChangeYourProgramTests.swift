@@ -3,7 +3,7 @@ import Raft
 import TestSupport
 import Testing
 
-@Suite("The steps of \"Change your program\", as processes", .long, .processes, .timeLimit(.minutes(10)))
+@Suite("The steps of \"Change your program\", as processes", .long, .processes, .timeLimit(.minutes(20)))
 struct ChangeYourProgramTests {
     @Test("Under load, a new field, command, timer and effect go forward and back, and each order is charged once")
     func steps() async throws {

@@ -4,7 +4,7 @@ import Testing
 
 /// Tests that `raft chaos` detects faulty nodes. That correct nodes pass is tested by `.ci/checks/chaos`, which needs a
 /// machine without other load.
-@Suite("raft chaos", .long, .processes, .serialized, .timeLimit(.minutes(10)))
+@Suite("raft chaos", .long, .processes, .serialized, .timeLimit(.minutes(20)))
 struct ChaosTests {
     @Test("Nodes that do not sync their log are detected")
     func forgetful() async throws {

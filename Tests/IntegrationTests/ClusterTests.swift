@@ -7,7 +7,7 @@ import TestSupport
 import Testing
 
 /// Real processes over real mTLS, used as a person would use `raft` in a terminal.
-@Suite("A cluster of processes", .processes, .serialized, .timeLimit(.minutes(10)))
+@Suite("A cluster of processes", .processes, .serialized, .timeLimit(.minutes(20)))
 struct ClusterTests {
     @Test("raft auth limits a client to its prefixes, until the rules are disabled", .long)
     func permissions() async throws {

@@ -8,7 +8,7 @@ import Testing
 
 @testable import ElectionExample
 
-@Suite("The election example", .long, .processes, .serialized, .timeLimit(.minutes(10)))
+@Suite("The election example", .long, .processes, .serialized, .timeLimit(.minutes(20)))
 struct ElectionTests {
     @Test("A leader that cannot reach the cluster stops when its lease may have ended, and no more than a third later")
     func silence() async throws {

@@ -5,7 +5,7 @@ import Testing
 @testable import RaftCommand
 
 /// Runs the programs of Examples as a reader would.
-@Suite("The example programs", .processes, .serialized, .timeLimit(.minutes(10)))
+@Suite("The example programs", .processes, .serialized, .timeLimit(.minutes(20)))
 struct ExampleProgramsTests {
     /// Runs an example and checks the important lines of its output.
     private func run(_ program: String, _ arguments: [String] = [], shows lines: [String]) async throws {

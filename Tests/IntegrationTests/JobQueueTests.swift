@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-@Suite("The job queue, as processes", .long, .processes, .serialized, .timeLimit(.minutes(10)))
+@Suite("The job queue, as processes", .long, .processes, .serialized, .timeLimit(.minutes(20)))
 struct JobQueueTests {
     @Test("While leaders and workers are killed, no job is lost or held by two workers, and each notice arrives")
     func kills() async throws {

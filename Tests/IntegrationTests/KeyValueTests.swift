@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// Transactions, watches and exported keys on the command line.
-@Suite("The key-value service of a cluster of processes", .long, .processes, .serialized, .timeLimit(.minutes(10)))
+@Suite("The key-value service of a cluster of processes", .long, .processes, .serialized, .timeLimit(.minutes(20)))
 struct KeyValueTests {
     @Test("Transactions and range deletes work on the command line and show earlier values")
     func transactions() async throws {

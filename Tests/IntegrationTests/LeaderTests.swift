@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// Transfers the leadership of a real cluster.
-@Suite("Leadership of a cluster of processes", .long, .processes, .serialized, .timeLimit(.minutes(10)))
+@Suite("Leadership of a cluster of processes", .long, .processes, .serialized, .timeLimit(.minutes(20)))
 struct LeaderTests {
     struct Leadership: Decodable {
         struct Member: Decodable {

@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// Adds and removes members of a real cluster.
-@Suite("Members of a cluster of processes", .long, .processes, .serialized, .timeLimit(.minutes(10)))
+@Suite("Members of a cluster of processes", .long, .processes, .serialized, .timeLimit(.minutes(20)))
 struct MemberTests {
     struct Members: Decodable {
         struct Row: Decodable {

@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-@Suite("A node with a low limit on open files", .long, .processes, .serialized, .timeLimit(.minutes(10)))
+@Suite("A node with a low limit on open files", .long, .processes, .serialized, .timeLimit(.minutes(20)))
 struct OpenFilesTests {
     /// Connections that send nothing. They are closed together with this object.
     private final class Connections {

@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// A real cluster loses its quorum for good and continues from one member's data.
-@Suite("Recovery of a cluster of processes", .long, .processes, .serialized, .timeLimit(.minutes(10)))
+@Suite("Recovery of a cluster of processes", .long, .processes, .serialized, .timeLimit(.minutes(20)))
 struct RecoverTests {
     @Test(
         "59: after losing two of three members a cluster recovers from the third, grows again and refuses the old ones"

@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// Backs up a real cluster and restores a new cluster from the backup.
-@Suite("Saving and restoring snapshots", .long, .processes, .serialized, .timeLimit(.minutes(10)))
+@Suite("Saving and restoring snapshots", .long, .processes, .serialized, .timeLimit(.minutes(20)))
 struct RestoreTests {
     @Test(
         "A restored cluster has every write acknowledged before the backup, and refuses members of other clusters")

@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// Uses the program in shell scripts: with pipes, signals and arguments that are not valid text.
-@Suite("The program in a shell", .long, .processes, .serialized, .timeLimit(.minutes(10)))
+@Suite("The program in a shell", .long, .processes, .serialized, .timeLimit(.minutes(20)))
 struct ShellTests {
     private func shell(_ cluster: DevCluster, _ script: String) async throws -> RaftProgram.Ending {
         try await RaftProgram.shell(

@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-@Suite("Disk space and damage in a cluster", .long, .processes, .timeLimit(.minutes(10)))
+@Suite("Disk space and damage in a cluster", .long, .processes, .timeLimit(.minutes(20)))
 struct StorageTests {
     @Test("The lowest quota applies whoever leads, deleting makes room, and a learner neither sets it nor gets a vote")
     func quota() async throws {

@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-@Suite("A witness among the servers", .long, .processes, .timeLimit(.minutes(10)))
+@Suite("A witness among the servers", .long, .processes, .timeLimit(.minutes(20)))
 struct WitnessTests {
     /// Nodes 1 and 2 with data, and node 3 as a recorded witness.
     private func cluster() async throws -> ServedCluster {

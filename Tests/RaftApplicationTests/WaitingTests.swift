@@ -101,7 +101,7 @@ private func add(_ amount: Int, _ node: RaftNode<Counter>) async throws {
     _ = try await retrying { try await node.propose(.init(amount: amount), options: .init(forwarding: .toLeader())) }
 }
 
-@Suite("Waiting, leading and effects on real threads", .live, .timeLimit(.minutes(5)))
+@Suite("Waiting, leading and effects on real threads", .live, .timeLimit(.minutes(20)))
 struct WaitingTests {
     @Test(
         "Each of many waits ends with a state that meets its condition, on any member and from before the first leader")

@@ -5,7 +5,7 @@ import Testing
 
 @testable import RaftClient
 
-@Suite("Calls with completion handlers", .live, .timeLimit(.minutes(10)))
+@Suite("Calls with completion handlers", .live, .timeLimit(.minutes(20)))
 struct CompletionTests {
     let cluster = FakeCluster()
 

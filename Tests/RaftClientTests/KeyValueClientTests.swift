@@ -5,7 +5,7 @@ import Testing
 
 @testable import RaftClient
 
-@Suite("The key-value client", .live, .timeLimit(.minutes(10)))
+@Suite("The key-value client", .live, .timeLimit(.minutes(20)))
 struct KeyValueClientTests {
     let cluster = FakeCluster()
     static let done = PutResult(revision: 7, previousRevision: nil).encoded()

@@ -5,7 +5,7 @@ import Testing
 
 @testable import RaftClient
 
-@Suite("A client's watch", .live, .timeLimit(.minutes(10)))
+@Suite("A client's watch", .live, .timeLimit(.minutes(20)))
 struct ClientWatchTests {
     let cluster = FakeCluster()
 

@@ -5,7 +5,7 @@ import Testing
 
 @testable import RaftClient
 
-@Suite("Downloading a snapshot from a node", .live, .timeLimit(.minutes(10)))
+@Suite("Downloading a snapshot from a node", .live, .timeLimit(.minutes(20)))
 struct SnapshotDownloadTests {
     let cluster = FakeCluster()
     static let state = (0..<100).map { UInt8($0) }

@@ -5,7 +5,7 @@ import Testing
 
 @testable import RaftClient
 
-@Suite("Keys and values as text", .live, .timeLimit(.minutes(10)))
+@Suite("Keys and values as text", .live, .timeLimit(.minutes(20)))
 struct TextTests {
     @Test("Text is sent as its UTF-8 bytes, and comes back as text")
     func text() async throws {

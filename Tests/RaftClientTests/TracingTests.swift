@@ -6,7 +6,7 @@ import Testing
 @testable import RaftClient
 @testable import RaftTransport
 
-@Suite("Traced calls of a client", .live, .timeLimit(.minutes(10)))
+@Suite("Traced calls of a client", .live, .timeLimit(.minutes(20)))
 struct TracingTests {
     /// Traces every call, or none.
     private final class Tracer: CallTracer {

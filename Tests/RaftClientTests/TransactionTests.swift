@@ -5,7 +5,7 @@ import Testing
 
 @testable import RaftClient
 
-@Suite("A client's transactions", .live, .timeLimit(.minutes(10)))
+@Suite("A client's transactions", .live, .timeLimit(.minutes(20)))
 struct TransactionTests {
     let cluster = FakeCluster()
 

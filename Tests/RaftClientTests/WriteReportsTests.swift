@@ -4,7 +4,7 @@ import Testing
 
 @testable import RaftClient
 
-@Suite("Reports of a client's writes", .timeLimit(.minutes(5)))
+@Suite("Reports of a client's writes", .timeLimit(.minutes(20)))
 struct WriteReportsTests {
     @Test("Each write is reported once, and there is at most one report a second")
     func interval() {

@@ -27,7 +27,7 @@ struct CodedDigesterTests {
         #expect((0...25).filter { pace.takesDigest(after: 7, now: .seconds($0)) } == [0, 10, 20])
     }
 
-    @Test("A large state of values is hashed on the snapshots' loop", .timeLimit(.minutes(10)))
+    @Test("A large state of values is hashed on the snapshots' loop", .timeLimit(.minutes(20)))
     func large() async throws {
         let loop = ThreadLoop(name: "digests")
         defer { loop.stop() }

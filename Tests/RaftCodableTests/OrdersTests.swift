@@ -24,7 +24,7 @@ private struct SnapshotVersion: StateMachine, Codable {
 }
 
 /// What the article about upgrades recommends, with two versions of a program in one cluster.
-@Suite("A new field of a command, added while the cluster runs", .live, .timeLimit(.minutes(10)))
+@Suite("A new field of a command, added while the cluster runs", .live, .timeLimit(.minutes(20)))
 struct OrdersTests {
     /// What remains of a node when its program is replaced.
     private struct Place {

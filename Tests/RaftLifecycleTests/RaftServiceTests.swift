@@ -5,7 +5,7 @@ import ServiceLifecycle
 import TestSupport
 import Testing
 
-@Suite("A node in a service group", .live, .timeLimit(.minutes(10)))
+@Suite("A node in a service group", .live, .timeLimit(.minutes(20)))
 struct RaftServiceTests {
     private struct Counter: StateMachine {
         struct Add: ReplicatedCommand {

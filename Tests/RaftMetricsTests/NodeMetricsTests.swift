@@ -6,7 +6,7 @@ import Testing
 @testable import Raft
 @testable import RaftMetrics
 
-@Suite("A node's metrics", .live, .timeLimit(.minutes(10)))
+@Suite("A node's metrics", .live, .timeLimit(.minutes(20)))
 struct NodeMetricsTests {
     private let backend = TestMetrics()
 

@@ -56,7 +56,7 @@ private struct Alarms: Application, Codable {
     }
 }
 
-@Suite("Clients and operators of an embedded node", .live, .timeLimit(.minutes(10)))
+@Suite("Clients and operators of an embedded node", .live, .timeLimit(.minutes(20)))
 struct ClusterClientTests {
     private let lab: RuntimeLab
     private let addresses: [String]

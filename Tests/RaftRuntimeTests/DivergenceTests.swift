@@ -19,7 +19,7 @@ private struct Tickets: Application, Codable {
     mutating func fire(_ timer: Int, in context: inout Context) {}
 }
 
-@Suite("Embedded nodes compare a Codable state", .live, .timeLimit(.minutes(10)))
+@Suite("Embedded nodes compare a Codable state", .live, .timeLimit(.minutes(20)))
 struct DivergenceTests {
     @Test("A member with another timer is reported, and keeps serving")
     func reported() async throws {

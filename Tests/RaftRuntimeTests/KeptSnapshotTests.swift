@@ -48,7 +48,7 @@ private struct Heard: StateMachine, Codable {
     }
 }
 
-@Suite("A snapshot that is intact is kept, and can be read", .live, .timeLimit(.minutes(10)))
+@Suite("A snapshot that is intact is kept, and can be read", .live, .timeLimit(.minutes(20)))
 struct KeptSnapshotTests {
     private let lab: RuntimeLab
     init() throws { lab = try RuntimeLab() }

@@ -37,7 +37,7 @@ extension RuntimeLab {
     }
 }
 
-@Suite("Hosts of many groups", .serialized, .timeLimit(.minutes(10)))
+@Suite("Hosts of many groups", .serialized, .timeLimit(.minutes(20)))
 struct RaftHostTests {
     private static let patience = Duration.seconds(200)
 

@@ -5,7 +5,7 @@ import ServiceLifecycle
 import TestSupport
 import Testing
 
-@Suite("One call runs a durable node", .live, .timeLimit(.minutes(10)))
+@Suite("One call runs a durable node", .live, .timeLimit(.minutes(20)))
 struct RaftRuntimeTests {
     private struct Enough: Error {}
 

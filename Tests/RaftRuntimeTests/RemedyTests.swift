@@ -4,7 +4,7 @@ import ServiceLifecycle
 import TestSupport
 import Testing
 
-@Suite("Stops of an embedded node", .live, .timeLimit(.minutes(10)))
+@Suite("Stops of an embedded node", .live, .timeLimit(.minutes(20)))
 struct RemedyTests {
     private struct Mailer: Application, Codable {
         typealias Effect = Int

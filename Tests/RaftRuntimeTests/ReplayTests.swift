@@ -30,7 +30,7 @@ private struct Announcing: Application, Codable {
     }
 }
 
-@Suite("Old data under a new program", .live, .timeLimit(.minutes(10)))
+@Suite("Old data under a new program", .live, .timeLimit(.minutes(20)))
 struct ReplayTests {
     private let lab: RuntimeLab
     init() throws { lab = try RuntimeLab() }

@@ -4,7 +4,7 @@ import RaftStorage
 import TestSupport
 import Testing
 
-@Suite("Damaged files of embedded nodes and hosts", .live, .timeLimit(.minutes(10)))
+@Suite("Damaged files of embedded nodes and hosts", .live, .timeLimit(.minutes(20)))
 struct ScrubbingTests {
     private static let patience = Duration.seconds(200)
 

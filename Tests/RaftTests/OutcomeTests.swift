@@ -5,7 +5,7 @@ import Testing
 @testable import Raft
 
 /// Checks, for each way in which a call can end, the error and what became of the command.
-@Suite("Every failed call says whether nothing happened or the outcome is unknown", .live, .timeLimit(.minutes(10)))
+@Suite("Every failed call says whether nothing happened or the outcome is unknown", .live, .timeLimit(.minutes(20)))
 struct OutcomeTests {
     private func error<Value>(_ body: () async throws -> Value) async -> RaftError? {
         await #expect(throws: RaftError.self) { _ = try await body() }

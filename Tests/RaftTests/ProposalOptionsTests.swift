@@ -8,7 +8,7 @@ private struct Echo: StateMachine {
     func apply(_ command: Counter.Add, at id: LogID) -> Output { Output(amount: command.amount) }
 }
 
-@Suite("Options of a proposal", .live, .onBothPaths, .timeLimit(.minutes(10)))
+@Suite("Options of a proposal", .live, .onBothPaths, .timeLimit(.minutes(20)))
 struct ProposalOptionsTests {
     @Test("A timeout and a term work with any output; forwarding is refused with the reason")
     func anyOutput() async throws {

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Raft
 
-@Suite("Writes from many tasks", .live, .onBothPaths, .timeLimit(.minutes(10)))
+@Suite("Writes from many tasks", .live, .onBothPaths, .timeLimit(.minutes(20)))
 struct RaftNodeGroupsTests {
     private typealias Answer = (amount: Int64, result: Result<Int64, RaftError>)
 

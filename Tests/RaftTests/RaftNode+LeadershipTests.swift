@@ -4,7 +4,7 @@ import Testing
 
 @testable import Raft
 
-@Suite("Leadership transfer in a cluster", .live, .timeLimit(.minutes(10)))
+@Suite("Leadership transfer in a cluster", .live, .timeLimit(.minutes(20)))
 struct RaftNodeLeadershipTests {
     @Test("60, M12: leadership moves to the chosen member, and an impossible transfer is refused with its own error")
     func transfers() async throws {

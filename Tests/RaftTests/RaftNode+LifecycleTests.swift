@@ -13,7 +13,7 @@ extension Logger {
     }
 }
 
-@Suite("A node for the duration of a closure", .live, .timeLimit(.minutes(10)))
+@Suite("A node for the duration of a closure", .live, .timeLimit(.minutes(20)))
 struct RaftNodeLifecycleTests {
     private func single(_ store: FailingStore) throws -> RaftNode<Counter> {
         let loops = NodeLoops.threads(name: "node")

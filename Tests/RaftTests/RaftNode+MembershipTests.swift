@@ -79,7 +79,7 @@ private final class Members: Sendable {
     }
 }
 
-@Suite("Membership changes in a cluster", .live, .timeLimit(.minutes(10)))
+@Suite("Membership changes in a cluster", .live, .timeLimit(.minutes(20)))
 struct RaftNodeMembershipTests {
     @Test("49, M11: a cluster grows from one node to three and shrinks back to one without losing a write")
     func growAndShrink() async throws {

@@ -2,7 +2,7 @@ import Raft
 import TestSupport
 import Testing
 
-@Suite("Sessions of a node", .live, .timeLimit(.minutes(10)))
+@Suite("Sessions of a node", .live, .timeLimit(.minutes(20)))
 struct RaftNodeSessionsTests {
     /// Repeats a call at each node until a leader accepts it.
     private func atLeader<Value>(

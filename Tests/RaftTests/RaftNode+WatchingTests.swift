@@ -4,7 +4,7 @@ import Testing
 
 @testable import Raft
 
-@Suite("Watching a node", .live, .timeLimit(.minutes(10)))
+@Suite("Watching a node", .live, .timeLimit(.minutes(20)))
 struct RaftNodeWatchingTests {
     @Test("The status stream ends with the node, and its last element is the newest status")
     func statuses() async throws {

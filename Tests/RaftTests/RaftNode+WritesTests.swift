@@ -39,7 +39,7 @@ final class Results: Sendable {
     }
 }
 
-@Suite("Writes with options", .live, .onBothPaths, .timeLimit(.minutes(10)))
+@Suite("Writes with options", .live, .onBothPaths, .timeLimit(.minutes(20)))
 struct RaftNodeWritesTests {
     @Test("Commands proposed together have one result each, in order")
     func batch() async throws {

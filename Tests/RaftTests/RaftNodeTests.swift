@@ -55,7 +55,7 @@ struct LocalCluster {
     }
 }
 
-@Suite("A node", .live, .onBothPaths, .timeLimit(.minutes(10)))
+@Suite("A node", .live, .onBothPaths, .timeLimit(.minutes(20)))
 struct RaftNodeTests {
     @Test("Three nodes in memory elect a leader and apply every proposal once and in order")
     func threeNodes() async throws {

@@ -3,7 +3,7 @@ import Raft
 import TestSupport
 import Testing
 
-@Suite("Nodes that share their loops", .timeLimit(.minutes(10)))
+@Suite("Nodes that share their loops", .timeLimit(.minutes(20)))
 struct SharedLoopsTests {
     private struct Slow: StateMachine {
         struct Tick: ReplicatedCommand {

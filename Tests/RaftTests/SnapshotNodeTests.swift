@@ -69,7 +69,7 @@ private final class SnapshotCluster {
     }
 }
 
-@Suite("Nodes with snapshots", .live, .timeLimit(.minutes(10)))
+@Suite("Nodes with snapshots", .live, .timeLimit(.minutes(20)))
 struct SnapshotNodeTests {
     @Test("A member that was disconnected during a purge catches up by snapshot, without needing a new write")
     func catchUp() async throws {

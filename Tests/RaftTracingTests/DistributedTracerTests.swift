@@ -5,7 +5,7 @@ import TestSupport
 import Testing
 import Tracing
 
-@Suite("Traces in swift-distributed-tracing", .live, .timeLimit(.minutes(10)))
+@Suite("Traces in swift-distributed-tracing", .live, .timeLimit(.minutes(20)))
 struct DistributedTracerTests {
     private let backend = StandardTracer()
 

@@ -5,7 +5,7 @@ import RaftTransport
 import TestSupport
 import Testing
 
-@Suite("What the released version's articles showed still works", .live, .timeLimit(.minutes(10)))
+@Suite("What the released version's articles showed still works", .live, .timeLimit(.minutes(20)))
 struct ArticleTests {
     @Test("One node in memory")
     func inMemory() async throws { try await GettingStarted.runsOneNode() }

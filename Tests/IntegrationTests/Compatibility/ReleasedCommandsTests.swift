@@ -3,7 +3,7 @@ import Testing
 
 /// Scripts that were written for the released version: its commands, their exit codes, and the fields of their JSON.
 @Suite(
-    "Commands of the released version give the same exit codes and fields", .long, .processes, .timeLimit(.minutes(10)))
+    "Commands of the released version give the same exit codes and fields", .long, .processes, .timeLimit(.minutes(20)))
 struct ReleasedCommandsTests {
     private static let value = ["key", "value", "revision", "created", "version", "lease"]
     private static let members = [

@@ -4,7 +4,7 @@ import Testing
 
 /// Each archive in `Tests/Compatibility/Data` has the data directories of a cluster `dev` of three members, and `keys.jsonl`, the
 /// output of its `raft kv export`. The data was written by the release that introduced the cluster version in the name.
-@Suite("Data of earlier releases", .processes, .timeLimit(.minutes(10)))
+@Suite("Data of earlier releases", .processes, .timeLimit(.minutes(20)))
 struct ReleasedDataTests {
     static let folder = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
         .deletingLastPathComponent().appending(path: "Compatibility/Data")

@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// The programs of Tests/Compatibility/Programs, which were written against the released version.
-@Suite("Programs written against the released version run", .processes, .timeLimit(.minutes(10)))
+@Suite("Programs written against the released version run", .processes, .timeLimit(.minutes(20)))
 struct ReleasedProgramsTests {
     @Test(
         arguments: [

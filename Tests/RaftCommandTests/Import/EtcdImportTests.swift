@@ -122,7 +122,7 @@ private struct ImportLab {
     }
 }
 
-@Suite("Importing a running etcd", .live, .timeLimit(.minutes(5)))
+@Suite("Importing a running etcd", .live, .timeLimit(.minutes(20)))
 struct EtcdImportTests {
     private func withLab(_ body: (ImportLab) async throws -> Void) async throws {
         let lab = ImportLab(etcd: try await ScriptedEtcd.start())

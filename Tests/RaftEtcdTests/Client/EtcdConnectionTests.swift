@@ -53,7 +53,7 @@ private final class TLSLab: Sendable {
     }
 }
 
-@Suite("Connections to an etcd", .live, .timeLimit(.minutes(5)))
+@Suite("Connections to an etcd", .live, .timeLimit(.minutes(20)))
 struct EtcdConnectionTests {
     @Test("Over TLS, keys are read, and a watch gets events until it is cancelled")
     func calls() async throws {

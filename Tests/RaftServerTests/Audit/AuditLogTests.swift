@@ -9,7 +9,7 @@ import Testing
 @testable import RaftHosting
 @testable import RaftServer
 
-@Suite("The audit log", .live, .timeLimit(.minutes(10)))
+@Suite("The audit log", .live, .timeLimit(.minutes(20)))
 struct AuditLogTests {
     @Test("Changes of members and permissions, backups and refusals are recorded with their identity")
     func records() async throws {

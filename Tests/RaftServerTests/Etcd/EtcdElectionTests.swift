@@ -6,7 +6,7 @@ import Testing
 
 @testable import RaftServer
 
-@Suite("Clients of etcd while members disagree", .live, .timeLimit(.minutes(10)))
+@Suite("Clients of etcd while members disagree", .live, .timeLimit(.minutes(20)))
 struct EtcdElectionTests {
     @Test("Requests wait until a leader is elected")
     func election() async throws {

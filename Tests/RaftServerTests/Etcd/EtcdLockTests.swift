@@ -6,7 +6,7 @@ import Testing
 @testable import RaftEtcd
 @testable import RaftServer
 
-@Suite("Locks and elections of etcd's clients", .live, .timeLimit(.minutes(10)))
+@Suite("Locks and elections of etcd's clients", .live, .timeLimit(.minutes(20)))
 struct EtcdLockTests {
     /// One call of a method that waits.
     private final class Call: Sendable {

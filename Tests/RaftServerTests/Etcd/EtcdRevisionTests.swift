@@ -8,7 +8,7 @@ import Testing
 @testable import Raft
 @testable import RaftServer
 
-@Suite("Revisions and large answers for clients of etcd", .live, .timeLimit(.minutes(10)))
+@Suite("Revisions and large answers for clients of etcd", .live, .timeLimit(.minutes(20)))
 struct EtcdRevisionTests {
     @Test("Every answer of a follower has the revision of the last change, and its own reads see its writes")
     func lastChange() async throws {

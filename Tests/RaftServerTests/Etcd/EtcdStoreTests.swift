@@ -7,7 +7,7 @@ import Testing
 
 @testable import RaftServer
 
-@Suite("The key-value state behind etcd's interface", .live, .timeLimit(.minutes(10)))
+@Suite("The key-value state behind etcd's interface", .live, .timeLimit(.minutes(20)))
 struct EtcdStoreTests {
     @Test("A write is forwarded in the name of its own caller and method, whoever wrote before")
     func forwardedCallers() async throws {

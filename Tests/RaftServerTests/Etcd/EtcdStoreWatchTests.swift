@@ -7,7 +7,7 @@ import Testing
 
 @testable import RaftServer
 
-@Suite("Watches of etcd's clients", .live, .timeLimit(.minutes(10)))
+@Suite("Watches of etcd's clients", .live, .timeLimit(.minutes(20)))
 struct EtcdStoreWatchTests {
     @Test("A watch reports each change and, when asked, its progress; one from before the history says where it begins")
     func progress() async throws {

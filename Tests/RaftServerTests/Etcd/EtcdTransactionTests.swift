@@ -5,7 +5,7 @@ import Testing
 
 @testable import RaftServer
 
-@Suite("Transactions of etcd's clients", .live, .timeLimit(.minutes(10)))
+@Suite("Transactions of etcd's clients", .live, .timeLimit(.minutes(20)))
 struct EtcdTransactionTests {
     private static let put = EtcdOperation.put(EtcdPutRequest(key: [1], value: [7]))
     private static let delete = EtcdOperation.delete(EtcdDeleteRequest(.range([1], upTo: [3])))

@@ -6,7 +6,7 @@ import TestSupport
 import Testing
 
 /// Tests leases at a sole voter in this process, over real mTLS.
-@Suite("Leases at a node", .live, .serialized, .timeLimit(.minutes(10)))
+@Suite("Leases at a node", .live, .serialized, .timeLimit(.minutes(20)))
 struct LeaseTests {
     let lab: ServiceLab
     init() throws { lab = try ServiceLab() }

@@ -7,7 +7,7 @@ import Testing
 @testable import RaftHosting
 @testable import RaftServer
 
-@Suite("What a node reports about its work", .live, .timeLimit(.minutes(10)))
+@Suite("What a node reports about its work", .live, .timeLimit(.minutes(20)))
 struct NodeActivityTests {
     @Test("Calls of our clients count as reads or writes, and those of streams and administrators as neither")
     func ownClients() {

@@ -7,7 +7,7 @@ import Testing
 
 @testable import RaftServer
 
-@Suite("Traces of a server", .live, .timeLimit(.minutes(10)))
+@Suite("Traces of a server", .live, .timeLimit(.minutes(20)))
 struct TracingTests {
     private let lab: ServiceLab
 

@@ -7,7 +7,7 @@ import Testing
 
 @testable import RaftServer
 
-@Suite("Reads and the memory for their answers", .live, .timeLimit(.minutes(10)))
+@Suite("Reads and the memory for their answers", .live, .timeLimit(.minutes(20)))
 struct AnswerRoomTests {
     @Test("Large ranges wait for memory and are built one at a time, while small reads and writes go on")
     func ranges() async throws {

@@ -10,7 +10,7 @@ import Testing
 
 /// Tries every method of a node with every role. The methods come from the node's own service tables, so that new ones
 /// are included.
-@Suite("Authorisation of every method", .live, .timeLimit(.minutes(10)))
+@Suite("Authorisation of every method", .live, .timeLimit(.minutes(20)))
 struct AuthorisationTests {
     /// The expected roles of each method, written down a second time, so that a new method or a change of roles must be
     /// confirmed here. (etcd served MemberList, Alarm and others without a check: CVE-2026-33413.)

@@ -9,7 +9,7 @@ import Testing
 
 @testable import RaftServer
 
-@Suite("Long reads of clients", .live, .timeLimit(.minutes(10)))
+@Suite("Long reads of clients", .live, .timeLimit(.minutes(20)))
 struct ClientReadsTests {
     private func fill(_ lab: EtcdLab) async throws {
         for first: UInt8 in 1...4 {

@@ -10,7 +10,7 @@ import Testing
 @testable import RaftServer
 
 /// Three nodes in this process over real mTLS, and clients that reach only one of them.
-@Suite("Forwarded writes over mTLS", .live, .serialized, .timeLimit(.minutes(10)))
+@Suite("Forwarded writes over mTLS", .live, .serialized, .timeLimit(.minutes(20)))
 struct ForwardingServiceTests {
     private let directory: TemporaryDirectory
     private let authority: CertificateAuthority

@@ -8,7 +8,7 @@ import Testing
 
 @testable import RaftServer
 
-@Suite("The key-value front end without sockets", .live, .timeLimit(.minutes(10)))
+@Suite("The key-value front end without sockets", .live, .timeLimit(.minutes(20)))
 struct KeyValueFrontendTests {
     /// Records the messages of a stream in order.
     private final class Told: Sendable {

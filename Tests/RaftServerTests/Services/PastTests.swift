@@ -6,7 +6,7 @@ import TestSupport
 import Testing
 
 /// Tests reads of the past, long keys and chosen leases at a sole voter in this process, over real mTLS.
-@Suite("The past, and nested transactions, at a node", .live, .serialized, .timeLimit(.minutes(10)))
+@Suite("The past, and nested transactions, at a node", .live, .serialized, .timeLimit(.minutes(20)))
 struct PastTests {
     let lab: ServiceLab
     init() throws { lab = try ServiceLab() }

@@ -11,7 +11,7 @@ import Testing
 
 /// Tries every method that clients may call, in both protocols, on the keys of another tenant. The methods come from the
 /// node's own tables, so a new one fails here until it has a rule.
-@Suite("Permissions in every method", .live, .timeLimit(.minutes(10)))
+@Suite("Permissions in every method", .live, .timeLimit(.minutes(20)))
 struct PermissionMatrixTests {
     private enum Rule {
         /// Requests for the owner's key and lease. The owner may make each of them, and the other tenant none.

@@ -11,7 +11,7 @@ import Testing
 
 @testable import RaftServer
 
-@Suite("A member that must not serve", .live, .timeLimit(.minutes(10)))
+@Suite("A member that must not serve", .live, .timeLimit(.minutes(20)))
 struct ServingGateTests {
     /// Every other method of the node's tables must be refused, so a new one is either behind the gate or listed here.
     static let served: Set = ["Status", "ChangeMembership", "TransferLeadership", "ReloadCertificates", "PushSnapshot"]

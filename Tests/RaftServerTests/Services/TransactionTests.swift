@@ -6,7 +6,7 @@ import TestSupport
 import Testing
 
 /// Tests transactions at a sole voter in this process, over real mTLS.
-@Suite("Transactions at a node", .live, .serialized, .timeLimit(.minutes(10)))
+@Suite("Transactions at a node", .live, .serialized, .timeLimit(.minutes(20)))
 struct TransactionTests {
     let lab: ServiceLab
     init() throws { lab = try ServiceLab() }

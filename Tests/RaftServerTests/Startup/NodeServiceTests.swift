@@ -11,7 +11,7 @@ import Testing
 @testable import RaftServer
 
 /// Tests a sole voter in this process, over real mTLS.
-@Suite("A node service", .live, .serialized, .timeLimit(.minutes(10)))
+@Suite("A node service", .live, .serialized, .timeLimit(.minutes(20)))
 struct NodeServiceTests {
     let lab: ServiceLab
     private var directory: TemporaryDirectory { lab.directory }

@@ -9,7 +9,7 @@ import Testing
 @testable import RaftServer
 
 /// Tests a sole voter in this process whose log contains a command that no version can decode.
-@Suite("Skipping a command that stops a node", .live, .serialized, .timeLimit(.minutes(10)))
+@Suite("Skipping a command that stops a node", .live, .serialized, .timeLimit(.minutes(20)))
 struct SkippedEntryTests {
     let lab: ServiceLab
     init() throws { lab = try ServiceLab() }

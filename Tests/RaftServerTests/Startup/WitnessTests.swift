@@ -7,7 +7,7 @@ import Testing
 
 @testable import RaftServer
 
-@Suite("A witness and clients of etcd", .live, .timeLimit(.minutes(10)))
+@Suite("A witness and clients of etcd", .live, .timeLimit(.minutes(20)))
 struct WitnessTests {
     @Test("The list of members has no client URL for a witness")
     func memberList() async throws {

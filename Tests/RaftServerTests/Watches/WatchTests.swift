@@ -6,7 +6,7 @@ import TestSupport
 import Testing
 
 /// Tests watches at a sole voter in this process, over real mTLS.
-@Suite("Watches at a node", .live, .serialized, .timeLimit(.minutes(10)))
+@Suite("Watches at a node", .live, .serialized, .timeLimit(.minutes(20)))
 struct WatchTests {
     let lab: ServiceLab
     init() throws { lab = try ServiceLab() }

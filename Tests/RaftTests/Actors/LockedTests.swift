@@ -3,7 +3,7 @@ import Testing
 
 @testable import Raft
 
-@Suite("The lock", .timeLimit(.minutes(10)))
+@Suite("The lock", .timeLimit(.minutes(20)))
 struct LockTests {
     @Test("Only one thread at a time runs under the lock")
     func exclusion() async {

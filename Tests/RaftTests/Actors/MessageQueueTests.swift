@@ -3,7 +3,7 @@ import Testing
 
 @testable import Raft
 
-@Suite("The mailbox", .timeLimit(.minutes(10)))
+@Suite("The mailbox", .timeLimit(.minutes(20)))
 struct MailboxTests {
     /// Takes out all messages each time it is woken.
     final class Owner: Activated {

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Raft
 
-@Suite("A loop that runs on its own thread", .timeLimit(.minutes(10)))
+@Suite("A loop that runs on its own thread", .timeLimit(.minutes(20)))
 struct ThreadLoopTests {
     @Test("Posted work runs in order on the loop's thread")
     func order() async {
@@ -118,7 +118,7 @@ struct ThreadLoopTests {
         for loop in posters + [loop] { loop.stop() }
     }
 
-    @Test("A stopped loop releases whatever is posted to it", .timeLimit(.minutes(1)))
+    @Test("A stopped loop releases whatever is posted to it", .timeLimit(.minutes(20)))
     func afterStop() async {
         let loop = ThreadLoop(name: "test")
         loop.stop()

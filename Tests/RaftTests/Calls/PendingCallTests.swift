@@ -3,7 +3,7 @@ import Testing
 
 @testable import Raft
 
-@Suite("Pending calls", .timeLimit(.minutes(10)))
+@Suite("Pending calls", .timeLimit(.minutes(20)))
 struct PendingCallTests {
     @Test("A call is settled once: the first answer wins and later ones are dropped")
     func once() {

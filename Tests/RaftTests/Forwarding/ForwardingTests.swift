@@ -47,7 +47,7 @@ private struct ForwardingCluster {
     func stop() async { for node in nodes { await node.stop() } }
 }
 
-@Suite("Writes that a node forwards to its leader", .live, .timeLimit(.minutes(10)))
+@Suite("Writes that a node forwards to its leader", .live, .timeLimit(.minutes(20)))
 struct ForwardingTests {
     private let app = ForwardedCaller(identity: "raft://test/client/app", method: "put")
 

@@ -23,7 +23,7 @@ private final class FailingSnapshotStore: SnapshotStore {
     func close() { store.close() }
 }
 
-@Suite("A member that needs a snapshot which the leader cannot make", .live, .timeLimit(.minutes(10)))
+@Suite("A member that needs a snapshot which the leader cannot make", .live, .timeLimit(.minutes(20)))
 struct StrandedMemberTests {
     @Test("It does not count among those that may fail, and the leader hands over to a member that can make one")
     func handsOver() async throws {

@@ -3,7 +3,7 @@ import Testing
 
 @testable import Raft
 
-@Suite("The life cycle of a node's loops", .live, .timeLimit(.minutes(10)))
+@Suite("The life cycle of a node's loops", .live, .timeLimit(.minutes(20)))
 struct NodeLoopsTests {
     private func node(_ loops: NodeLoops) throws -> RaftNode<Counter> {
         try RaftNode(

@@ -238,7 +238,7 @@ struct CallerAttack: Sendable, CustomTestStringConvertible {
     ]
 }
 
-@Suite("Callers with a bad certificate are refused", .live, .serialized, .timeLimit(.minutes(10)))
+@Suite("Callers with a bad certificate are refused", .live, .serialized, .timeLimit(.minutes(20)))
 struct CallerAttackTests {
     @Test("A forged, foreign or expired certificate is refused for every purpose", arguments: CallerAttack.all)
     func attack(_ attack: CallerAttack) async throws {

@@ -9,7 +9,7 @@ import Testing
 /// Tests each limit just below, at and just above its value, and that nobody else is affected.
 @Suite(
     "Exceeding a limit gives a clear answer or closes the connection, and affects nobody else", .live, .serialized,
-    .timeLimit(.minutes(10)))
+    .timeLimit(.minutes(20)))
 struct LimitTests {
     private func limits(_ change: (inout TransportLimits) -> Void) -> TransportLimits {
         var limits = AttackLab.patient

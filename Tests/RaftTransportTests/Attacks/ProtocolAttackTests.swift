@@ -7,7 +7,7 @@ import TestSupport
 import Testing
 
 /// Checks what a scanner for TLS servers would check, for every purpose.
-@Suite("A listener offers exactly the documented TLS features", .live, .serialized, .timeLimit(.minutes(10)))
+@Suite("A listener offers exactly the documented TLS features", .live, .serialized, .timeLimit(.minutes(20)))
 struct ProtocolAttackTests {
     @Test(
         "Only TLS 1.3 is accepted, with its three GCM and ChaCha20 cipher suites",

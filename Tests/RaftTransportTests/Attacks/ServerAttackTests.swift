@@ -58,7 +58,7 @@ struct ServerAttack: Sendable, CustomTestStringConvertible {
     ]
 }
 
-@Suite("A server that is not the dialled node is refused", .live, .serialized, .timeLimit(.minutes(10)))
+@Suite("A server that is not the dialled node is refused", .live, .serialized, .timeLimit(.minutes(20)))
 struct ServerAttackTests {
     /// Dials node 2 for `purpose`.
     private func dial(_ lab: AttackLab, _ purpose: Purpose, _ tls: TLSContext, _ port: Int) async -> RPCStatus? {

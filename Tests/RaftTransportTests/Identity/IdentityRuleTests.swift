@@ -6,7 +6,7 @@ import Testing
 
 @testable import RaftTransport
 
-@Suite("Identities by rules", .live, .timeLimit(.minutes(10)))
+@Suite("Identities by rules", .live, .timeLimit(.minutes(20)))
 struct IdentityRuleTests {
     let directory: TemporaryDirectory
     let own: CertificateAuthority

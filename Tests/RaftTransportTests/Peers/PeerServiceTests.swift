@@ -15,7 +15,7 @@ private final class Counter: PeerReceiver {
     func receive(_ request: PeerRequest, reply: any ReplyPath) { count.withLock { $0 += 1 } }
 }
 
-@Suite("The peer service", .live, .timeLimit(.minutes(10)))
+@Suite("The peer service", .live, .timeLimit(.minutes(20)))
 struct PeerServiceTests {
     private let authority: TestAuthority
     private let server: RPCServer

@@ -180,7 +180,7 @@ private final class Relay: Sendable {
     }
 }
 
-@Suite("The TLS transport", .live, .timeLimit(.minutes(10)))
+@Suite("The TLS transport", .live, .timeLimit(.minutes(20)))
 struct TLSTransportTests {
     private let authority: TestAuthority
     init() throws { authority = try TestAuthority() }

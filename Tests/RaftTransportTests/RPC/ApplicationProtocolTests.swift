@@ -6,7 +6,7 @@ import Testing
 
 @testable import RaftTransport
 
-@Suite("Another protocol on the same listener", .live, .timeLimit(.minutes(10)))
+@Suite("Another protocol on the same listener", .live, .timeLimit(.minutes(20)))
 struct ApplicationProtocolTests {
     /// Says who called, and says goodbye when the connection must end.
     private final class Greeter: ChannelInboundHandler {

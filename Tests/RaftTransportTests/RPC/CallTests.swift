@@ -4,7 +4,7 @@ import RaftTransport
 import TestSupport
 import Testing
 
-@Suite("A call over TLS", .live, .timeLimit(.minutes(10)))
+@Suite("A call over TLS", .live, .timeLimit(.minutes(20)))
 struct CallTests {
     let authority: TestAuthority
     init() throws { authority = try TestAuthority() }

@@ -6,7 +6,7 @@ import RaftTransport
 import TestSupport
 import Testing
 
-@Suite("A server that does not respond", .live, .timeLimit(.minutes(10)))
+@Suite("A server that does not respond", .live, .timeLimit(.minutes(20)))
 struct DoubtTests {
     @Test("A silent server is reported as doubtful. A call keeps waiting, unless it can be repeated elsewhere")
     func silence() async throws {

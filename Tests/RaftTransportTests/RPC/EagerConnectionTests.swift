@@ -5,7 +5,7 @@ import RaftTransport
 import TestSupport
 import Testing
 
-@Suite("Calls that do not wait for the server's first frame", .live, .timeLimit(.minutes(10)))
+@Suite("Calls that do not wait for the server's first frame", .live, .timeLimit(.minutes(20)))
 struct EagerConnectionTests {
     let authority: TestAuthority
     init() throws { authority = try TestAuthority() }

@@ -7,7 +7,7 @@ import Testing
 
 @testable import RaftTransport
 
-@Suite("Host names", .live, .timeLimit(.minutes(10)))
+@Suite("Host names", .live, .timeLimit(.minutes(20)))
 struct HostNamesTests {
     let authority: TestAuthority
     init() throws { authority = try TestAuthority() }

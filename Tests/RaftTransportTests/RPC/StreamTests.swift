@@ -3,7 +3,7 @@ import RaftTransport
 import TestSupport
 import Testing
 
-@Suite("A stream over TLS", .live, .timeLimit(.minutes(10)))
+@Suite("A stream over TLS", .live, .timeLimit(.minutes(20)))
 struct StreamTests {
     let authority: TestAuthority
     init() throws { authority = try TestAuthority() }

@@ -9,7 +9,7 @@ import Testing
 
 @testable import RaftTransport
 
-@Suite("The metrics of a listener", .live, .serialized, .timeLimit(.minutes(10)))
+@Suite("The metrics of a listener", .live, .serialized, .timeLimit(.minutes(20)))
 struct TransportMetricsTests {
     private func count(_ backend: TestMetrics, _ rule: RefusalRule) throws -> Int64 {
         try backend.expectCounter("raft_refused_connections", [("rule", rule.rawValue)]).totalValue

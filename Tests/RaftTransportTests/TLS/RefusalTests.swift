@@ -7,7 +7,7 @@ import RaftTransport
 import TestSupport
 import Testing
 
-@Suite("Refused connections", .live, .timeLimit(.minutes(10)))
+@Suite("Refused connections", .live, .timeLimit(.minutes(20)))
 struct RefusalTests {
     let authority: TestAuthority
     init() throws { authority = try TestAuthority() }

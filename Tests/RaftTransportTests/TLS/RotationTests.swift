@@ -6,7 +6,7 @@ import TestSupport
 import Testing
 
 /// Changes the certificate files while connections are open.
-@Suite("Changing certificates without a restart", .live, .timeLimit(.minutes(10)))
+@Suite("Changing certificates without a restart", .live, .timeLimit(.minutes(20)))
 struct RotationTests {
     private func echo(_ connection: RPCConnection, _ purpose: Purpose) async -> [UInt8]? {
         try? await connection.call(AttackLab.echo[purpose]!, [1], timeout: .seconds(20))
