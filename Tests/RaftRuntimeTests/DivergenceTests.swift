@@ -24,20 +24,22 @@ struct DivergenceTests {
     @Test("A member with another timer is reported, and keeps serving")
     func reported() async throws {
         let lab = try RuntimeLab(nodes: 1...3)
+        // No other test uses this address, so its ports stay free.
+        let host = "127.0.0.63"
         var (members, channels): ([NodeID: String], [any Channel]) = ([:], [])
         for id in [1, 2, 3] as [NodeID] {
             let bootstrap = ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
-            channels.append(try await bootstrap.bind(host: "127.0.0.1", port: 0).get())
-            members[id] = "127.0.0.1:\(channels.last?.localAddress?.port ?? 0)"
+            channels.append(try await bootstrap.bind(host: host, port: 0).get())
+            members[id] = "\(host):\(channels.last?.localAddress?.port ?? 0)"
         }
+        for channel in channels { try await channel.close() }
         var options = NodeOptions<Tickets>()
         options.clients.allowCommands()
         try lab.authority.issue(Principal(cluster: "test", role: .client, name: "ann"))
             .write(certificate: lab.files(9).certificate, key: lab.files(9).key)
         try await withThrowingTaskGroup { group in
             var nodes: [ApplicationNode<Tickets>] = []
-            for (id, channel) in zip([1, 2, 3] as [NodeID], channels) {
-                try await channel.close()
+            for id in members.keys.sorted() {
                 let service = try await ApplicationService(
                     id: id, directory: lab.data(id), application: Tickets(isFaulty: id == 3), listen: members[id]!,
                     tls: lab.files(id), members: members, options: options, logger: lab.logger)
