@@ -41,7 +41,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The state of a member of {{ $labels.job }} differs from that of the others"
-          description: "`raft status` names the member. Run the same version everywhere, then remove that member and add it again with an empty directory."
+          description: "`raft status` names the member. An outvoted server repairs itself. If this lasts, run the same version everywhere, then remove that member and add it again with an empty directory."
 
       - alert: RaftDamageNotRepaired
         expr: raft_damage_found > raft_damage_repaired

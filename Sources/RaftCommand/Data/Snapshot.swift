@@ -41,7 +41,7 @@ struct SnapshotTrigger: AsyncParsableCommand {
             var answers: [Answer] = []
             for node in endpoint.isEmpty ? context.endpoints : endpoint {
                 do throws(RaftClientError) {
-                    let built = try await client.triggerSnapshot(of: node, timeout: options.timeout.duration)
+                    let built = try await client.triggerSnapshot(onceServing: node, timeout: options.timeout.duration)
                     answers.append((node, .success(built)))
                 } catch {
                     answers.append((node, .failure(error)))

@@ -52,7 +52,7 @@ struct SnapshotSave: AsyncParsableCommand {
                 isStreamed ? try SavedSnapshot.write(Self.stream) : try SavedSnapshot.write(file, replacing: replace)
             }
             defer { writer.abandon() }
-            let built = try await client.triggerSnapshot(of: node, timeout: options.timeout.duration)
+            let built = try await client.triggerSnapshot(onceServing: node, timeout: options.timeout.duration)
             if endpoint != nil, let status = try? await client.status(of: node), status.leader == nil,
                 status.last.index > built.last.index
             {

@@ -191,7 +191,10 @@ final class DevSupervisor {
         while true {
             // Wait for every node: otherwise a node that cannot start would go unnoticed.
             if let status = try? await Status.gather(client, context), status.leader != nil,
-                status.nodes.allSatisfy({ $0.status != nil || (node != nil && $0.id != node.map(UInt64.init)) })
+                status.nodes.allSatisfy({
+                    $0.status != nil && $0.status?.unavailableReason == nil
+                        || (node != nil && $0.id != node.map(UInt64.init))
+                })
             {
                 await client.close()
                 return status
