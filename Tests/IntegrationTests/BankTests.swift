@@ -110,6 +110,8 @@ struct BankTests {
         #expect(try await bank.run("group forget-host 1").code == 1)
         try await bank.raft("group replace-host 1 4 --timeout 1m")
         try await bank.untilServing(4)
+        // Hosts count their unfinished moves once a second.
+        try await eventually("no move is listed") { try await bank.run("group list").text.contains("in trouble: 0") }
         #expect(try await bank.raft("group replace-host 1 4").hasPrefix("0 groups"))
         try await eventually("host 1 is forgotten") { try await bank.run("group forget-host 1").code == 0 }
         try await bank.kill([2, 3, 4])

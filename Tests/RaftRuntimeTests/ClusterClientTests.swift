@@ -63,14 +63,16 @@ struct ClusterClientTests {
 
     init() throws {
         lab = try RuntimeLab(nodes: 1...3)
+        // Outgoing connections take no ports of this address.
+        let host = "127.78.0.\(Int.random(in: 1...250))"
         addresses = try (1...4).map { _ in
             let channel = try ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton).bind(
-                host: "127.0.0.1", port: 0
+                host: host, port: 0
             ).wait()
             return channel
         }.map { channel in
             defer { try? channel.close().wait() }
-            return "127.0.0.1:\(channel.localAddress?.port ?? 0)"
+            return "\(host):\(channel.localAddress?.port ?? 0)"
         }
     }
 
