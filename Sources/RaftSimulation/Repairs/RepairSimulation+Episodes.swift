@@ -56,9 +56,9 @@ extension RepairSimulation {
 
     /// I43: an old copy is noticed, also by a leader that has never heard from the node.
     func restoreOldCopy() throws {
-        let (node, checker, strays) = (pick(voters), world.checker, world.network.profile.strayPerMille)
+        let (node, checker, network) = (pick(voters), world.checker, world.network.profile)
         // A node that has caught up before the first heartbeat arrives lacks nothing.
-        (leaderCrashCount, world.network.profile.strayPerMille) = (0, 0)
+        (leaderCrashCount, world.network.profile.strayPerMille, world.network.profile.isOrdered) = (0, 0, true)
         try wait("L4", "node \(node.id) always writes") { !node.isWriting }
         let (files, snapshots) = (node.fileSystem.snapshot(), checker.snapshots[node.id])
         let copy = SafetyChecker.Mirror(hardState: checker.mirrors[node.id]?.hardState ?? HardState())
@@ -78,7 +78,7 @@ extension RepairSimulation {
         (checker.mirrors[node.id], checker.snapshots[node.id], node.isRotten) = (copy, snapshots, true)
         node.start()
         try wait("I43", "node \(node.id) runs on an old copy") { node.stopReason?.corruption == .lostEntries }
-        (checker.mirrors[node.id], world.network.profile.strayPerMille) = (newest, strays)
+        (checker.mirrors[node.id], world.network.profile) = (newest, network)
         if let reason = node.stopReason { try rejoin(node, after: reason) }
     }
 
