@@ -45,7 +45,8 @@ extension DeclaredMutant {
             from: "an earlier release", in: "Raft/Roles/Leader/Zones/DataCopies", profile: .churn, with: [.copies]),
         .init(
             "53.2", "witness-is-a-zone", "A witness counts as a copy in its zone",
-            from: "the rule for copies", in: "Raft/Roles/Leader/Zones/DataCopies", with: [.witness, .copies]),
+            from: "the rule for copies", in: "Raft/Roles/Leader/Zones/DataCopies",
+            scenario: "76-leader-releases-the-witness"),
         .init(
             "53.3", "commit-without-zones", "A commit does not wait for the other zones",
             from: "the rule for copies", in: "Raft/Roles/Leader/Replication/Commitment", with: [.copies]),
