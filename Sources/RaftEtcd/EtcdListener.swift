@@ -16,10 +16,10 @@ extension RPCServer {
         largeWork: LargeWork = LargeWork()
     ) {
         let services = EtcdServices(backend, maximumTransactionCount: maximumTransactionCount, largeWork: largeWork)
-        serve(protocol: "h2", to: Callers.all, on: eventLoops) { connection, channel in
+        serve(protocol: "h2", to: Callers.all, also: Callers.monitors, on: eventLoops) { connection, channel in
             try HTTP2Pipeline.add(to: channel, connection, services)
         }
-        serve(protocol: "http/1.1", to: Callers.all, on: eventLoops) { connection, channel in
+        serve(protocol: "http/1.1", to: Callers.all, also: Callers.monitors, on: eventLoops) { connection, channel in
             try HTTP1Pipeline.add(to: channel, connection, services)
         }
     }
@@ -30,7 +30,7 @@ extension RPCServer {
     /// handshake would count against the client's address, from which members may connect, too.
     package func refuseEtcd() {
         for name in ["h2", "http/1.1"] {
-            serve(protocol: name, to: Callers.all) { _, channel in channel.close(promise: nil) }
+            serve(protocol: name, to: Callers.all, also: Callers.monitors) { _, channel in channel.close(promise: nil) }
         }
     }
 }

@@ -33,31 +33,32 @@ package enum ClientMethods {
     /// node that is cut off from the others.
     package static let longestPoll = Duration.seconds(5)
     package static let readAccess = Method(
-        id: 18, name: "raft.admin.v1.Node/ReadAccess", purpose: .admin, roles: [.admin])
+        id: 18, name: "raft.admin.v1.Node/ReadAccess", purpose: .admin, roles: [.admin], also: [.observer])
     /// Members forward its command for administrators who use etcd's protocol.
     package static let changeAccess = Method(
         id: 19, name: "raft.admin.v1.Node/ChangeAccess", purpose: .admin, roles: [.admin])
     package static let listSessions = Method(
-        id: 16, name: "raft.admin.v1.Node/ListSessions", purpose: .admin, roles: [.admin])
+        id: 16, name: "raft.admin.v1.Node/ListSessions", purpose: .admin, roles: [.admin], also: [.observer])
     package static let status = Method(
-        id: 1, name: "raft.admin.v1.Node/Status", purpose: .admin, roles: [.admin])
+        id: 1, name: "raft.admin.v1.Node/Status", purpose: .admin, roles: [.admin], also: [.observer, .backup])
     package static let changeMembership = Method(
         id: 2, name: "raft.admin.v1.Node/ChangeMembership", purpose: .admin, roles: [.admin])
     package static let triggerSnapshot = Method(
-        id: 3, name: "raft.admin.v1.Node/TriggerSnapshot", purpose: .admin, roles: [.admin])
+        id: 3, name: "raft.admin.v1.Node/TriggerSnapshot", purpose: .admin, roles: [.admin], also: [.backup])
     package static let pushSnapshot = Method(
         id: 4, name: "raft.admin.v1.Node/PushSnapshot", purpose: .admin, roles: [.admin])
     package static let transferLeadership = Method(
         id: 5, name: "raft.admin.v1.Node/TransferLeadership", purpose: .admin, roles: [.admin])
     package static let readSnapshot = Method(
-        id: 6, name: "raft.admin.v1.Node/ReadSnapshot", purpose: .admin, roles: [.admin])
+        id: 6, name: "raft.admin.v1.Node/ReadSnapshot", purpose: .admin, roles: [.admin], also: [.backup])
 
     package static let reloadCertificates = Method(
         id: 7, name: "raft.admin.v1.Node/ReloadCertificates", purpose: .admin, roles: [.admin])
 
-    package static let inGroup = Method(id: 20, name: "raft.admin.v1.Host/InGroup", purpose: .admin, roles: [.admin])
+    package static let inGroup = Method(
+        id: 20, name: "raft.admin.v1.Host/InGroup", purpose: .admin, roles: [.admin], also: [.observer, .backup])
     package static let listGroups = Method(
-        id: 21, name: "raft.admin.v1.Host/ListGroups", purpose: .admin, roles: [.admin])
+        id: 21, name: "raft.admin.v1.Host/ListGroups", purpose: .admin, roles: [.admin], also: [.observer, .backup])
     package static let changeGroups = Method(
         id: 22, name: "raft.admin.v1.Host/ChangeGroups", purpose: .admin, roles: [.admin])
 

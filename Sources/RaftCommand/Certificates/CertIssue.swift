@@ -15,7 +15,10 @@ struct CertIssue: ParsableCommand {
             """)
 
     @Option(help: "The cluster's name.") var cluster: String
-    @Option(help: "peer (a node), client, client-read (reads only), admin or metrics.") var role: RoleArgument
+    @Option(
+        help:
+            "peer (a node), client, client-read (reads only), admin, observer (reads the status), backup (saves snapshots) or metrics."
+    ) var role: RoleArgument
     @Option(help: "A node's id, or the name of a client or administrator.") var name: String
     @Option(help: ArgumentHelp("A DNS name or address to add; may be given more than once.", valueName: "host"))
     var host: [String] = []
@@ -39,7 +42,7 @@ struct CertIssue: ParsableCommand {
         let cert = cert ?? "\(role.role)-\(name).pem"
         let key = key ?? "\(role.role)-\(name)-key.pem"
         do throws(RaftError) {
-            let principal = try Principal(cluster: cluster, role: role.role, name: name)
+            let principal = try Principal(cluster: cluster, certificateRole: role.role, name: name)
             let authority = try CertificateAuthority(certificate: ca, key: caKey)
             let issued = try authority.issue(principal, hosts: host, validity: .seconds(days * 86_400))
             try issued.write(certificate: cert, key: key)
@@ -50,12 +53,12 @@ struct CertIssue: ParsableCommand {
     }
 }
 
-/// A ``Role`` on the command line. A conformance of `Role` itself would become part of RaftTransport's API.
+/// A role on the command line.
 struct RoleArgument: ExpressibleByArgument {
-    let role: Role
+    let role: CertificateRole
     init?(argument: String) {
-        guard let role = Role(rawValue: argument) else { return nil }
+        guard let role = CertificateRole(rawValue: argument) else { return nil }
         self.role = role
     }
-    static var allValueStrings: [String] { Role.allCases.map(\.rawValue) }
+    static var allValueStrings: [String] { CertificateRole.allCases.map(\.rawValue) }
 }

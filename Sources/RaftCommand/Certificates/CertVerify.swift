@@ -25,7 +25,8 @@ struct CertVerify: ParsableCommand {
     @Option(help: ArgumentHelp("The node's rules for certificates without a raft:// URI.", valueName: "file"))
     var identities: String?
     @Option(
-        help: "The intended use: peer, client, client-read, admin or metrics. Default: the role in the certificate."
+        help:
+            "The intended use: peer, client, client-read, admin, observer, backup or metrics. Default: the role in the certificate."
     )
     var `for`: RoleArgument?
     @Option(
@@ -41,8 +42,8 @@ struct CertVerify: ParsableCommand {
             var check = CertificateCheck(
                 ca: ca, crl: crl, cluster: cluster, purpose: .client, roles: [], node: node?.id)
             check.identities = identities
-            let use = purpose(named: check.role(of: file))
-            (check.purpose, check.roles) = (use.purpose, [use.role])
+            let role = node != nil ? .peer : self.for?.role ?? check.role(of: file) ?? .client
+            (check.purpose, check.otherRoles) = (Self.purpose(of: role), [role])
             findings = try check.findings(file, key: key)
         } catch {
             throw Failure(error)
@@ -54,13 +55,12 @@ struct CertVerify: ParsableCommand {
         if findings.contains(where: { $0.problem != nil }) { throw Failure(.refused, "") }
     }
 
-    private func purpose(named: Role?) -> (purpose: Purpose, role: Role) {
-        switch node != nil ? .peer : self.for?.role ?? named ?? .client {
-        case .peer: return (.peer, .peer)
-        case .client: return (.client, .client)
-        case .clientRead: return (.client, .clientRead)
-        case .admin: return (.admin, .admin)
-        case .metrics: return (.metrics, .metrics)
+    private static func purpose(of role: CertificateRole) -> Purpose {
+        switch role {
+        case .peer: .peer
+        case .client, .clientRead: .client
+        case .admin, .observer, .backup: .admin
+        case .metrics: .metrics
         }
     }
 

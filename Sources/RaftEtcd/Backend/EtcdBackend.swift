@@ -86,7 +86,9 @@ extension EtcdBackend {
 
     /// Whether a client of gRPC should lose its connection. It spreads its calls over all nodes that it reaches, and does not
     /// repeat a write that one of them refuses. Administrators stay, to read the reason.
-    func sendsAway(_ principal: Principal) -> Bool { isRemoved || (principal.role != .admin && defersToOthers) }
+    func sendsAway(_ principal: Principal) -> Bool {
+        isRemoved || (defersToOthers && Callers.readers.contains(principal.role))
+    }
 
     /// Returns the error for a call that the caller's role may not make.
     func refusal(of principal: Principal, _ call: String) -> RPCStatus {

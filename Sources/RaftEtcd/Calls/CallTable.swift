@@ -42,11 +42,12 @@ struct CallTable: Sendable {
 
     /// - Parameter pages: the method's paths in the JSON gateway.
     mutating func register(
-        _ name: String, _ roles: Set<Role>, purpose: Purpose = .client, pages paths: [String],
+        _ name: String, _ roles: Set<Role>, also: Set<CertificateRole> = [], purpose: Purpose = .client,
+        pages paths: [String],
         _ request: MessageShape, _ response: MessageShape, _ service: Service
     ) {
         // The id only has to differ from those of other methods in the metrics.
-        let method = Method(id: UInt16(1000 + entries.count), name: name, purpose: purpose, roles: roles)
+        let method = Method(id: UInt16(1000 + entries.count), name: name, purpose: purpose, roles: roles, also: also)
         let entry = Entry(method, service, request, response)
         entries["/" + name] = entry
         for path in paths { pages[path] = entry }

@@ -184,7 +184,7 @@ extension EtcdServices {
     func admit(
         _ method: Method, _ connection: AcceptedConnection, requiresLeader: Bool
     ) throws(RPCStatus) -> CallSlot {
-        guard method.roles.contains(connection.principal.role) else {
+        guard method.admits(connection.principal) else {
             throw backend.refusal(of: connection.principal, method.name)
         }
         // The store refuses each watch itself, after a pause: clients open a refused stream again at once.

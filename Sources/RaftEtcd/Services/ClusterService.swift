@@ -7,7 +7,7 @@ struct ClusterService {
 
     func offer(_ calls: inout CallTable) {
         calls.register(
-            "etcdserverpb.Cluster/MemberList", Callers.all, pages: ["cluster/member/list"],
+            "etcdserverpb.Cluster/MemberList", Callers.all, also: Callers.monitors, pages: ["cluster/member/list"],
             MessageShape(etcd__member_list_request__init), MessageShape(etcd__members_response__init),
             .unary { [backend] call in
                 let list: @Sendable () -> [UInt8] = {

@@ -48,6 +48,8 @@ enum Callers {
     /// Client libraries ask for the members and their state to find the nodes.
     static let all: Set<Role> = [.client, .clientRead, .admin]
     static let administrators: Set<Role> = [.admin]
+    /// They see the members and their state, too.
+    static let monitors: Set<CertificateRole> = [.observer, .backup]
 }
 
 extension UnaryCall {

@@ -7,7 +7,8 @@ struct HealthService {
         let nothing = MessageShape(etcd__nothing__init)
         // Not of purpose client: it is no read of keys in the statistics.
         calls.register(
-            "grpc.health.v1.Health/Check", Callers.all, purpose: .admin, pages: [], nothing, nothing,
+            "grpc.health.v1.Health/Check", Callers.all, also: Callers.monitors, purpose: .admin, pages: [], nothing,
+            nothing,
             .unary { call in
                 var request = WireReader(call.request[...])
                 // The node as a whole has the empty name; no service has a health of its own.

@@ -8,7 +8,8 @@ struct MaintenanceService {
     func offer(_ calls: inout CallTable) {
         let nothing = MessageShape(etcd__nothing__init)
         calls.register(
-            "etcdserverpb.Maintenance/Status", Callers.all, pages: ["maintenance/status"], nothing,
+            "etcdserverpb.Maintenance/Status", Callers.all, also: Callers.monitors, pages: ["maintenance/status"],
+            nothing,
             MessageShape(etcd__status_response__init),
             .unary { [backend] call in
                 backend.status(for: call.caller) { result in
@@ -22,7 +23,7 @@ struct MaintenanceService {
                 }
             })
         calls.register(
-            "etcdserverpb.Maintenance/Alarm", Callers.all, pages: ["maintenance/alarm"],
+            "etcdserverpb.Maintenance/Alarm", Callers.all, also: Callers.monitors, pages: ["maintenance/alarm"],
             MessageShape(etcd__alarm_request__init), MessageShape(etcd__alarm_response__init),
             .unary { [backend] call in
                 call.answering { () throws(RPCStatus) in
@@ -87,7 +88,8 @@ struct MaintenanceService {
                 }
             })
         calls.register(
-            "etcdserverpb.Maintenance/Snapshot", Callers.administrators, pages: ["maintenance/snapshot"], nothing,
+            "etcdserverpb.Maintenance/Snapshot", Callers.administrators, also: [.backup],
+            pages: ["maintenance/snapshot"], nothing,
             MessageShape(etcd__snapshot_response__init), .stream { [backend] in BackupStream($0, backend) })
         calls.register(
             "etcdserverpb.Maintenance/Downgrade", Callers.administrators, pages: ["maintenance/downgrade"], nothing,

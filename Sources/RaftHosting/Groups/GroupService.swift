@@ -71,6 +71,7 @@ final class GroupService<Machine: StateMachine>: Sendable {
             holdsVersion: !host.template.raisesClusterVersion, now: { [host] in host.loop.now })
         service.scope = "group \(name): "
         let table = service.table()
+        try table.check(call.principal, mayCall: request.method)
         guard request.method == ClientMethods.changeMembership.id else {
             return table.serve(call, as: request.method, request.request)
         }

@@ -4,7 +4,7 @@ internal import Raft
 internal import RaftStorage
 internal import RaftTransport
 
-/// A separate listener for metrics, over mutual TLS, for certificates of role `metrics` or `admin`.
+/// A separate listener for metrics, over mutual TLS, for certificates of role `metrics`, `observer` or `admin`.
 ///
 /// It shares only the thread for TLS handshakes with the listener of members and clients.
 final class MetricsServer: Sendable {
@@ -39,7 +39,7 @@ final class MetricsServer: Sendable {
         _ directory: DataDirectory,
         _ backups: BackupMaker?, _ gauges: @escaping NodeHost.Gauges
     ) {
-        server.servePage(Self.path, to: Self.roles) { [metrics, weak main] in
+        server.servePage(Self.path, to: Self.roles, also: [.observer]) { [metrics, weak main] in
             if let main { metrics.noteMemory(main.memoryUse) }
             metrics.note(gauges())
             return metrics.page(

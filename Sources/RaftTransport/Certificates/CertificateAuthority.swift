@@ -69,7 +69,7 @@ public final class CertificateAuthority: Sendable {
         guard validity > .zero else { throw RaftError(.transport, "validity \(validity) is not above zero") }
         return try issue(
             // `etcd grpc-proxy` refuses a client's certificate that has a common name.
-            name: String("\(principal.role) \(principal.name)".prefix(64)),
+            name: String("\(principal.certificateRole) \(principal.name)".prefix(64)),
             field: principal.role == .peer ? "CN" : "OU", uris: [principal.uri], hosts: hosts,
             usage: principal.role == .peer ? "serverAuth,clientAuth" : "clientAuth",
             notBefore: -CertificateBuilder.leeway, notAfter: validity.components.seconds)

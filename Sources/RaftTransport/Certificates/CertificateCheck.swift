@@ -17,6 +17,8 @@ public struct CertificateCheck: Sendable {
     /// The purpose of the connection, and the roles that may use it.
     public var purpose: Purpose
     public var roles: Set<Role>
+    package var otherRoles: Set<CertificateRole> = []
+    private var allRoles: Set<CertificateRole> { roles.adding(otherRoles) }
     /// The node that the certificate must belong to; nil for any.
     public var node: NodeID?
     /// The path of the node's ``IdentityFile``, if it has one.
@@ -63,7 +65,7 @@ public struct CertificateCheck: Sendable {
         let origin = trust.refusal(of: leaf, chain: above, as: nil, ignoresTime: true)
         note("comes from an authority in the CA file", origin?.text)
         // A node acts both as server and as client.
-        for side in roles == [.peer] ? [TrustStore.Side.client, .server] : [.client] {
+        for side in allRoles == [.peer] ? [TrustStore.Side.client, .server] : [.client] {
             let refusal = trust.refusal(of: leaf, chain: above, as: side, ignoresTime: true)
             note(
                 side == .client ? "may be used by a client" : "may be used by a server",
@@ -89,12 +91,14 @@ public struct CertificateCheck: Sendable {
         note(
             "is of cluster \(cluster)",
             principal.cluster == cluster
-                ? nil : "it names cluster \(principal.cluster); issue one for raft://\(cluster)/\(principal.role)/…")
-        let wanted = roles.map(\.rawValue).sorted().joined(separator: " or ")
+                ? nil
+                : "it names cluster \(principal.cluster); issue one for raft://\(cluster)/\(principal.certificateRole)/…"
+        )
+        let wanted = allRoles.map(\.rawValue).sorted().joined(separator: " or ")
         note(
             "has a role for \(purpose.rawValue)",
-            roles.contains(principal.role)
-                ? nil : "it names role \(principal.role); \(purpose.rawValue) is for \(wanted)")
+            allRoles.contains(principal.certificateRole)
+                ? nil : "it names role \(principal.certificateRole); \(purpose.rawValue) is for \(wanted)")
         if let node {
             note(
                 "is node \(node)'s",
@@ -104,7 +108,7 @@ public struct CertificateCheck: Sendable {
     }
 
     /// Returns the role of the certificate in a PEM file; nil if it has no identity.
-    package func role(of certificate: String) -> Role? {
+    package func role(of certificate: String) -> CertificateRole? {
         guard let authorities = try? X509Certificate.all(in: SecureFile.read(ca, .authority), path: ca, .authority),
             let chain = try? X509Certificate.all(
                 in: SecureFile.read(certificate, .certificate), path: certificate, .certificate),
@@ -112,7 +116,7 @@ public struct CertificateCheck: Sendable {
         else { return nil }
         return try? rules(authorities).identify(chain[0]) {
             trust.issuers(of: chain[0], chain: Array(chain.dropFirst()))
-        }.principal.role
+        }.principal.certificateRole
     }
 
     private func rules(_ authorities: [X509Certificate]) throws(RaftError) -> Identities {

@@ -139,10 +139,11 @@ extension IdentityRule {
             $0.key == "authority" ? .named($0.value) : $0.key == "authority-file" ? .file($0.value) : nil
         }
         let (roleName, name) = (try only("role").value, try only("name").value)
-        guard let role = Role(rawValue: roleName) else {
-            throw Problem("role=\(roleName) is none of \(Role.allCases.map(\.rawValue).joined(separator: ", "))")
+        guard let role = CertificateRole(rawValue: roleName) else {
+            throw Problem(
+                "role=\(roleName) is none of \(CertificateRole.allCases.map(\.rawValue).joined(separator: ", "))")
         }
-        do throws(RaftError) { principal = try Principal(cluster: cluster, role: role, name: name) } catch {
+        do throws(RaftError) { principal = try Principal(cluster: cluster, certificateRole: role, name: name) } catch {
             throw Problem(error.message)
         }
         try check()

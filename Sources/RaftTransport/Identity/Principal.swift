@@ -4,7 +4,9 @@ public import Raft
 public struct Principal: Hashable, Sendable, CustomStringConvertible {
     /// The cluster's name.
     public let cluster: String
-    public let role: Role
+    /// The roles `observer` and `backup` appear as ``Role/metrics``; ``uri`` tells them apart.
+    public var role: Role { certificateRole.role }
+    package let certificateRole: CertificateRole
     /// For a peer, the node's id in decimal; otherwise any name.
     public let name: String
 
@@ -31,9 +33,9 @@ public struct Principal: Hashable, Sendable, CustomStringConvertible {
         let parts = bytes.dropFirst(scheme.count).split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
         guard parts.count == 3 else { throw refuse("has \(parts.count) parts, not cluster, role and name") }
         guard Self.isName(parts[0]) else { throw refuse("has a cluster that is not 1 to 63 of A-Z a-z 0-9 . _ -") }
-        guard let role = Role(rawValue: String(decoding: parts[1], as: UTF8.self)) else {
+        guard let role = CertificateRole(rawValue: String(decoding: parts[1], as: UTF8.self)) else {
             throw refuse(
-                "has a role that is none of \(Role.allCases.map(\.rawValue).joined(separator: ", "))")
+                "has a role that is none of \(CertificateRole.allCases.map(\.rawValue).joined(separator: ", "))")
         }
         guard Self.isName(parts[2]) else { throw refuse("has a name that is not 1 to 63 of A-Z a-z 0-9 . _ -") }
         let name = String(decoding: parts[2], as: UTF8.self)
@@ -43,13 +45,17 @@ public struct Principal: Hashable, Sendable, CustomStringConvertible {
             }
         }
         self.cluster = String(decoding: parts[0], as: UTF8.self)
-        self.role = role
+        certificateRole = role
         self.name = name
     }
 
     /// - Throws: ``RaftError/Code/transport`` for names that are not allowed in the URI.
     public init(cluster: String, role: Role, name: String) throws(RaftError) {
-        try self.init(uri: "raft://\(cluster)/\(role.rawValue)/\(name)")
+        try self.init(cluster: cluster, certificateRole: CertificateRole(role), name: name)
+    }
+
+    package init(cluster: String, certificateRole: CertificateRole, name: String) throws(RaftError) {
+        try self.init(uri: "raft://\(cluster)/\(certificateRole.rawValue)/\(name)")
     }
 
     /// The identity of a node.
@@ -71,6 +77,6 @@ public struct Principal: Hashable, Sendable, CustomStringConvertible {
 
     /// The id of a peer; nil for other roles.
     public var node: NodeID? { role == .peer ? UInt64(name).map { NodeID($0) } : nil }
-    public var uri: String { "raft://\(cluster)/\(role.rawValue)/\(name)" }
+    public var uri: String { "raft://\(cluster)/\(certificateRole.rawValue)/\(name)" }
     public var description: String { uri }
 }

@@ -11,15 +11,4 @@ public enum Role: String, Hashable, Sendable, CaseIterable, CustomStringConverti
     case admin
     case metrics
     public var description: String { rawValue }
-
-    /// A distinct bit for each role, for the set of allowed roles that every call is checked against.
-    var bit: UInt8 {
-        switch self {
-        case .peer: 1
-        case .client: 2
-        case .clientRead: 4
-        case .admin: 8
-        case .metrics: 16
-        }
-    }
 }

@@ -89,7 +89,7 @@ enum PeerService {
         do throws(RaftError) { principal = try Principal(uri: caller.identity) } catch {
             throw RPCStatus(.permissionDenied, error.message)
         }
-        guard principal.cluster == call.principal.cluster, entry.method.admits(principal.role) else {
+        guard principal.cluster == call.principal.cluster, entry.method.admits(principal) else {
             throw RPCStatus(.permissionDenied, "\(entry.method.name) is not for \(principal)")
         }
         handler(ServerCall(entry.method, principal: principal, request: request.payload, forwardedBy: call))

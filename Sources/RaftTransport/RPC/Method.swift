@@ -28,13 +28,25 @@ public struct Method: Hashable, Sendable {
     /// One bit for each role that may call the method.
     private let roleBits: UInt8
 
-    func admits(_ role: Role) -> Bool { roleBits & role.bit != 0 }
+    package func admits(_ principal: Principal) -> Bool { roleBits & principal.certificateRole.bit != 0 }
+
+    /// All roles that may call the method, including those that ``roles`` cannot name.
+    package var callers: Set<CertificateRole> { Set(CertificateRole.allCases.filter { roleBits & $0.bit != 0 }) }
+
+    /// The message for a caller that is not admitted.
+    package func refusal(of principal: Principal) -> String {
+        "\(name) is for \(callers.map(\.rawValue).sorted().joined(separator: ", ")), not for \(principal)"
+    }
 
     public init(id: UInt16, name: String, purpose: Purpose, roles: Set<Role>) {
+        self.init(id: id, name: name, purpose: purpose, roles: roles, also: [])
+    }
+
+    package init(id: UInt16, name: String, purpose: Purpose, roles: Set<Role>, also: Set<CertificateRole>) {
         precondition(!roles.isEmpty, "method \(name) names no role that may call it")
         self.id = id
         self.purpose = purpose
         details = Details(name: name, roles: roles)
-        roleBits = roles.reduce(0) { $0 | $1.bit }
+        roleBits = roles.adding(also).reduce(0) { $0 | $1.bit }
     }
 }

@@ -39,6 +39,11 @@ struct AuthorisationTests {
         "raft.admin.v1.Node/ListAgenda": [.admin], "raft.admin.v1.Node/RepairAgenda": [.admin],
     ]
 
+    /// The methods of the roles that `Role` cannot name.
+    static let limited: [CertificateRole: Set<String>] = [
+        .observer: ["Status", "ReadAccess", "ListSessions"], .backup: ["Status", "TriggerSnapshot", "ReadSnapshot"],
+    ]
+
     let directory: TemporaryDirectory
     let authority: CertificateAuthority
 
@@ -48,9 +53,9 @@ struct AuthorisationTests {
         try authority.write(certificate: directory.file("ca.pem"), key: directory.file("ca-key.pem"))
     }
 
-    private func context(_ role: Role, _ name: String) throws -> TLSContext {
+    private func context(_ role: CertificateRole, _ name: String) throws -> TLSContext {
         let (certificate, key) = (directory.file("\(role)-\(name).pem"), directory.file("\(role)-\(name)-key.pem"))
-        try authority.issue(try Principal(cluster: "test", role: role, name: name))
+        try authority.issue(try Principal(cluster: "test", certificateRole: role, name: name))
             .write(certificate: certificate, key: key)
         return try TLSContext(certificate: certificate, key: key, ca: directory.file("ca.pem"))
     }
@@ -89,8 +94,12 @@ struct AuthorisationTests {
         let methods = service.methods
         #expect(Set(methods.map(\.name)) == Set(Self.rules.keys), "a method without a rule, or a rule without a method")
         for method in methods { #expect(method.roles == Self.rules[method.name], "\(method.name)") }
+        for (role, names) in Self.limited {
+            let allowed = methods.filter { $0.callers.contains(role) }.map(\.name)
+            #expect(Set(allowed) == Set(names.map { "raft.admin.v1.Node/" + $0 }))
+        }
         var triedCount = 0
-        for role in Role.allCases {
+        for role in CertificateRole.allCases {
             let tls = try context(role, role == .peer ? "2" : "caller")
             for purpose in Purpose.ofCalls {
                 let mine = methods.filter { $0.purpose == purpose }
@@ -103,7 +112,7 @@ struct AuthorisationTests {
                 } catch {
                     // A role that may call no method of a purpose does not even get a connection.
                     #expect(error.code == .unauthenticated)
-                    #expect(mine.allSatisfy { !$0.roles.contains(role) }, "\(role) was refused for \(purpose)")
+                    #expect(mine.allSatisfy { !$0.callers.contains(role) }, "\(role) was refused for \(purpose)")
                     triedCount += mine.count
                     continue
                 }
@@ -111,14 +120,14 @@ struct AuthorisationTests {
                     let status = await outcome(method, connection)
                     let isRefused =
                         status?.code == .permissionDenied && status?.message.contains(" is for ") == true
-                    #expect(isRefused == !method.roles.contains(role), "\(method.name) by \(role)")
+                    #expect(isRefused == !method.callers.contains(role), "\(method.name) by \(role)")
                     triedCount += 1
                 }
-                #expect(mine.contains { $0.roles.contains(role) }, "\(role) was accepted for \(purpose) in vain")
+                #expect(mine.contains { $0.callers.contains(role) }, "\(role) was accepted for \(purpose) in vain")
                 await connection.close()
             }
         }
-        #expect(triedCount == methods.count * Role.allCases.count)
+        #expect(triedCount == methods.count * CertificateRole.allCases.count)
         await service.stop()
         _ = await service.untilEnded()
     }
@@ -126,7 +135,7 @@ struct AuthorisationTests {
     @Test("A read-only client can read what others wrote, and learns why it cannot write")
     func readsOnly() async throws {
         let service = try await service()
-        func client(_ role: Role) throws -> KeyValueClient {
+        func client(_ role: CertificateRole) throws -> KeyValueClient {
             var options = KeyValueClient.Options()
             options.timeout = .seconds(30)
             return KeyValueClient(

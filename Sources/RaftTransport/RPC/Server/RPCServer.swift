@@ -23,7 +23,7 @@ public final class RPCServer: Sendable {
         var page: Page?
         /// Serves the connections of a protocol that is not ours.
         var open: AcceptedConnection.Opener?
-        let roles: Set<Role>
+        let roles: Set<CertificateRole>
         /// The event loops of the service's connections; nil to leave them where they were accepted.
         let eventLoop: (any EventLoopGroup)?
     }
@@ -32,7 +32,7 @@ public final class RPCServer: Sendable {
         /// The roles that may connect with each protocol. Kept when the server stops: a client in the middle of its
         /// handshake would otherwise take the TLS alert for a refusal of its certificate and give up for good. This way
         /// its connection is only closed.
-        var roles: [ApplicationProtocol: Set<Role>] = [:]
+        var roles: [ApplicationProtocol: Set<CertificateRole>] = [:]
         var onRefusal: (@Sendable (_ address: String, _ reason: String) -> Void)?
         var listener: (any Channel)?
         var isStarted = false
@@ -116,7 +116,13 @@ public final class RPCServer: Sendable {
     ///
     /// - Parameter text: generates the page. Called on the event loop of the connection; it must not block for long.
     public func servePage(_ path: String, to roles: Set<Role>, text: @escaping @Sendable () -> String) {
-        offer(Service(page: Page(path: path, text: text), roles: roles, eventLoop: nil), for: .http1)
+        servePage(path, to: roles, also: [], text: text)
+    }
+
+    package func servePage(
+        _ path: String, to roles: Set<Role>, also: Set<CertificateRole>, text: @escaping @Sendable () -> String
+    ) {
+        offer(Service(page: Page(path: path, text: text), roles: roles.adding(also), eventLoop: nil), for: .http1)
     }
 
     /// Serves a protocol that is not ours, such as HTTP/2, to holders of the given roles. The listener checks
@@ -127,10 +133,12 @@ public final class RPCServer: Sendable {
     ///   - eventLoops: the event loops of its connections; nil for those of the server.
     ///   - open: called for each connection after its handshake.
     package func serve(
-        protocol name: String, to roles: Set<Role>, on eventLoops: (any EventLoopGroup)? = nil,
+        protocol name: String, to roles: Set<Role>, also: Set<CertificateRole> = [],
+        on eventLoops: (any EventLoopGroup)? = nil,
         open: @escaping AcceptedConnection.Opener
     ) {
-        offer(Service(open: open, roles: roles, eventLoop: eventLoops), for: ApplicationProtocol(name: name))
+        offer(
+            Service(open: open, roles: roles.adding(also), eventLoop: eventLoops), for: ApplicationProtocol(name: name))
     }
 
     private func offer(_ service: Service, for name: ApplicationProtocol) {
@@ -169,7 +177,7 @@ public final class RPCServer: Sendable {
         }.first
     }
 
-    private func roles(_ name: ApplicationProtocol) -> Set<Role>? { state.withLock { $0.roles[name] } }
+    private func roles(_ name: ApplicationProtocol) -> Set<CertificateRole>? { state.withLock { $0.roles[name] } }
 
     /// Returns the event loop that a connection moves to after its handshake; nil to leave it where it is.
     func home(of service: Service) -> (any EventLoop)? {
@@ -283,7 +291,7 @@ public final class RPCServer: Sendable {
             return TLSRefusal(
                 .cluster, "certificate \(principal) is of another cluster than \(tls.principal.cluster)")
         }
-        guard let roles = roles(chosen), roles.contains(principal.role) else {
+        guard let roles = roles(chosen), roles.contains(principal.certificateRole) else {
             return TLSRefusal(
                 .role,
                 "the role of certificate \(principal) may not use \(chosen.name); use a certificate of another role")

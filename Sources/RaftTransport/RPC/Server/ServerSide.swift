@@ -102,9 +102,8 @@ final class ServerSide: ConnectionSide {
             return RPCStatus(.unimplemented, "this server has no method \(id); it may run another version")
         }
         let method = entry.method
-        guard method.admits(connection.principal.role) else {
-            let roles = method.roles.map(\.rawValue).sorted().joined(separator: ", ")
-            let reason = "\(method.name) is for \(roles), not for \(connection.principal)"
+        guard method.admits(connection.principal) else {
+            let reason = method.refusal(of: connection.principal)
             table.onRefusal?(connection.principal, reason)
             return RPCStatus(.permissionDenied, reason)
         }

@@ -113,10 +113,19 @@ public struct ServiceTable: Sendable {
         return table
     }
 
+    /// - Throws: if the table has a method with this id, and the caller may not call it.
+    package func check(_ principal: Principal, mayCall id: UInt32) throws(RPCStatus) {
+        guard let method = UInt16(exactly: id).flatMap({ entries[$0] })?.method, !method.admits(principal) else {
+            return
+        }
+        onRefusal?(principal, method.refusal(of: principal))
+        throw RPCStatus(.permissionDenied, method.refusal(of: principal))
+    }
+
     /// Serves a call as one of a unary method of this table, with another request.
     package func serve(_ call: ServerCall, as id: UInt32, _ request: [UInt8]) {
         guard let entry = UInt16(exactly: id).flatMap({ entries[$0] }), case .unary(let handler) = entry.service,
-            entry.method.admits(call.principal.role)
+            entry.method.admits(call.principal)
         else { return call.fail(RPCStatus(.unimplemented, "a group has no method \(id) for \(call.principal)")) }
         handler(ServerCall(entry.method, principal: call.principal, request: request, forwardedBy: call))
     }
@@ -125,7 +134,7 @@ public struct ServiceTable: Sendable {
     public var methods: [Method] { entries.values.map(\.method).sorted { $0.id < $1.id } }
 
     /// All roles that may call at least one method. Others are refused in the handshake.
-    var roles: Set<Role> { entries.values.reduce(into: []) { $0.formUnion($1.method.roles) } }
+    var roles: Set<CertificateRole> { entries.values.reduce(into: []) { $0.formUnion($1.method.callers) } }
 }
 
 /// Ignores what arrives on a stream that was refused.
