@@ -4,7 +4,8 @@ package import RaftClient
 /// Serves snapshots to operators, piece by piece.
 ///
 /// A snapshot can be read to its end even if the node replaces and removes it meanwhile, because its file stays open
-/// until it has not been requested for a while. The number of open snapshots is therefore limited.
+/// until it has not been requested for a while. The number of open snapshots is therefore limited. One that was read
+/// to its end stays open only for a repeated request, and gives way to another.
 ///
 /// Reads run on the given loop, which may block.
 package final class SnapshotReads: Sendable {
@@ -15,6 +16,8 @@ package final class SnapshotReads: Sendable {
     private struct Reading {
         let reader: any SnapshotReader
         var lastAsked: Instant
+        /// How many readers have begun, and have not reached the end.
+        var readerCount = 0
     }
 
     private let store: any SnapshotStore
@@ -41,11 +44,22 @@ package final class SnapshotReads: Sendable {
             Block { [self] in
                 do throws(RaftError) {
                     guard let reader = try reader(of: id) else { return done(nil) }
-                    done(.success(try Self.piece(of: reader, at: offset)))
+                    let piece = try Self.piece(of: reader, at: offset)
+                    countReaders(of: id, piece)
+                    done(.success(piece))
                 } catch {
                     done(.failure(error))
                 }
             })
+    }
+
+    private func countReaders(of id: SnapshotID, _ piece: SnapshotPiece) {
+        let size = piece.manifest.byteCount
+        guard piece.offset < size else { return }
+        readings.withLock { readings in
+            let count = max((readings[id]?.readerCount ?? 0) + (piece.offset == 0 ? 1 : 0), 1)
+            readings[id]?.readerCount = piece.end < size ? count : count - 1
+        }
     }
 
     private static func piece(of reader: any SnapshotReader, at offset: UInt64) throws(RaftError) -> SnapshotPiece {
@@ -65,6 +79,7 @@ package final class SnapshotReads: Sendable {
             return readings[id]?.reader
         }
         if let known { return known }
+        if openCount >= Self.maximumOpenCount { closeOldestFinished() }
         guard openCount < Self.maximumOpenCount else {
             throw RaftError(
                 .overloaded,
@@ -95,6 +110,13 @@ package final class SnapshotReads: Sendable {
                 self.closeIdle()
                 if self.readings.withLock({ $0[id] != nil }) { self.watch(id) }
             })
+    }
+
+    private func closeOldestFinished() {
+        readings.withLock { readings in
+            let finished = readings.filter { $0.value.readerCount == 0 }
+            if let oldest = finished.min(by: { $0.value.lastAsked < $1.value.lastAsked }) { readings[oldest.key] = nil }
+        }
     }
 
     private func closeIdle() {

@@ -68,16 +68,32 @@ struct SnapshotReadsTests {
     @Test("Only a limited number of snapshots is open at once, and a refused reader may try again")
     func limit() throws {
         let count = UInt64(SnapshotReads.maximumOpenCount)
-        for number in 1...(count + 1) { try add(number) }
-        for number in 1...count { #expect(try read(number)??.get().bytes.count == 10) }
+        for number in 1...(count + 1) { try add(number, number > count ? 10 : SnapshotReads.pieceBytes + 7) }
+        for number in 1...count { #expect(try read(number)??.get().bytes.count == SnapshotReads.pieceBytes) }
         guard case .failure(let error)?? = read(count + 1) else {
             Issue.record("a snapshot above the limit was opened")
             return
         }
         #expect(error.code == .overloaded && error.message.contains("\(count) snapshots"))
-        #expect(try read(1, at: 3)??.get().bytes.count == 7)
+        #expect(try read(1, at: UInt64(SnapshotReads.pieceBytes))??.get().bytes.count == 7)
         loop.advance(SnapshotReads.maximumPause)
         #expect(try read(count + 1)??.get().bytes.count == 10)
+    }
+
+    @Test("Any number of backups can follow each other, and none ends the reading of another")
+    func finished() throws {
+        let lastPiece = UInt64(SnapshotReads.pieceBytes)
+        try add(1, SnapshotReads.pieceBytes + 7)
+        // Two readers begin, and one of them ends.
+        for offset in [0, 0, lastPiece] { _ = read(1, at: offset) }
+        try store.setAside(Self.id(1))
+        for number in 2...12 as ClosedRange<UInt64> {
+            loop.advance(.seconds(1))
+            try add(number)
+            #expect(try read(number)??.get().bytes.count == 10)
+            #expect(reads.openCount <= SnapshotReads.maximumOpenCount)
+        }
+        #expect(try read(1, at: lastPiece)??.get().bytes.count == 7)
     }
 
     @Test("An unreadable snapshot is reported as damaged")
