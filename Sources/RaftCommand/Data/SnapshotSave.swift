@@ -49,7 +49,9 @@ struct SnapshotSave: AsyncParsableCommand {
             if let endpoint { node = endpoint } else { node = try await Self.leader(client, context) }
             // Open the file first, so that the node does not create a snapshot in vain.
             let writer = try Self.local {
-                isStreamed ? try SavedSnapshot.write(Self.stream) : try SavedSnapshot.write(file, replacing: replace)
+                isStreamed
+                    ? try SavedSnapshot.write(at: UTC.now, Self.stream)
+                    : try SavedSnapshot.write(file, replacing: replace, at: UTC.now)
             }
             defer { writer.abandon() }
             let built = try await client.triggerSnapshot(onceServing: node, timeout: options.timeout.duration)

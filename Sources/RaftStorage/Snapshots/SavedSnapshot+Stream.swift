@@ -9,9 +9,16 @@ extension SavedSnapshot {
     public static func write(
         _ write: @escaping @Sendable ([UInt8]) throws(RaftError) -> Void
     ) throws(RaftError) -> any SnapshotWriter {
+        try Self.write(at: nil, write)
+    }
+
+    /// The same for a backup that records its ``time``.
+    package static func write(
+        at time: Int64?, _ write: @escaping @Sendable ([UInt8]) throws(RaftError) -> Void
+    ) throws(RaftError) -> any SnapshotWriter {
         try SnapshotFileWriter(
-            temporary: "stream", in: ".", fileSystem: ByteStream(write), isReadable: false, name: { _ in "stream" },
-            onCommit: { _ in })
+            temporary: "stream", in: ".", fileSystem: ByteStream(write), isReadable: false, time: time,
+            name: { _ in "stream" }, onCommit: { _ in })
     }
 }
 

@@ -9,6 +9,9 @@ public final class SavedSnapshot: Sendable {
     /// What the snapshot contains.
     public var manifest: SnapshotManifest { reader.manifest }
 
+    /// When the backup was made, in seconds since 1970-01-01 UTC; nil if the file does not say.
+    package var time: Int64? { (reader as? SnapshotFileReader)?.time }
+
     /// - Throws: `.corrupt` when the file is not a snapshot or is incomplete; `.storage`. The state's checksums are
     ///   verified only when it is read.
     public init(_ path: String, fileSystem: any FileSystem = POSIXFileSystem()) throws(RaftError) {
@@ -22,6 +25,9 @@ public final class SavedSnapshot: Sendable {
             reader = try SnapshotFileReader(path, isNamed: false, fileSystem: fileSystem)
         } catch {
             guard error.code == .corrupt else { throw error }
+            if let format = ForeignFormat(path: path, fileSystem: fileSystem) {
+                throw RaftError(.corrupt, "\(path) \(format.advice)")
+            }
             throw RaftError(.corrupt, "\(error.message); this is not a saved snapshot, or it is incomplete")
         }
     }
@@ -42,6 +48,13 @@ public final class SavedSnapshot: Sendable {
     public static func write(
         _ path: String, replacing: Bool, fileSystem: any FileSystem = POSIXFileSystem()
     ) throws(RaftError) -> any SnapshotWriter {
+        try write(path, replacing: replacing, at: nil, fileSystem: fileSystem)
+    }
+
+    /// The same for a file that records its ``time``.
+    package static func write(
+        _ path: String, replacing: Bool, at time: Int64?, fileSystem: any FileSystem = POSIXFileSystem()
+    ) throws(RaftError) -> any SnapshotWriter {
         switch try fileSystem.kind(of: path) {
         case nil: break
         case .file where replacing: break
@@ -61,7 +74,7 @@ public final class SavedSnapshot: Sendable {
             throw RaftError(.storage, "another process is already writing \(path); wait for it, or name another file")
         }
         return try SnapshotFileWriter(
-            temporary: temporary, in: directory, fileSystem: fileSystem, name: { _ in name },
+            temporary: temporary, in: directory, fileSystem: fileSystem, time: time, name: { _ in name },
             // This closure keeps the lock held for as long as the writer exists.
             onCommit: { _ in lock.close() })
     }
