@@ -163,7 +163,7 @@ let package = Package(
             name: "RaftHosting",
             dependencies: [
                 "CProtobufC", "CRaftProtos", "Raft", "RaftClient", "RaftGroups", "RaftKeyValueModel", "RaftMetrics",
-                "CIndexPages", "RaftStorage", "RaftTransport", coreMetrics,
+                "CFileSteps", "CIndexPages", "RaftStorage", "RaftTransport", coreMetrics,
                 .product(name: "Logging", package: "swift-log"), nioCore, nioPosix,
             ],
             swiftSettings: settings),

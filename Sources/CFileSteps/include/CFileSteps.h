@@ -25,4 +25,11 @@ int64_t raft_raise_open_files(void);
 /// no identifier.
 int raft_mounted_file_system(const char *path, char *text, size_t size);
 
+/// Like pipe(2), but no program that this process starts inherits the ends.
+int raft_pipe(int ends[2]);
+
+/// Starts a program from PATH in a process group of its own, with default signal handling and no open files but these
+/// standard input, output and error. Returns 0, or an error number.
+int raft_spawn(char *const *arguments, const int streams[3], int *process);
+
 #endif
