@@ -144,6 +144,32 @@ struct ServeOptionsTests {
         #expect(own.backup == BackupSettings(directory: "b", interval: .seconds(1800), maximumCount: 3))
     }
 
+    @Test("The commands for backups are split into words, and none is ever ignored")
+    func backupCommands() throws {
+        let (folder, encrypt) = (["--backup", "b"], ["--backup-encrypt", #" age  -R 'my key;1' a"b c" ''"#])
+        let (upload, fetch) = (["--backup-upload", "cp {file} far/{name}"], ["--backup-fetch", "cat far/{name}"])
+        let all = [Self.complete, folder, encrypt, upload].flatMap { $0 }
+        let backup = try configuration(all, environment: ["RAFT_BACKUP_FETCH": fetch[1]]).backup
+        #expect(backup?.encrypt == ["age", "-R", "my key;1", "ab c", ""])
+        #expect(backup?.upload == ["cp", "{file}", "far/{name}"] && backup?.fetch == ["cat", "far/{name}"])
+        let mistakes: [([[String]], String)] = [
+            ([encrypt], "no effect without --backup"),
+            ([folder, upload, fetch], "plaintext is never uploaded"),
+            ([folder, encrypt, upload], "need each other"),
+            ([folder, encrypt, upload, ["--backup-fetch", "cat {file}"]], "no {file}"),
+            ([folder, encrypt, fetch, ["--backup-upload", "cp {file} far"]], "needs {file} and {name}"),
+            ([folder, ["--backup-encrypt", "gzip | age"]], "without a shell"),
+            ([folder, ["--backup-encrypt", "age 'key"]], "closing ' is missing"),
+            ([folder, ["--backup-encrypt", "age {file}"]], "gets no file"),
+        ]
+        for (arguments, part) in mistakes {
+            #expect(failure(Self.complete + arguments.joined())?.message.contains(part) == true, "\(part)")
+        }
+        #expect(throws: Failure(.usage, "--backup-encrypt is empty; name a program")) {
+            try configuration(Self.complete + folder, environment: ["RAFT_BACKUP_ENCRYPT": ""])
+        }
+    }
+
     @Test("The largest accepted snapshot has 1 TiB unless configured otherwise")
     func snapshots() throws {
         #expect(try configuration(Self.complete).maximumSnapshotBytes == 1 << 40)

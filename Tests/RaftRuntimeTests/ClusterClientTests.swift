@@ -212,6 +212,9 @@ struct ClusterClientTests {
         let (backups, health) = (lab.directory.file("backups"), lab.directory.file("health"))
         try FileManager.default.createDirectory(atPath: backups, withIntermediateDirectories: false)
         options.backup = BackupSettings(directory: backups, interval: .seconds(1))
+        options.backup?.encrypt = ["base64"]
+        options.backup?.upload = ["cp", "{file}", lab.directory.file("{name}")]
+        options.backup?.fetch = ["cat", lab.directory.file("{name}")]
         options.health = health
         try await withRaftNode(
             id: 1, directory: lab.data(1), machine: Counter(), listen: addresses[0], tls: lab.files(1),
@@ -228,6 +231,8 @@ struct ClusterClientTests {
                 }
             }
             #expect(FileManager.default.fileExists(atPath: health))
+            let names = try FileManager.default.contentsOfDirectory(atPath: lab.directory.path)
+            #expect(names.contains { $0.hasSuffix(".snapshot.enc") })
         }
     }
 

@@ -169,6 +169,21 @@ extension ServeOptions {
         var keep: String?
         @Option(
             help: ArgumentHelp(
+                "Pipe each backup through this command, such as 'age -R backup.pub'. If it fails, no backup is made. No command runs in a shell.  [RAFT_BACKUP_ENCRYPT]",
+                valueName: "command"))
+        var backupEncrypt: String?
+        @Option(
+            help: ArgumentHelp(
+                "Copy each encrypted backup to another site, such as 'rclone copyto {file} offsite:backups/{name}'.  [RAFT_BACKUP_UPLOAD]",
+                valueName: "command"))
+        var backupUpload: String?
+        @Option(
+            help: ArgumentHelp(
+                "Print an uploaded backup, such as 'rclone cat offsite:backups/{name}'. A backup counts only if the bytes match.  [RAFT_BACKUP_FETCH]",
+                valueName: "command"))
+        var backupFetch: String?
+        @Option(
+            help: ArgumentHelp(
                 "The maximum rate at which to send a snapshot to one member, in bytes per second. Default: no limit.  [RAFT_SNAPSHOT_RATE]",
                 valueName: "n"))
         var snapshotRate: String?

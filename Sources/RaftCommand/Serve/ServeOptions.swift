@@ -187,7 +187,20 @@ struct ServeOptions: ParsableArguments {
     private func backup(_ values: ServeValues, isWitness: Bool) throws(Failure) -> BackupSettings? {
         let interval = try values.time(storage.every, "--every", maximumDays: 366)
         let count = try values.integer(storage.keep, "--keep", 1...100_000)
-        guard let directory = values.optional(storage.backup, "--backup") else {
+        let directory = values.optional(storage.backup, "--backup")
+        func command(_ value: String?, _ flag: String) throws(Failure) -> [String]? {
+            guard let text = values.optional(value, flag) else { return nil }
+            guard directory != nil else {
+                throw Failure(.usage, "\(flag) has no effect without --backup; add the folder for backups")
+            }
+            return try CommandWords.split(text, flag)
+        }
+        // An empty variable, as a template leaves it, must not mean plaintext.
+        let encryption = storage.backupEncrypt ?? directory.flatMap { _ in values.environment("RAFT_BACKUP_ENCRYPT") }
+        let encrypt = try command(encryption, "--backup-encrypt")
+        let upload = try command(storage.backupUpload, "--backup-upload")
+        let fetch = try command(storage.backupFetch, "--backup-fetch")
+        guard let directory else {
             guard interval == nil, count == nil else {
                 throw Failure(.usage, "--every and --keep have no effect without --backup; add the folder for backups")
             }
@@ -197,6 +210,8 @@ struct ServeOptions: ParsableArguments {
             throw Failure(.usage, "--backup: a witness has no data; give the option to other members")
         }
         var settings = BackupSettings(directory: directory)
+        (settings.encrypt, settings.upload, settings.fetch) = (encrypt, upload, fetch)
+        if let problem = settings.commandProblem(prefix: "--backup-") { throw Failure(.usage, problem) }
         if let count { settings.maximumCount = count }
         if let interval {
             guard interval >= .seconds(1) else { throw Failure(.usage, "--every \(interval.formatted): at least 1s") }

@@ -7,16 +7,32 @@ internal import RaftStorage
 ///     prod-20261220T153715Z.snapshot             complete and verified
 ///     prod-20261220T153715Z.snapshot.node-2      complete, but not verified yet by node 2, which writes it
 ///     prod-20261220T153715Z.snapshot.node-2.tmp  incomplete
+///     prod-20261220T153715Z-812-9350.snapshot.enc  encrypted; the name has its last entry and its size
 ///
 /// Calls block, for as long as the folder's file system does.
 struct BackupFolder: Sendable {
+    /// How far a backup has come, as the end of its name.
+    enum Stage: String, CaseIterable {
+        case plain = ".snapshot"
+        case encrypted = ".snapshot.enc"
+        /// Its upload is in progress, or has failed.
+        case unsent = ".snapshot.enc.unsent"
+        case sent = ".snapshot.enc.sent"
+    }
+
     /// A complete backup.
     struct Backup: Hashable, Sendable {
         let name: String
         /// When it was begun, by the clock of its member, in seconds since 1970-01-01 UTC.
         let time: Int64
         /// The last entry that it includes.
-        let last: LogID
+        let index: LogIndex
+        let stage: Stage
+
+        func moved(to stage: Stage) -> Backup {
+            let name = String(name.dropLast(self.stage.rawValue.count)) + stage.rawValue
+            return Backup(name: name, time: time, index: index, stage: stage)
+        }
     }
 
     let path: String
@@ -24,11 +40,14 @@ struct BackupFolder: Sendable {
     let node: NodeID
     var fileSystem: any FileSystem = POSIXFileSystem()
     var space: @Sendable (String) -> DiskSpace? = { DiskSpace(of: $0) }
+    /// The command that encrypts backups.
+    var encryption: [String]?
+    var upload: BackupUpload?
 
     /// A backup is not begun if it would leave less than this many bytes, or a tenth of a smaller disk: the node's own
     /// data may be on the same one.
     private static let reserve: UInt64 = 1 << 30
-    private static let suffix = ".snapshot"
+    private static let suffix = Stage.plain.rawValue
     private var ownSuffix: String { "\(Self.suffix).node-\(node)" }
 
     /// The complete backups, from the oldest state to the newest, and the problems of those that are damaged.
@@ -41,18 +60,43 @@ struct BackupFolder: Sendable {
         var complete: [Backup] = []
         var damaged: [String] = []
         for name in try fileSystem.list(path) {
-            guard let time = time(in: name) else { continue }
             do throws(RaftError) {
-                let last = try SavedSnapshot(path + "/" + name, fileSystem: fileSystem).manifest.last
-                complete.append(Backup(name: name, time: time, last: last))
+                if let backup = try backup(named: name) { complete.append(backup) }
             } catch {
+                // Another member may have renamed or removed it meanwhile.
+                guard try fileSystem.kind(of: path + "/" + name) != nil else { continue }
                 guard error.code == .corrupt else { throw error }
                 damaged.append(error.message)
             }
         }
         // By the state and not by the time: a clock may have been wrong.
-        complete.sort { ($0.last.index.rawValue, $0.time) < ($1.last.index.rawValue, $1.time) }
+        complete.sort { ($0.index.rawValue, $0.time) < ($1.index.rawValue, $1.time) }
         return (complete, damaged)
+    }
+
+    /// Nil if the name is not that of a backup of this cluster.
+    private func backup(named name: String) throws(RaftError) -> Backup? {
+        if let time = time(in: name) {
+            let last = try SavedSnapshot(path + "/" + name, fileSystem: fileSystem).manifest.last
+            return Backup(name: name, time: time, index: last.index, stage: .plain)
+        }
+        guard let stage = Stage.allCases.first(where: { name.hasSuffix($0.rawValue) }), stage != .plain else {
+            return nil
+        }
+        var parts = name.dropLast(stage.rawValue.count).split(separator: "-", omittingEmptySubsequences: false)
+        guard let size = parts.popLast().flatMap({ Int($0) }), let index = parts.popLast().flatMap({ UInt64($0) }),
+            let time = time(in: parts.joined(separator: "-") + Self.suffix)
+        else { return nil }
+        let file = try fileSystem.open(path + "/" + name, .read)
+        defer { file.close() }
+        let found = try file.size()
+        guard found == size else { throw RaftError(.corrupt, "\(file.path) has \(found) of \(size) bytes") }
+        return Backup(name: name, time: time, index: LogIndex(index), stage: stage)
+    }
+
+    /// Whether a backup is encrypted and uploaded, as far as this member must do that.
+    func counts(_ backup: Backup) -> Bool {
+        upload != nil ? backup.stage == .sent : encryption == nil || backup.stage != .plain
     }
 
     /// Writes a backup, reads it back from the disk, and only then gives it its name.
@@ -65,27 +109,54 @@ struct BackupFolder: Sendable {
         _ snapshot: any SnapshotReader, at time: Int64, progress: () throws(RaftError) -> Void
     ) throws(RaftError) -> Backup {
         try checkSpace(for: snapshot.manifest.byteCount)
-        let name = Self.name(cluster, time)
-        let unverified = "\(path)/\(name).node-\(node)"
-        let writer = try SavedSnapshot.write(unverified, replacing: true, fileSystem: fileSystem)
+        var (name, stage) = (Self.name(cluster, time), Stage.plain)
+        let (unverified, index) = ("\(path)/\(name).node-\(node)", snapshot.manifest.last.index)
         do {
-            try Self.readAll(snapshot, progress) { try writer.write($0[...]) }
-            try writer.commit(snapshot.manifest)
-            Self.dropCache(of: unverified)
-            let written = try SavedSnapshot(unverified, fileSystem: fileSystem)
-            try Self.readAll(written.reader, progress) { _ in }
+            if let encryption {
+                let size = try encrypt(snapshot, at: time, with: encryption, to: unverified, progress)
+                stage = upload == nil ? .encrypted : .unsent
+                name = "\(name.dropLast(Self.suffix.count))-\(index.rawValue)-\(size)\(stage.rawValue)"
+            } else {
+                try copy(snapshot, at: time, to: unverified, progress)
+            }
             guard try fileSystem.kind(of: path + "/" + name) == nil else {
                 throw RaftError(.storage, "\(path)/\(name) exists already, and is not replaced")
             }
             try fileSystem.rename(unverified, to: path + "/" + name)
             try fileSystem.syncDirectory(path)
         } catch {
-            writer.abandon()
             // What cannot be removed now is removed before the next backup.
             try? removeIncomplete()
             throw RaftError(error, or: .storage)
         }
-        return Backup(name: name, time: time, last: snapshot.manifest.last)
+        return Backup(name: name, time: time, index: index, stage: stage)
+    }
+
+    private func copy(
+        _ snapshot: any SnapshotReader, at time: Int64, to path: String, _ progress: () throws(RaftError) -> Void
+    ) throws {
+        let writer = try SavedSnapshot.write(path, replacing: true, at: time, fileSystem: fileSystem)
+        defer { writer.abandon() }
+        try Self.readAll(snapshot, progress) { try writer.write($0[...]) }
+        try writer.commit(snapshot.manifest)
+        Self.dropCache(of: path)
+        try Self.readAll(SavedSnapshot(path, fileSystem: fileSystem).reader, progress) { _ in }
+    }
+
+    /// Uploads a new backup, if this member uploads any. After a failure it stays until the next one is written.
+    func send(_ backup: Backup, progress: () throws(RaftError) -> Void) throws(RaftError) -> Backup {
+        guard let upload else { return backup }
+        // So failed attempts neither fill the disk nor push out older backups. A failure must not stop the upload.
+        try? remove(contents().complete.filter { $0.stage == .unsent && $0 != backup && $0.index <= backup.index })
+        let file = try fileSystem.open(path + "/" + backup.name, .read)
+        defer { file.close() }
+        do throws(RaftError) { try upload.send(file, as: backup.moved(to: .encrypted).name) { try progress() } } catch {
+            throw RaftError(error.code, "\(backup.name) has no verified copy at the other site: \(error.message)")
+        }
+        let sent = backup.moved(to: .sent)
+        try fileSystem.rename(file.path, to: path + "/" + sent.name)
+        try fileSystem.syncDirectory(path)
+        return sent
     }
 
     /// Reads a snapshot to its end, where its checksum is verified.
@@ -99,7 +170,7 @@ struct BackupFolder: Sendable {
         }
     }
 
-    private func checkSpace(for byteCount: UInt64) throws(RaftError) {
+    func checkSpace(for byteCount: UInt64) throws(RaftError) {
         guard let space = space(path) else { return }
         let reserve = min(Self.reserve, space.byteCount / 10)
         guard space.freeByteCount < byteCount + reserve else { return }
@@ -110,7 +181,7 @@ struct BackupFolder: Sendable {
     }
 
     /// Lets the kernel drop the file from its cache, so that reading it reads the disk.
-    private static func dropCache(of path: String) {
+    static func dropCache(of path: String) {
         let file = open(path, O_RDONLY | O_CLOEXEC)
         guard file >= 0 else { return }
         _ = posix_fadvise(file, 0, 0, POSIX_FADV_DONTNEED)
@@ -118,8 +189,13 @@ struct BackupFolder: Sendable {
     }
 
     /// Removes all complete backups but the newest ones. Call it only after the newest one was verified.
-    func prune(keeping count: Int) throws(RaftError) {
-        let old = try contents().complete.dropLast(count)
+    ///
+    /// - Parameter new: stays even if an earlier cluster of this name has left backups of later entries.
+    func prune(keeping count: Int, and new: Backup? = nil) throws(RaftError) {
+        try remove(contents().complete.dropLast(count).filter { $0 != new })
+    }
+
+    private func remove(_ old: [Backup]) throws(RaftError) {
         for backup in old { try fileSystem.remove(path + "/" + backup.name) }
         if !old.isEmpty { try fileSystem.syncDirectory(path) }
     }

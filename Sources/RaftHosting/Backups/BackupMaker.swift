@@ -54,6 +54,11 @@ final class BackupMaker: Sendable {
         buildSnapshot: @escaping BuildSnapshot
     ) {
         self.settings = settings
+        var folder = folder
+        folder.encryption = settings.encrypt
+        if let upload = settings.upload, let fetch = settings.fetch {
+            folder.upload = BackupUpload(upload: upload, fetch: fetch)
+        }
         self.folder = folder
         self.snapshots = snapshots
         self.loop = loop
@@ -84,7 +89,7 @@ final class BackupMaker: Sendable {
             let newest = Self.newest(state.complete, time)
             return MemberStatus.Backups(
                 interval: settings.interval, count: UInt64(state.complete.count),
-                newest: newest.map { .init(index: $0.last.index, age: .seconds(max(time - $0.time, 0))) },
+                newest: newest.map { .init(index: $0.index, age: .seconds(max(time - $0.time, 0))) },
                 isWriting: state.isWriting && !isStuck(state, now), problem: problem(state, now))
         }
     }
@@ -152,8 +157,9 @@ final class BackupMaker: Sendable {
     private func look() {
         do throws(RaftError) {
             let (complete, damaged) = try folder.contents()
+            let counted = complete.filter(folder.counts)
             let new = state.withLock { state in
-                defer { (state.complete, state.damaged, state.folderProblem) = (complete, damaged, nil) }
+                defer { (state.complete, state.damaged, state.folderProblem) = (counted, damaged, nil) }
                 return damaged.filter { !state.damaged.contains($0) }
             }
             for problem in new { logger.warning("a backup is damaged, and does not count: \(problem)") }
@@ -181,12 +187,13 @@ final class BackupMaker: Sendable {
         try folder.removeIncomplete()
         let snapshot: any SnapshotReader
         do { snapshot = try snapshots.reader(of: id) } catch { throw RaftError(error, or: .storage) }
-        let backup = try folder.write(snapshot, at: clock()) { () throws(RaftError) in try noteProgress() }
+        let written = try folder.write(snapshot, at: clock()) { () throws(RaftError) in try noteProgress() }
+        let backup = try folder.send(written) { () throws(RaftError) in try noteProgress() }
         logger.notice(
-            "backup \(folder.path)/\(backup.name) is complete and verified, through entry \(backup.last), \(snapshot.manifest.byteCount) bytes"
+            "backup \(folder.path)/\(backup.name) is complete and verified, through entry \(snapshot.manifest.last), \(snapshot.manifest.byteCount) bytes"
         )
         state.withLock { ($0.writeProblem, $0.failure) = (nil, nil) }
-        do throws(RaftError) { try folder.prune(keeping: settings.maximumCount) } catch {
+        do throws(RaftError) { try folder.prune(keeping: settings.maximumCount, and: backup) } catch {
             let problem = "old backups cannot be removed: \(error.message)"
             state.withLock { $0.writeProblem = problem }
             logger.warning("\(problem)")

@@ -8,6 +8,14 @@ public struct BackupSettings: Hashable, Sendable {
     public var interval: Duration
     /// The number of backups that stay in the folder; at least 1. Older ones are removed after a newer one was verified.
     public var maximumCount: Int
+    /// A program and its arguments that encrypt standard input to standard output, such as `["age", "-R", "backup.pub"]`.
+    /// If it fails, no backup is made. No command runs in a shell.
+    public var encrypt: [String]?
+    /// A program and its arguments that copy the file `{file}` to another site, under the name `{name}`. It needs
+    /// ``encrypt`` and ``fetch``.
+    public var upload: [String]?
+    /// A program and its arguments that write the copy `{name}` to standard output. A backup counts only if the bytes match.
+    public var fetch: [String]?
 
     public init(directory: String, interval: Duration = .seconds(6 * 3600), maximumCount: Int = 14) {
         self.directory = directory
@@ -15,7 +23,33 @@ public struct BackupSettings: Hashable, Sendable {
         self.maximumCount = maximumCount
     }
 
+    /// What is wrong with the commands; nil if nothing is.
+    ///
+    /// - Parameter prefix: what the message puts before the name of a setting.
+    package func commandProblem(prefix: String) -> String? {
+        for (name, command) in [("encrypt", encrypt), ("upload", upload), ("fetch", fetch)] {
+            if let command, command.first?.isEmpty ?? true { return "\(prefix)\(name) is empty; name a program" }
+        }
+        func has(_ command: [String]?, _ word: String) -> Bool { command?.contains { $0.contains(word) } ?? false }
+        if has(encrypt, "{file}") || has(encrypt, "{name}") {
+            return "\(prefix)encrypt gets no file; it must read standard input and write standard output"
+        }
+        guard upload != nil || fetch != nil else { return nil }
+        guard upload != nil, fetch != nil else {
+            return "\(prefix)upload and \(prefix)fetch need each other: every copy is fetched and compared"
+        }
+        guard encrypt != nil else { return "\(prefix)upload needs \(prefix)encrypt: plaintext is never uploaded" }
+        guard has(upload, "{file}"), has(upload, "{name}") else {
+            return "\(prefix)upload needs {file} and {name}, as in: rclone copyto {file} offsite:backups/{name}"
+        }
+        guard has(fetch, "{name}"), !has(fetch, "{file}") else {
+            return "\(prefix)fetch needs {name} and no {file}, as in: rclone cat offsite:backups/{name}"
+        }
+        return nil
+    }
+
     func validate() throws(RaftError) {
+        if let problem = commandProblem(prefix: "backup.") { throw RaftError(.invalidConfiguration, problem) }
         guard interval <= .zero || maximumCount < 1 else { return }
         throw RaftError(
             .invalidConfiguration,

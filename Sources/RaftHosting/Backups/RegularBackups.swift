@@ -39,7 +39,7 @@ struct RegularBackups: Sendable {
         // On the loop, because a file system that hangs must not delay the start.
         files.post(
             Block {
-                guard DiskSpace.isShared(settings.directory, data) else { return }
+                guard settings.upload == nil, DiskSpace.isShared(settings.directory, data) else { return }
                 logger.warning(
                     "the backups in \(settings.directory) are on the same file system as the data: copy them elsewhere, or a lost disk takes both"
                 )

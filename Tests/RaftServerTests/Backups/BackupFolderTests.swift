@@ -46,16 +46,17 @@ struct BackupFolderTests {
         let backup = try write(7, at: 1_797_781_035)
         #expect(backup.name == "prod-20261220T153715Z.snapshot")
         #expect(try names() == [backup.name])
-        #expect(try folder.contents().complete == [backup] && backup.last.index == 7)
+        #expect(try folder.contents().complete == [backup] && backup.index == 7)
         var saved = SnapshotContents(try SavedSnapshot(directory.file(backup.name)).reader)
         var original = SnapshotContents(try Self.snapshot(store, through: 7))
         #expect(try saved.all() == original.all())
     }
 
-    @Test("A backup that cannot be read back as it was written leaves nothing behind")
-    func verifies() throws {
+    @Test("A backup that cannot be read back as it was written leaves nothing behind", arguments: [nil, ["base64"]])
+    func verifies(encryption: [String]?) throws {
         let old = try write(7, at: 1000)
         var lying = folder
+        lying.encryption = encryption
         lying.fileSystem = ForgetfulFileSystem()
         let error = #expect(throws: RaftError.self) {
             try lying.write(Self.snapshot(store, through: 8), at: 2000) { () throws(RaftError) in }
@@ -92,6 +93,13 @@ struct BackupFolderTests {
         #expect(try names() == ([older.name, newest.name] + others).sorted())
         try folder.prune(keeping: 2)
         #expect(try folder.contents().complete.count == 2)
+    }
+
+    @Test("A new backup stays beside those of an earlier cluster with a longer log")
+    func sparesNew() throws {
+        let (old, new) = (try write(90, at: 1000), try write(7, at: 2000))
+        try folder.prune(keeping: 1, and: new)
+        #expect(try names() == [old.name, new.name])
     }
 
     @Test("A damaged backup does not count, and is not removed")

@@ -11,7 +11,7 @@ import Testing
 @Suite("Making regular backups")
 struct BackupMakerTests {
     /// One member, whose leader and node are answers of the test.
-    private final class Member: @unchecked Sendable {
+    final class Member: @unchecked Sendable {
         // @unchecked: a test uses it on one thread only.
         let loop = HandLoop()
         let store = MemorySnapshotStore()
@@ -23,8 +23,9 @@ struct BackupMakerTests {
         var reports: [RequestBackupTurnRequest] = []
         private(set) var maker: BackupMaker!
 
-        init(_ path: String, keeping count: Int = 2) {
-            let settings = BackupSettings(directory: path, interval: .seconds(3600), maximumCount: count)
+        init(_ path: String, keeping count: Int = 2, configure: (inout BackupSettings) -> Void = { _ in }) {
+            var settings = BackupSettings(directory: path, interval: .seconds(3600), maximumCount: count)
+            configure(&settings)
             maker = BackupMaker(
                 settings, folder: BackupFolder(path: path, cluster: "prod", node: 2, space: { _ in nil }),
                 snapshots: store, on: loop, logger: Logger(label: "test") { [lines] _ in WarningLog(lines: lines) },
