@@ -6,6 +6,14 @@ package struct KeyValueSummary: Hashable, Sendable {
     package private(set) var keyCount = 0
     package private(set) var byteCount = 0
     package private(set) var leaseCount = 0
+    private var last: UInt64
+    private var compacted: UInt64 = 0
+    private var remembered: UInt64?
+
+    /// The revisions whose keys the snapshot has.
+    package var revisions: ClosedRange<UInt64> { min(max(remembered ?? last, compacted, 1), last)...last }
+
+    init(last: LogID) { self.last = last.index.rawValue }
 
     /// Reads a whole snapshot, and verifies the checksum of every byte.
     ///
@@ -13,44 +21,25 @@ package struct KeyValueSummary: Hashable, Sendable {
     /// - Throws: ``RaftError/Code/corrupt`` if the snapshot is damaged, or belongs to a witness or to another state
     ///   machine or version; ``RaftError/Code/storage``.
     package init(of snapshot: any SnapshotReader, progress: (Int) -> Void = { _ in }) throws(RaftError) {
-        do { try read(snapshot, progress) } catch { throw RaftError(error, or: .storage) }
+        self.init(last: snapshot.manifest.last)
+        do { try KeyValueRecord.readAll(of: snapshot, progress: progress) { add($0) } } catch {
+            throw RaftError(error, or: .storage)
+        }
     }
 
-    private mutating func read(_ snapshot: any SnapshotReader, _ progress: (Int) -> Void) throws {
-        if let reason = snapshot.manifest.unfitnessAsBackup { throw RaftError(.corrupt, reason) }
-        guard snapshot.manifest.byteCount > 0 else { throw KeyValueRecord.missingState }
-        var contents = SnapshotContents(snapshot)
-        // The clients' sessions come first.
-        var skipped = Int(clamping: snapshot.manifest.sessionBytes)
-        var hasHeader = false
-        var bytes: [UInt8] = []
-        var readCount = 0
-        while let piece = try contents.next() {
-            readCount += piece.count
-            progress(readCount)
-            let rest = piece.dropFirst(skipped)
-            skipped -= piece.count - rest.count
-            bytes += rest
-            if !hasHeader {
-                guard bytes.count >= KeyValueRecord.header.count else { continue }
-                try KeyValueRecord.takeHeader(from: &bytes)
-                hasHeader = true
-            }
-            try KeyValueRecord.takeAll(from: &bytes) { record in
-                switch record {
-                case .key(let entry):
-                    keyCount += 1
-                    byteCount += entry.key.count + entry.value.count
-                case .reference(let key, _, let valueCount):
-                    keyCount += 1
-                    byteCount += key.count + valueCount
-                case .lease: leaseCount += 1
-                default: break
-                }
-            }
-        }
-        guard bytes.isEmpty else {
-            throw RaftError(.corrupt, "the last \(bytes.count) bytes of the snapshot are not a complete record")
+    mutating func add(_ record: KeyValueRecord) {
+        switch record {
+        case .key(let entry):
+            keyCount += 1
+            byteCount += entry.key.count + entry.value.count
+        case .reference(let key, _, let valueCount):
+            keyCount += 1
+            byteCount += key.count + valueCount
+        case .lease: leaseCount += 1
+        case .compacted(let revision): compacted = revision
+        case .remembered(let revision): remembered = revision
+        case .settings(let offset, _, _): last &+= offset
+        default: break
         }
     }
 }
