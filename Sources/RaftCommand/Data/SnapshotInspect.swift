@@ -1,8 +1,10 @@
 internal import ArgumentParser
+internal import Glibc
 internal import Raft
 internal import RaftClient
 internal import RaftKeyValue
 internal import RaftStorage
+internal import RaftTransport
 
 struct SnapshotInspect: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -17,7 +19,7 @@ struct SnapshotInspect: ParsableCommand {
             \(Failure.exitCodeHelp)
             """)
 
-    @Argument(help: "A backup, or a snapshot file from a data directory.")
+    @Argument(help: "A backup, or a snapshot file from a data directory; - for standard input. It may be compressed.")
     var file: String?
 
     @Option(help: ArgumentHelp("A node's data directory.", valueName: "dir"))
@@ -42,11 +44,13 @@ struct SnapshotInspect: ParsableCommand {
     // MARK: One file
 
     private func show(_ file: String) throws {
+        let backup = try BackupFile(file)
         let manifest: SnapshotManifest
+        let time: Int64?
         var summary: KeyValueSummary?
         do throws(RaftError) {
-            let snapshot = try SavedSnapshot(file)
-            manifest = snapshot.manifest
+            let snapshot = try SavedSnapshot(backup.path)
+            (manifest, time) = (snapshot.manifest, snapshot.time)
             let progress = ProgressLine()
             if try OwnData.isKeyValue(snapshot.reader) {
                 summary = try KeyValueSummary(of: snapshot.reader) {
@@ -57,28 +61,42 @@ struct SnapshotInspect: ParsableCommand {
             }
             progress.end()
         } catch {
-            throw Failure(error)
+            throw backup.failure(error)
         }
         switch output {
         case .table:
             let contents = summary.map {
                 [
+                    ["revisions", "\($0.revisions.lowerBound) to \($0.revisions.upperBound)"],
                     ["keys", "\($0.keyCount)"], ["leases", "\($0.leaseCount)"],
                     ["bytes", "\(manifest.byteCount); \($0.byteCount) in keys and values"],
                 ]
             }
             let table = Table(
-                rows: [["through", "\(manifest.last)"], ["members", "\(manifest.configuration)"]]
+                rows: [
+                    ["date", Self.date(time, of: file)], ["through", "\(manifest.last)"],
+                    ["members", "\(manifest.configuration)"],
+                ]
                     + (contents ?? [["bytes", "\(manifest.byteCount), of a program's own state machine"]]))
-            try Console.out("\(file) is complete and undamaged\n" + table.text(color: false))
+            try Console.out("\(backup.name) is complete and undamaged\n" + table.text(color: false))
         case .json:
             let counts = [
                 JSON.Field("keys", .number(summary.map { UInt64($0.keyCount) })),
                 .init("keyValueBytes", .number(summary.map { UInt64($0.byteCount) })),
                 .init("leases", .number(summary.map { UInt64($0.leaseCount) })),
+                .init("date", .string(time.map(UTC.text))),
+                .init("firstRevision", .number(summary?.revisions.lowerBound)),
+                .init("revision", .number(summary?.revisions.upperBound)),
             ]
             try Console.out(JSON.object(Self.fields(file, manifest) + counts).text + "\n")
         }
+    }
+
+    private static func date(_ time: Int64?, of file: String) -> String {
+        if let time { return UTC.text(time) }
+        var status = stat()
+        guard file != "-", stat(file, &status) == 0 else { return "not recorded" }
+        return "not recorded; the file was last changed \(UTC.text(Int64(status.st_mtim.tv_sec)))"
     }
 
     // MARK: A data directory

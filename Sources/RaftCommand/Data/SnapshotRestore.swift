@@ -24,7 +24,7 @@ struct SnapshotRestore: ParsableCommand {
 
     @Argument(
         help:
-            "A file written by `raft snapshot save`, or a snapshot file from a data directory; - for standard input."
+            "A file written by `raft snapshot save`, or a snapshot file from a data directory; - for standard input. It may be compressed."
     )
     var file: String
 
@@ -57,7 +57,8 @@ struct SnapshotRestore: ParsableCommand {
         guard members.contains(NodeID(id)) else {
             throw Failure(.usage, "--members does not name node \(id), which is this node; it names \(members)")
         }
-        let path = file == "-" ? try StandardInputFile.path(besides: data) : file
+        let backup = try BackupFile(file, besides: data)
+        let path = backup.path
         var generator = SystemRandomNumberGenerator()
         let progress = ProgressLine()
         let plan: RestorePlan
@@ -81,7 +82,7 @@ struct SnapshotRestore: ParsableCommand {
                 try ProgramMark(in: data).leave("of a program")
             }
         } catch {
-            throw Failure(.refused, file == "-" ? error.message.replacing(path, with: "standard input") : error.message)
+            throw backup.failure(error)
         }
         progress.end()
         let mark = String(plan.mark, radix: 16)

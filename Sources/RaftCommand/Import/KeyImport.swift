@@ -12,8 +12,8 @@ struct KeyImport: AsyncParsableCommand, TakesBytes {
         abstract: "Set keys from lines of standard input, or copy them from a running etcd.",
         discussion: """
             With -, existing keys get the new value; keys that are not in the input are kept. The lines are applied in \
-            order, in batches. After a failure, import the same lines again: that is safe. Lines have no leases: \
-            the command says how many keys have lost theirs.
+            order, in batches. After a failure, import the same lines again: that is safe. Without --keep-leases, \
+            keys lose their leases, and the command says how many.
 
             With --etcd, all keys of an etcd cluster (3.4 or newer) are copied with their leases, and then its changes, \
             in their order, until you press Ctrl-C. Before the end all keys are compared once more:
@@ -34,8 +34,11 @@ struct KeyImport: AsyncParsableCommand, TakesBytes {
 
     @Argument(help: "-, for standard input.") var source: String?
     @OptionGroup var etcd: EtcdOptions
-    @Option(help: ArgumentHelp("Copy only the keys of etcd that begin with this prefix.", valueName: "prefix"))
+    @Option(help: ArgumentHelp("Import only the keys that begin with this prefix.", valueName: "prefix"))
     var prefix: String?
+    @Flag(help: "With -: set only keys that do not exist, so that newer values stay.") var ifAbsent = false
+    @Flag(help: "With -: attach each key to the lease that its line names, or leave it out if that lease has ended.")
+    var keepLeases = false
     @Flag(
         help: """
             Copy although the cluster has such keys. They are overwritten, or removed if etcd does not have them. \
@@ -69,11 +72,15 @@ struct KeyImport: AsyncParsableCommand, TakesBytes {
             throw ValidationError("nothing to import; write - for lines of standard input, or name an etcd with --etcd")
         }
         let only = [
-            ("--prefix", prefix != nil), ("--replace", replace), ("--dry-run", dryRun),
+            ("--replace", replace), ("--dry-run", dryRun),
             ("--until-caught-up", untilCaughtUp), ("--skip-oversized", skipOversized),
         ]
         if etcd.etcd == nil, let stray = etcd.strayOption ?? only.first(where: \.1)?.0 {
             throw ValidationError("\(stray) needs --etcd")
+        }
+        if source == nil, ifAbsent || keepLeases {
+            throw ValidationError(
+                "\(ifAbsent ? "--if-absent" : "--keep-leases") is for lines; leave it out with --etcd")
         }
         if !(1...ServerConfiguration.largestMaximumValueBytes).contains(maxValueBytes) {
             throw ValidationError(
@@ -88,23 +95,17 @@ struct KeyImport: AsyncParsableCommand, TakesBytes {
     // MARK: Lines
 
     private func importLines() async throws {
-        let count = try await options.withClient(
+        let summary = try await options.withClient(
             .client, usesSessions: true, forwarding: forwarding, saysWaiting: false
         ) { client, _ in
-            var batches = PutBatches()
-            var count = 0
+            let range = KeyRange(prefix: prefix.map { ByteText.bytes(ofArgument: $0) } ?? [])
+            var job = LineImport(client, range: range, ifAbsent: ifAbsent, keepsLeases: keepLeases)
             var number = 0
-            func put(_ batch: [KeyValueTransaction.Operation]) async throws {
-                guard !batch.isEmpty else { return }
-                _ = try await client.txn(KeyValueTransaction(then: batch))
-                count += batch.count
-            }
             var lines = LineReader()
-            var leasedCount = 0
             defer {
-                if leasedCount > 0 {
+                if job.detachedCount > 0 {
                     Console.error(
-                        "\(leasedCount) keys had a lease, and have none here, so they never expire; `raft kv import --etcd` copies leases"
+                        "\(job.detachedCount) keys had a lease, and have none here, so they never expire; --keep-leases keeps those of this cluster, and `raft kv import --etcd` copies leases"
                     )
                 }
             }
@@ -115,17 +116,15 @@ struct KeyImport: AsyncParsableCommand, TakesBytes {
                     number += 1
                     parsed = try KeyLines.parse(line, number: number)
                 } catch {
-                    try await put(batches.take())
+                    try await job.flush()
                     throw error
                 }
-                guard let parsed else { continue }
-                if parsed.hasLease { leasedCount += 1 }
-                if let full = batches.add(parsed.key, parsed.value) { try await put(full) }
+                if let parsed { try await job.add(parsed) }
             }
-            try await put(batches.take())
-            return count
+            try await job.flush()
+            return job.summary
         }
-        Console.error("imported \(count) keys", prefix: "")
+        Console.error(summary, prefix: "")
     }
 
     // MARK: etcd

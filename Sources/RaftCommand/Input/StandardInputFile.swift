@@ -11,16 +11,7 @@ enum StandardInputFile {
     static func path(besides data: String) throws(Failure) -> String {
         var status = stat()
         if fstat(0, &status) == 0, status.st_mode & S_IFMT == S_IFREG { return "/dev/fd/0" }
-        var directory = data[...]
-        repeat {
-            directory = directory.lastIndex(of: "/").map { directory[..<$0] } ?? "."
-            if directory.isEmpty { directory = "/" }
-        } while access(String(directory), F_OK) != 0 && directory != "/" && directory != "."
-        var template = Array("\(directory)/.standard-input-XXXXXX".utf8CString)
-        let file = mkstemp(&template)
-        guard file >= 0 else { throw .system("make a file in", String(directory)) }
-        _ = fcntl(file, F_SETFD, FD_CLOEXEC)
-        unlink(template)
+        let (file, directory) = try unlinkedFile(besides: data)
         var chunk = [UInt8](repeating: 0, count: 1 << 18)
         while true {
             let count = read(0, &chunk, chunk.count)
@@ -31,9 +22,24 @@ enum StandardInputFile {
             while !rest.isEmpty {
                 let written = rest.withUnsafeBytes { write(file, $0.baseAddress, $0.count) }
                 if written < 0, errno == EINTR { continue }
-                guard written > 0 else { throw .system("keep standard input in", String(directory)) }
+                guard written > 0 else { throw .system("keep standard input in", directory) }
                 rest = rest.dropFirst(written)
             }
         }
+    }
+
+    /// Creates a file without a name beside `data`, or beside its nearest existing parent.
+    static func unlinkedFile(besides data: String) throws(Failure) -> (file: Int32, directory: String) {
+        var directory = data[...]
+        repeat {
+            directory = directory.lastIndex(of: "/").map { directory[..<$0] } ?? "."
+            if directory.isEmpty { directory = "/" }
+        } while access(String(directory), F_OK) != 0 && directory != "/" && directory != "."
+        var template = Array("\(directory)/.standard-input-XXXXXX".utf8CString)
+        let file = mkstemp(&template)
+        guard file >= 0 else { throw .system("make a file in", String(directory)) }
+        _ = fcntl(file, F_SETFD, FD_CLOEXEC)
+        unlink(template)
+        return (file, String(directory))
     }
 }

@@ -13,6 +13,8 @@ enum KeyLines {
         let value: [UInt8]
         /// Whether the key belongs to a lease, whose time the line does not have.
         let hasLease: Bool
+        /// The id of that lease; nil also if the line has no whole number.
+        var lease: UInt64?
     }
 
     private struct Fields: Decodable {
@@ -37,18 +39,25 @@ enum KeyLines {
             let id =
                 (try? fields.decode(Double.self, forKey: lease))
                 ?? (try? fields.decode(String.self, forKey: lease)).flatMap(Double.init)
+            let text =
+                (try? fields.decode(String.self, forKey: lease))
+                ?? (try? fields.decode(Int64.self, forKey: lease)).map { "\($0)" }
+            let exact = text.flatMap { UInt64($0) ?? Int64($0).map { UInt64(bitPattern: $0) } }
             line = Line(
                 key: Array(try fields.decode(Data.self, forKey: Name(stringValue: "key"))),
                 // Etcd omits an empty value.
                 value: Array(try fields.decodeIfPresent(Data.self, forKey: Name(stringValue: "value")) ?? Data()),
-                hasLease: id ?? 0 != 0)
+                hasLease: id ?? 0 != 0, lease: exact == 0 ? nil : exact)
         }
     }
 
-    static func text(_ entry: KeyValue) -> String {
-        JSON.object([
+    static func text(_ entry: KeyValue, namesLease: Bool = false) -> String {
+        var fields: [JSON.Field] = [
             .init("key", .string(JSON.base64(entry.key))), .init("value", .string(JSON.base64(entry.value))),
-        ]).text + "\n"
+        ]
+        // As text, because jq rounds large numbers.
+        if namesLease, let lease = entry.lease { fields.append(.init("lease", .string("\(lease)"))) }
+        return JSON.object(fields).text + "\n"
     }
 
     /// Parses one line. Returns nil for an empty line.
@@ -77,10 +86,10 @@ struct PutBatches {
     /// Adds a put to the current batch.
     ///
     /// - Returns: the previous batch, to be executed first, if it was full or already contained the key.
-    mutating func add(_ key: [UInt8], _ value: [UInt8]) -> [KeyValueTransaction.Operation]? {
+    mutating func add(_ key: [UInt8], _ value: [UInt8], lease: UInt64? = nil) -> [KeyValueTransaction.Operation]? {
         let isFull = batch.count == Self.maximumCount || (!batch.isEmpty && byteCount + value.count > Self.maximumBytes)
         let done = isFull || keys.contains(key) ? take() : nil
-        batch.append(.put(key: key, value: value))
+        batch.append(.put(key: key, value: value, lease: lease))
         keys.insert(key)
         byteCount += key.count + value.count
         return done

@@ -1,7 +1,4 @@
 internal import ArgumentParser
-internal import RaftClient
-internal import RaftKeyValueModel
-internal import RaftTransport
 
 struct Keys: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -16,35 +13,4 @@ struct Keys: ParsableCommand {
             To copy a running etcd with its leases and changes, use `raft kv import --etcd`.
             """,
         subcommands: [KeyExport.self, KeyImport.self])
-}
-
-struct KeyExport: AsyncParsableCommand, TakesBytes {
-    static let configuration = CommandConfiguration(
-        commandName: "export",
-        abstract: "Write keys to standard output, one per line.",
-        discussion: """
-            Keys are written in byte order. They are read in parts, and each part is linearizable by itself, so the export \
-            may mix older and newer keys if they change meanwhile. For a consistent backup use `raft snapshot save`.
-
-            \(Failure.exitCodeHelp)
-            """)
-
-    @Argument(help: "Export only keys that begin with this prefix.") var prefix: String?
-    @OptionGroup var options: ClientOptions
-
-    func run() async throws {
-        let range = KeyRange(prefix: prefix.map { ByteText.bytes(ofArgument: $0) } ?? [])
-        let exported: Int? = try await options.withClient(.client) { client, _ in
-            var from = range.from
-            var count = 0
-            while true {
-                let page = try await client.range(from: from, upTo: range.upTo)
-                guard try Console.outPart(page.entries.map(KeyLines.text).joined()) else { return nil }
-                count += page.entries.count
-                guard page.hasMore, let last = page.entries.last else { return count }
-                from = last.key + [0]
-            }
-        }
-        if let exported { Console.error("exported \(exported) keys", prefix: "") }
-    }
 }

@@ -22,6 +22,8 @@ struct ReleasedDataTests {
     func backup() async throws {
         let cluster = try await ServedCluster(1, name: "dev")
         let keys = try await unpack(2, for: cluster)
+        let exported = try await cluster.require("kv", "export", "--backup", "backup")
+        #expect(exported.replacing(#/,"lease":"\d+"/#, with: "") == keys)
         try await cluster.require(
             "snapshot", "restore", "backup", "--data", "restored", "--id", "1", "--cluster", "dev", "--members",
             cluster.members)
