@@ -29,7 +29,7 @@ struct CertInspect: ParsableCommand {
             ("identity", info.uris.joined(separator: ", ")), ("subject", info.subject), ("issuer", info.issuer),
             ("hosts", hosts(info).joined(separator: ", ")), ("valid from", time(info.notBefore)),
             ("valid until", time(info.notAfter)), ("authority", info.isCA ? "yes" : "no"), ("key", info.keyType),
-            ("serial", info.serial), ("fingerprint", info.fingerprint),
+            ("serial", info.serial), ("fingerprint", info.fingerprint), ("key hash", info.keyHash),
         ].filter { !$0.1.isEmpty }
     }
 
@@ -45,7 +45,7 @@ struct CertInspect: ParsableCommand {
             .init("ips", .array(info.ips.map { .string($0) })), .init("notBefore", .string(time(info.notBefore))),
             .init("notAfter", .string(time(info.notAfter))), .init("isCA", .bool(info.isCA)),
             .init("keyType", .string(info.keyType)), .init("serial", .string(info.serial)),
-            .init("fingerprint", .string(info.fingerprint)),
+            .init("fingerprint", .string(info.fingerprint)), .init("keyHash", .string(info.keyHash)),
         ])
     }
 

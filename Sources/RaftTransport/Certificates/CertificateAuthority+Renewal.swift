@@ -18,7 +18,7 @@ public struct RevocationSummary: Hashable, Sendable {
         nextUpdate = list.nextUpdate
     }
 
-    /// Reads the revocation lists in a PEM file.
+    /// Reads the revocation lists in a PEM or DER file.
     ///
     /// - Throws: ``RaftError/Code/transport`` when the file cannot be read or holds none.
     public static func inspect(_ file: String) throws(RaftError) -> [RevocationSummary] {

@@ -18,6 +18,8 @@ public struct CertificateInfo: Sendable {
     public let isCA: Bool
     /// The type of the key, such as `EC P-256`.
     public let keyType: String
+    /// SHA-256 of the public key, in hex.
+    package let keyHash: String
 
     init(_ certificate: X509Certificate) {
         let names = certificate.alternativeNames
@@ -32,6 +34,7 @@ public struct CertificateInfo: Sendable {
         serial = certificate.serial
         isCA = certificate.isCA
         keyType = certificate.keyType
+        keyHash = certificate.keyHash
     }
 
     /// Reads the first certificate of a PEM file.

@@ -10,19 +10,41 @@ final class RevocationList: @unchecked Sendable {
     init(owning pointer: OpaquePointer) { self.pointer = pointer }
     deinit { X509_CRL_free(pointer) }
 
-    /// Reads the revocation lists in a PEM file; at least one.
+    /// Reads the revocation lists in a PEM or DER file; at least one.
     static func all(in bytes: [UInt8], path: String) throws(RaftError) -> [RevocationList] {
-        let (lists, isWhole) = try X509Certificate.readPEM(bytes, path: path) {
-            PEM_read_bio_X509_CRL($0, nil, nil, nil).map(RevocationList.init(owning:))
+        var (lists, isWhole) = readDER(bytes)
+        if lists.isEmpty {
+            (lists, isWhole) = try X509Certificate.readPEM(bytes, path: path) {
+                PEM_read_bio_X509_CRL($0, nil, nil, nil).map(RevocationList.init(owning:))
+            }
+            // The PEM reader skips other data, such as a DER list that was appended. DER has control characters.
+            isWhole = isWhole && !bytes.contains(UInt8(V_ASN1_OBJECT))
         }
         guard !lists.isEmpty, isWhole else {
             throw RaftError(
                 .transport,
-                "revocation list file \(path) \(lists.isEmpty ? "holds no list" : "is damaged after list \(lists.count)"); it must hold PEM revocation lists, as `raft cert revoke` writes them"
+                "revocation list file \(path) \(lists.isEmpty ? "holds no list" : "is damaged after list \(lists.count)"); it must hold revocation lists, all PEM or all DER"
             )
         }
         return lists
     }
+
+    private static func readDER(_ bytes: [UInt8]) -> (lists: [RevocationList], isWhole: Bool) {
+        OpenSSLLibrary.prepare()
+        defer { ERR_clear_error() }
+        return bytes.withUnsafeBufferPointer { bytes in
+            var (lists, next) = ([RevocationList](), bytes.baseAddress)
+            let end = next?.advanced(by: bytes.count)
+            while let start = next, let end, start < end {
+                guard let list = d2i_X509_CRL(nil, &next, end - start) else { return (lists, false) }
+                lists.append(RevocationList(owning: list))
+            }
+            return (lists, true)
+        }
+    }
+
+    /// The number of revoked certificates.
+    var count: Int { max(0, Int(OPENSSL_sk_num(X509_CRL_get_REVOKED(pointer)))) }
 
     var issuer: String { X509Certificate.line(X509_CRL_get_issuer(pointer)) }
 

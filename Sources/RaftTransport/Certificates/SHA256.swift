@@ -10,6 +10,12 @@ package final class SHA256 {
 
     package func add(_ bytes: [UInt8]) { EVP_DigestUpdate(context, bytes, bytes.count) }
 
+    static func hash(_ bytes: [UInt8]) -> [UInt8] {
+        let hasher = SHA256()
+        hasher.add(bytes)
+        return hasher.finish()
+    }
+
     /// Nothing may be added afterwards.
     package func finish() -> [UInt8] {
         var digest = [UInt8](repeating: 0, count: Self.byteCount)

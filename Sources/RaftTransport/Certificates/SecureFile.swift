@@ -6,11 +6,14 @@ enum SecureFile {
     enum Kind: String {
         case certificate, key, identities
         case authority = "CA"
+        case ruleAuthority = "authority"
         case list = "revocation list"
     }
 
     /// The maximum size of a file, in bytes.
     static let maximumBytes = 1 << 20
+    /// The same for revocation lists: about a million entries.
+    static let maximumListBytes = 64 << 20
 
     /// Reads a whole file. A key must not be accessible to others, see ``exposure(owner:mode:)``. The mode is checked
     /// on the open file, so that nobody can swap the file in between.
@@ -22,7 +25,7 @@ enum SecureFile {
         let file = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
         guard file >= 0 else {
             let error = errno
-            guard error != ENOENT || kind == .identities else {
+            guard error != ENOENT || kind == .identities || kind == .ruleAuthority else {
                 throw refuse("does not exist; correct the path, or create the file with `raft cert` for a new cluster")
             }
             throw refuse("cannot be opened: \(String(cString: strerror(error)))")
@@ -35,8 +38,9 @@ enum SecureFile {
         if kind == .key, let problem = exposure(owner: information.st_uid, mode: information.st_mode) {
             throw refuse("\(problem); run: chmod 600 \(path)")
         }
-        guard information.st_size <= maximumBytes else {
-            throw refuse("has \(information.st_size) bytes; at most \(maximumBytes) are read")
+        let limit = kind == .list ? maximumListBytes : maximumBytes
+        guard information.st_size <= limit else {
+            throw refuse("has \(information.st_size) bytes; at most \(limit) are read")
         }
         var bytes = [UInt8](repeating: 0, count: Int(information.st_size))
         var count = 0

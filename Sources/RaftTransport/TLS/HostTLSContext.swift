@@ -37,6 +37,8 @@ package final class HostTLSContext: @unchecked Sendable {
             SSL_CTX_ctrl(context, SSL_CTRL_SET_MIN_PROTO_VERSION, Int(TLS1_2_VERSION), nil) == 1
             && SSL_CTX_set_alpn_protos(context, name, UInt32(name.count)) == 0
         if let authorities {
+            // An intermediate is trusted without its root.
+            X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context), UInt(X509_V_FLAG_PARTIAL_CHAIN))
             let store = SSL_CTX_get_cert_store(context)
             for authority in authorities { isGood = X509_STORE_add_cert(store, authority.pointer) == 1 && isGood }
         } else {

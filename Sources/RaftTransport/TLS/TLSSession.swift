@@ -293,10 +293,7 @@ final class TLSSession: @unchecked Sendable {
         let depth = X509_STORE_CTX_get_error_depth(context)
         guard isGood == 1 else {
             let code = X509_STORE_CTX_get_error(context)
-            if session.material.trust.tolerates(code) {
-                X509_STORE_CTX_set_error(context, X509_V_OK)
-                return 1
-            }
+            if session.material.trust.forgivesError(of: context) { return 1 }
             let refusal = TrustStore.explain(code, certificate)
             session.refusal = TLSRefusal(refusal.rule, refusal.text)
             return 0

@@ -4,6 +4,8 @@ internal import Raft
 /// The trusted authorities and their revocation lists. Checks certificates with OpenSSL's own rules.
 ///
 /// Handshakes and open connections are checked with the same store, flags and policy.
+///
+/// A chain ends at the highest authority that the CA file has for it, which need not be a root.
 final class TrustStore: @unchecked Sendable {
     // @unchecked: nothing is added after `init`, and OpenSSL's caches inside the store have their own locks.
 
@@ -17,6 +19,8 @@ final class TrustStore: @unchecked Sendable {
     struct Refusal {
         let code: Int32
         let text: String
+        /// The issuer of the certificate at fault.
+        var issuer = ""
         var rule: RefusalRule {
             if isOfTime { return .time }
             return isRevoked || TrustStore.isMissingList(code) ? .revocation : .certificate
@@ -35,6 +39,10 @@ final class TrustStore: @unchecked Sendable {
     /// The revocation lists; nil when revocation is not checked.
     let lists: [RevocationList]?
     private let policy: RevocationPolicy
+    /// The authorities whose issuer is in the CA file too. They only complete chains. In the store they would end a
+    /// chain, and escape their issuer's revocation list and constraints.
+    private let links: [X509Certificate]
+    private let checkedLists = CheckedLists()
 
     init(_ authorities: [X509Certificate], lists: [RevocationList]?, _ policy: RevocationPolicy) throws(RaftError) {
         guard let store = X509_STORE_new() else { throw RaftError(.transport, "out of memory for authorities") }
@@ -42,16 +50,37 @@ final class TrustStore: @unchecked Sendable {
         self.authorities = authorities
         self.lists = lists
         self.policy = policy
-        for authority in authorities { X509_STORE_add_cert(store, authority.pointer) }
+        var links: [X509Certificate] = []
+        for authority in authorities where authority.canIssue || authority.isSelfSigned {
+            if !authority.isSelfSigned, authorities.contains(where: authority.isIssued) {
+                links.append(authority)
+            } else {
+                X509_STORE_add_cert(store, authority.pointer)
+            }
+        }
+        self.links = links
+        X509_STORE_set_ex_data(store, 0, Unmanaged.passUnretained(self).toOpaque())
+        X509_STORE_set_check_crl(store) { context, list in
+            if TrustStore.isAtIntermediateAnchor(context) { return 1 }
+            return TrustStore.of(context)?.checkedLists.check(list, in: context) ?? 0
+        }
         for list in lists ?? [] { X509_STORE_add_crl(store, list.pointer) }
         ERR_clear_error()
     }
 
     deinit { X509_STORE_free(store) }
 
+    /// Sessions keep their material, so the trust store outlives every verification.
+    private static func of(_ context: OpaquePointer?) -> TrustStore? {
+        X509_STORE_get_ex_data(X509_STORE_CTX_get0_store(context), 0).map {
+            Unmanaged<TrustStore>.fromOpaque($0).takeUnretainedValue()
+        }
+    }
+
     private func configure(_ parameters: OpaquePointer?) {
         X509_VERIFY_PARAM_set_depth(parameters, Self.maximumDepth)
         X509_VERIFY_PARAM_set_auth_level(parameters, Self.securityLevel)
+        X509_VERIFY_PARAM_set_flags(parameters, UInt(X509_V_FLAG_PARTIAL_CHAIN))
         guard lists != nil else { return }
         X509_VERIFY_PARAM_set_flags(parameters, UInt(X509_V_FLAG_CRL_CHECK) | UInt(X509_V_FLAG_CRL_CHECK_ALL))
     }
@@ -62,10 +91,37 @@ final class TrustStore: @unchecked Sendable {
         SSL_CTX_set_verify_depth(context, Self.maximumDepth)
         SSL_CTX_set_security_level(context, Self.securityLevel)
         configure(SSL_CTX_get0_param(context))
+        SSL_CTX_set_cert_verify_callback(context, { context, _ in TrustStore.of(context)?.run(context) ?? 0 }, nil)
     }
 
-    /// Whether an OpenSSL error only means that a revocation list is missing or outdated, and the policy allows that.
-    func tolerates(_ code: Int32) -> Bool { policy == .failOpen && Self.isMissingList(code) }
+    /// Verifies a chain, preferring the CA file's intermediates to the presented ones. Returns 1 if it is valid.
+    private func run(_ context: OpaquePointer?) -> Int32 {
+        let presented = X509_STORE_CTX_get0_untrusted(context)
+        guard let all = OPENSSL_sk_dup(presented) else { return 0 }
+        for link in links.reversed() { OPENSSL_sk_unshift(all, UnsafeRawPointer(link.pointer)) }
+        X509_STORE_CTX_set0_untrusted(context, all)
+        defer {
+            X509_STORE_CTX_set0_untrusted(context, presented)
+            OPENSSL_sk_free(all)
+        }
+        return X509_verify_cert(context) == 1 ? 1 : 0
+    }
+
+    /// Clears the current error if it only means that a revocation list is missing or outdated, and none is required.
+    func forgivesError(of context: OpaquePointer?) -> Bool {
+        guard Self.isMissingList(X509_STORE_CTX_get_error(context)),
+            policy == .failOpen || Self.isAtIntermediateAnchor(context)
+        else { return false }
+        X509_STORE_CTX_set_error(context, X509_V_OK)
+        return true
+    }
+
+    /// The issuer of such a certificate is unknown, so no list about it can be verified.
+    private static func isAtIntermediateAnchor(_ context: OpaquePointer?) -> Bool {
+        let (chain, depth) = (X509_STORE_CTX_get0_chain(context), X509_STORE_CTX_get_error_depth(context))
+        return depth > 0 && depth == OPENSSL_sk_num(chain) - 1
+            && X509_self_signed(OpaquePointer(OPENSSL_sk_value(chain, depth)), 0) == 0
+    }
 
     private static func isMissingList(_ code: Int32) -> Bool {
         code == X509_V_ERR_UNABLE_TO_GET_CRL || code == X509_V_ERR_CRL_HAS_EXPIRED
@@ -88,7 +144,7 @@ final class TrustStore: @unchecked Sendable {
         verify(leaf, chain: chain, as: nil, ignoresTime: true).issuers
     }
 
-    private func verify(
+    func verify(
         _ leaf: X509Certificate, chain: [X509Certificate], as side: Side?, ignoresTime: Bool
     ) -> (refusal: Refusal?, issuers: [X509Certificate]) {
         let untrusted = OPENSSL_sk_new_null()
@@ -104,17 +160,13 @@ final class TrustStore: @unchecked Sendable {
         if ignoresTime {
             X509_VERIFY_PARAM_set_flags(X509_STORE_CTX_get0_param(context), UInt(X509_V_FLAG_NO_CHECK_TIME))
         }
-        if policy == .failOpen {
-            X509_STORE_CTX_set_verify_cb(context) { isGood, context in
-                guard isGood == 0, TrustStore.isMissingList(X509_STORE_CTX_get_error(context)) else { return isGood }
-                X509_STORE_CTX_set_error(context, X509_V_OK)
-                return 1
-            }
+        X509_STORE_CTX_set_verify_cb(context) { isGood, context in
+            isGood == 0 && TrustStore.of(context)?.forgivesError(of: context) == true ? 1 : isGood
         }
         ERR_clear_error()
         defer { ERR_clear_error() }
-        return withExtendedLifetime(chain) {
-            if X509_verify_cert(context) == 1 {
+        return withExtendedLifetime((self, chain)) {
+            if run(context) == 1 {
                 return (nil, Array(X509Certificate.all(in: X509_STORE_CTX_get0_chain(context)).dropFirst()))
             }
             var culprit = leaf
@@ -152,6 +204,7 @@ final class TrustStore: @unchecked Sendable {
             }
         let shown =
             "certificate \(certificate.subject) (issuer \(certificate.issuer), SHA-256 \(certificate.fingerprint))"
-        return Refusal(code: code, text: "\(shown): \(reason)" + (advice.map { ": \($0)" } ?? ""))
+        return Refusal(
+            code: code, text: "\(shown): \(reason)" + (advice.map { ": \($0)" } ?? ""), issuer: certificate.issuer)
     }
 }

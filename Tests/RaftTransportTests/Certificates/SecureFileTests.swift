@@ -20,8 +20,10 @@ struct SecureFileTests {
         let large = authority.path("large.pem")
         try Data(repeating: 10, count: SecureFile.maximumBytes + 1).write(to: URL(filePath: large))
         #expect(
-            refusal { _ = try SecureFile.read(large, .list) }
-                == "revocation list file \(large) has 1048577 bytes; at most 1048576 are read")
+            refusal { _ = try SecureFile.read(large, .authority) }
+                == "CA file \(large) has 1048577 bytes; at most 1048576 are read")
+        #expect(truncate(large, SecureFile.maximumListBytes + 1) == 0)
+        #expect(refusal { _ = try SecureFile.read(large, .list) }.hasSuffix("at most 67108864 are read"))
         let below = authority.caFile + "/x.pem"
         #expect(
             refusal { _ = try SecureFile.read(below, .certificate) }
