@@ -7,7 +7,7 @@ struct CertReload: AsyncParsableCommand {
         commandName: "reload",
         abstract: "Make every node reload its certificates and revocation lists, and print the results.",
         discussion: """
-            Nodes also reload automatically when the files change. The exit code is 1 if a node kept its old certificates, \
+            Nodes also reload automatically when the files change. The exit code is 1 if a node could not use a file, \
             and 4 if a node did not answer.
 
             \(Failure.exitCodeHelp)
@@ -44,6 +44,7 @@ struct CertReload: AsyncParsableCommand {
             switch result {
             case .success((let now, let dropped)):
                 "\(endpoint): \(now.identity) until \(CertInspect.time(now.notAfter)), \(now.revokedCount) revoked; closed \(dropped) connections"
+                    + (now.problem.map { "; " + ByteText.shown(Array($0.utf8), keepingBackslash: true) } ?? "")
             case .failure(let error): error.message
             }
         }

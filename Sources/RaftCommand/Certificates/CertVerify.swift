@@ -22,7 +22,7 @@ struct CertVerify: ParsableCommand {
     @Option(help: "The cluster's name.") var cluster: String
     @Option(help: ArgumentHelp("The node's CA file.", valueName: "file")) var ca = "ca.pem"
     @Option(help: ArgumentHelp("The node's revocation lists.", valueName: "file")) var crl: String?
-    @Option(help: ArgumentHelp("The node's rules for certificates without a raft:// URI.", valueName: "file"))
+    @Option(help: ArgumentHelp("The node's identity rules and scopes of authorities.", valueName: "file"))
     var identities: String?
     @Option(
         help:
@@ -45,6 +45,7 @@ struct CertVerify: ParsableCommand {
             let role = node != nil ? .peer : self.for?.role ?? check.role(of: file) ?? .client
             (check.purpose, check.otherRoles) = (Self.purpose(of: role), [role])
             findings = try check.findings(file, key: key)
+            for warning in check.warnings { Console.error("warning: \(warning)") }
         } catch {
             throw Failure(error)
         }

@@ -73,7 +73,7 @@ extension ServeOptions {
         var ca: String?
         @Option(
             help: ArgumentHelp(
-                "The authorities' revocation lists. Default: certificates are not checked for revocation.  [RAFT_CRL]",
+                "The authorities' revocation lists, PEM or DER. Default: certificates are not checked for revocation.  [RAFT_CRL]",
                 valueName: "file"))
         var crl: String?
         @Option(
@@ -88,7 +88,7 @@ extension ServeOptions {
         var tlsMin: String?
         @Option(
             help: ArgumentHelp(
-                "Rules that give a role and a name to SPIFFE ids, common names and DNS names, one in each line: cn=NAME authority=NAME role=client name=app. Default: only certificates with a raft:// URI are accepted.  [RAFT_IDENTITIES]",
+                "Rules that give a role and a name to SPIFFE ids, common names and DNS names, one in each line: cn=NAME authority=NAME role=client name=app. Also the roles that each authority may issue: authority-file=FILE issues=client. Default: only certificates with a raft:// URI are accepted, from any authority.  [RAFT_IDENTITIES]",
                 valueName: "file"))
         var identities: String?
     }

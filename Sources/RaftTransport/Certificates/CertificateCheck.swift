@@ -42,10 +42,8 @@ public struct CertificateCheck: Sendable {
     /// - Parameter key: the file with the certificate's key, if that should be checked too.
     /// - Throws: ``RaftError/Code/transport`` when the CA file, the revocation lists or the rules cannot be read.
     public func findings(_ certificate: String, key: String? = nil) throws(RaftError) -> [Finding] {
-        let authorities = try X509Certificate.all(in: SecureFile.read(ca, .authority), path: ca, .authority)
-        let lists = try crl.map { path throws(RaftError) in
-            try RevocationList.all(in: SecureFile.read(path, .list), path: path)
-        }
+        let contents = try TLSReading(files, readsPair: false).complete()
+        let (authorities, lists) = (contents.authorities, contents.lists?.all)
         let chain: [X509Certificate]
         do throws(RaftError) {
             chain = try X509Certificate.all(
@@ -78,7 +76,8 @@ public struct CertificateCheck: Sendable {
             note("is not revoked, according to a current list", refusal.flatMap { $0.isOfTime ? nil : $0.text })
         }
         let principal: Principal
-        let rules = try rules(authorities)
+        let rules = Identities(files, contents)
+        guard rules.mistakes.isEmpty else { throw RaftError(problems: rules.mistakes) }
         do throws(RaftError) {
             let found = try rules.identify(leaf) { trust.issuers(of: leaf, chain: above) }
             principal = found.principal
@@ -109,18 +108,27 @@ public struct CertificateCheck: Sendable {
 
     /// Returns the role of the certificate in a PEM file; nil if it has no identity.
     package func role(of certificate: String) -> CertificateRole? {
-        guard let authorities = try? X509Certificate.all(in: SecureFile.read(ca, .authority), path: ca, .authority),
-            let chain = try? X509Certificate.all(
-                in: SecureFile.read(certificate, .certificate), path: certificate, .certificate),
-            let trust = try? TrustStore(authorities, lists: nil, revocation)
+        guard let contents = withoutLists, let chain = try? X509Certificate.read(certificate, .certificate),
+            let trust = try? TrustStore(contents.authorities, lists: nil, revocation)
         else { return nil }
-        return try? rules(authorities).identify(chain[0]) {
+        return try? Identities(files, contents).identify(chain[0]) {
             trust.issuers(of: chain[0], chain: Array(chain.dropFirst()))
         }.principal.certificateRole
     }
 
-    private func rules(_ authorities: [X509Certificate]) throws(RaftError) -> Identities {
-        try Identities(identities.map { IdentityFile($0, cluster: cluster) }, trusted: authorities, isStrict: true)
+    /// The warnings that a node with these files would log.
+    package var warnings: [String] { withoutLists.map { Identities(files, $0).warnings } ?? [] }
+
+    private var files: TLSFiles {
+        var files = TLSFiles(certificate: "", key: "", ca: ca, crl: crl, revocation: revocation)
+        files.identities = identities.map { IdentityFile($0, cluster: cluster) }
+        return files
+    }
+
+    private var withoutLists: TLSContents? {
+        var files = files
+        files.crl = nil
+        return try? TLSReading(files, readsPair: false).complete()
     }
 
     private static func problem(of key: String, _ leaf: X509Certificate) -> String? {

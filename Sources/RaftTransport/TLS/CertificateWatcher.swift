@@ -14,6 +14,7 @@ public final class CertificateWatcher: Sendable {
         var authority = ExpiryRules(levels: ExpiryRules.certificateLevels)
         var list = ExpiryRules(levels: ExpiryRules.listLevels)
         var lastFailure: String?
+        var loggedWarnings: [String] = []
         /// Called after each reload, with the result and whether the new files are in use.
         var listener: (@Sendable (_ text: String, _ isUsed: Bool) -> Void)?
     }
@@ -30,7 +31,7 @@ public final class CertificateWatcher: Sendable {
         self.loop = loop
         self.interval = interval
         self.logger = logger
-        state = Locked(State(rules: ReloadRules(read: tls.current.stamps)))
+        state = Locked(State(rules: ReloadRules(read: tls.watched.map(\.stamp))))
     }
 
     /// Starts watching. Must be called only once.
@@ -46,10 +47,11 @@ public final class CertificateWatcher: Sendable {
     public func stop() { state.withLock { $0.isStopped = true } }
 
     private func check() {
-        let stamps = tls.files.all.map { FileStamp($0) }
+        let stamps = tls.watched.map { FileStamp($0.path) }
         let reads = state.withLock { $0.isStopped ? nil : $0.rules.check(stamps) }
         guard let reads else { return }
         if reads { _ = read("the files changed") }
+        logNewWarnings()
         note(tls.dropExpired())
         warn()
         loop.after(interval, Block { self.check() })
@@ -66,13 +68,14 @@ public final class CertificateWatcher: Sendable {
     }
 
     private func read(_ cause: String) -> Result<[DroppedConnection], RaftError> {
-        let stamps = tls.files.all.map { FileStamp($0) }
-        do throws(RaftError) {
-            let dropped = try tls.reload()
-            state.withLock {
-                $0.rules.finished(stamps, isGood: true)
-                $0.lastFailure = nil
-            }
+        let (dropped, failure) = tls.load()
+        let stamps = tls.watched.map(\.stamp)
+        let isNew = state.withLock { state in
+            state.rules.finished(stamps, isGood: failure == nil)
+            defer { state.lastFailure = failure?.message }
+            return state.lastFailure != failure?.message
+        }
+        if let dropped {
             let status = tls.status
             let lists = status.listNextUpdate.map {
                 ", \(status.revokedCount) revoked, next list due \(UTC.text($0))"
@@ -82,16 +85,18 @@ public final class CertificateWatcher: Sendable {
                 isUsed: true)
             if let problem = status.ownRevocation { logger.error("this node's own \(problem)") }
             note(dropped)
-            return .success(dropped)
-        } catch {
-            let isNew = state.withLock { state in
-                state.rules.finished(stamps, isGood: false)
-                defer { state.lastFailure = error.message }
-                return state.lastFailure != error.message
-            }
-            if isNew { notify("kept the certificates in use (\(cause)): \(error.message)", isUsed: false) }
-            return .failure(error)
         }
+        guard let failure else { return .success(dropped ?? []) }
+        if isNew || dropped != nil {
+            notify("kept the certificates in use (\(cause)): \(failure.message)", isUsed: false)
+        }
+        return .failure(failure)
+    }
+
+    private func logNewWarnings() {
+        let warnings = tls.current.identities.warnings
+        let logged = state.withLock { exchange(&$0.loggedWarnings, with: warnings) }
+        for warning in warnings where !logged.contains(warning) { logger.warning("\(warning)") }
     }
 
     private func notify(_ text: String, isUsed: Bool) {

@@ -8,6 +8,9 @@ struct ReloadRules {
     /// After this many checks, invalid files are read again even if they have not changed: a certificate may have
     /// become valid in the meantime.
     static let looksUntilRetry = 120
+    private var unsettledLooks = 0
+    /// A file that keeps changing delays the others by at most this many checks.
+    static let maximumUnsettledLooks = 10
 
     init(read: [FileStamp?]) {
         self.read = read
@@ -19,7 +22,9 @@ struct ReloadRules {
         defer { seen = now }
         if now != read {
             // A certificate may be replaced before its key: wait until nothing has changed for a whole interval.
-            guard now == seen else { return false }
+            unsettledLooks += 1
+            guard now == seen || unsettledLooks >= Self.maximumUnsettledLooks else { return false }
+            unsettledLooks = 0
             read = now
             failedLooks = nil
             return true
@@ -32,6 +37,7 @@ struct ReloadRules {
     /// Records that the files were read in the given state, and whether they were valid.
     mutating func finished(_ stamps: [FileStamp?], isGood: Bool) {
         read = stamps
+        unsettledLooks = 0
         failedLooks = isGood ? nil : 0
     }
 }

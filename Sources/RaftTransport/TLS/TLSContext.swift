@@ -15,6 +15,8 @@ public final class TLSContext: Sendable {
 
     private struct State {
         var material: TLSMaterial
+        /// The files of the last load, usable or not.
+        var watched: [WatchedFile]
         var reloadCount = 0
         var failureCount = 0
         var lastFailure: String?
@@ -27,10 +29,13 @@ public final class TLSContext: Sendable {
 
     /// - Throws: ``RaftError/Code/transport``, naming the file, what is wrong with it, and what to do.
     public init(_ files: TLSFiles) throws(RaftError) {
-        let material = try TLSMaterial(files, replacing: nil)
+        let reading = TLSReading(files)
+        let checked = try TLSCheck(reading.complete(), files, runningAs: nil)
+        guard checked.problems.isEmpty else { throw RaftError(problems: checked.problems.map(\.text)) }
+        let material = try TLSMaterial(files, checked)
         self.files = files
         principal = material.principal
-        state = Locked(State(material: material))
+        state = Locked(State(material: material, watched: reading.watched))
     }
 
     /// - Parameters: paths of PEM files: the certificate followed by the intermediates up to its authority, its key,
@@ -41,6 +46,8 @@ public final class TLSContext: Sendable {
     }
 
     var current: TLSMaterial { state.withLock { $0.material } }
+
+    var watched: [WatchedFile] { state.withLock { $0.watched } }
 
     /// The contents of the certificate, for status and logs.
     public var certificate: CertificateInfo { current.certificate }
@@ -54,45 +61,52 @@ public final class TLSContext: Sendable {
             notAfter: state.material.certificate.notAfter,
             authorityNotAfter: trust.authorities.map(\.notAfter).filter { $0 > UTC.now }.min() ?? 0,
             listNextUpdate: trust.lists?.compactMap(\.nextUpdate).min(),
-            revokedCount: trust.lists.map { $0.reduce(0) { $0 + $1.serials.count } } ?? 0,
+            revokedCount: trust.lists.map { $0.reduce(0) { $0 + $1.count } } ?? 0,
             reloadCount: state.reloadCount, failureCount: state.failureCount, lastFailure: state.lastFailure,
-            droppedCount: state.droppedCount, ownRevocation: state.material.ownRevocation)
+            droppedCount: state.droppedCount, ownRevocation: state.material.ownRevocation,
+            warnings: state.material.identities.warnings)
     }
 
-    /// Reloads the files. If all of them are valid, uses them for every new connection, then checks every open
+    /// Reloads the files. Uses the valid ones for every new connection, then checks every open
     /// connection again and closes those whose other side would no longer be accepted: revoked ones immediately, others
     /// after half a second in which they can finish open calls.
     ///
     /// Blocks while files are read and certificates are verified, which takes about 0.2 ms per connection.
     ///
     /// - Returns: the closed connections.
-    /// - Throws: ``RaftError/Code/transport``; nothing is changed then.
+    /// - Throws: ``RaftError/Code/transport`` if a file cannot be used. Its earlier contents stay in use, and the other
+    ///   files are loaded.
     public func reload() throws(RaftError) -> [DroppedConnection] {
-        let result = loading.withLock { _ -> Result<[DroppedConnection], RaftError> in
-            do throws(RaftError) {
-                let material = try TLSMaterial(files, replacing: current)
-                state.withLock {
-                    $0.material = material
-                    $0.reloadCount += 1
-                    $0.lastFailure = nil
-                }
-                return .success(live.drop { material.expulsion(of: $0) })
-            } catch {
-                state.withLock {
-                    $0.failureCount += 1
-                    $0.lastFailure = error.message
-                }
-                return .failure(error)
+        let (dropped, failure) = load()
+        if let failure { throw failure }
+        return dropped ?? []
+    }
+
+    /// - Returns: the closed connections, or nil if nothing was loaded; and what is wrong with the files.
+    func load() -> (dropped: [DroppedConnection]?, failure: RaftError?) {
+        loading.withLock { _ in
+            let old = current
+            let reading = TLSReading(files, after: old.contents)
+            let reload = TLSReload(reading, files, replacing: old)
+            state.withLock {
+                $0.watched = reading.watched
+                $0.material = reload.material ?? old
+                $0.reloadCount += reload.material == nil ? 0 : 1
+                $0.failureCount += reload.failure == nil ? 0 : 1
+                $0.lastFailure = reload.failure?.message
             }
+            let dropped = reload.material.map { live.drop($0.expulsion) }
+            state.withLock { $0.droppedCount += dropped?.count ?? 0 }
+            return (dropped, reload.failure)
         }
-        if case .success(let dropped) = result { state.withLock { $0.droppedCount += dropped.count } }
-        return try result.get()
     }
 
     /// Reloads the files if they have changed. If they cannot be used, for example while they are replaced, the earlier
     /// ones stay in use.
     package func reloadIfChanged() {
-        if files.all.map({ FileStamp($0) }) != current.stamps { _ = try? reload() }
+        // A certificate that was not valid yet may be valid now.
+        let hasFailed = state.withLock { $0.lastFailure != nil }
+        if hasFailed || watched.contains(where: { FileStamp($0.path) != $0.stamp }) { _ = load() }
     }
 
     /// The wall-clock time that certificates are checked against, in seconds since 1970-01-01 UTC.
@@ -139,6 +153,8 @@ public struct TLSStatus: Hashable, Sendable {
     public var droppedCount: Int
     /// The reason if this side's own certificate was revoked; nil otherwise.
     public var ownRevocation: String?
+    /// Settings that work, but trust more or less than the operator may think.
+    package var warnings: [String] = []
 
     /// Problems that need an operator's attention; nil when there are none.
     public func problem(now: Int64) -> String? {
@@ -160,7 +176,7 @@ public struct TLSStatus: Hashable, Sendable {
         }
         problems.append(
             listNextUpdate.flatMap { soon("a revocation list", from: 0, until: $0, ExpiryRules.listLevels) })
-        let told = problems.compactMap { $0 }
+        let told = problems.compactMap { $0 } + warnings
         return told.isEmpty ? nil : told.joined(separator: "; ")
     }
 

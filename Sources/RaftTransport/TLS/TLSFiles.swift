@@ -15,9 +15,9 @@ public struct TLSFiles: Hashable, Sendable {
     public var certificate: String
     /// The certificate's key, which neither group nor others may read.
     public var key: String
-    /// The authorities whose certificates are accepted.
+    /// The authorities whose certificates are accepted: roots, or intermediates without their root.
     public var ca: String
-    /// The authorities' revocation lists; nil disables revocation checks.
+    /// The authorities' revocation lists, PEM or DER; nil disables revocation checks.
     public var crl: String?
     public var revocation: RevocationPolicy
     /// Whether a node also accepts TLS 1.2 from clients and administrators that do not support TLS 1.3. It then allows
@@ -25,7 +25,8 @@ public struct TLSFiles: Hashable, Sendable {
     /// handshake can read the client's certificate. Connections between members, and outgoing connections, always use
     /// TLS 1.3.
     public var acceptsTLS12 = false
-    /// The rules for certificates that have no `raft://` URI; nil refuses those.
+    /// The rules for certificates that have no `raft://` URI, and the scopes of authorities. Nil refuses those
+    /// certificates, and lets every authority issue every role.
     public var identities: IdentityFile?
 
     public init(
@@ -37,6 +38,4 @@ public struct TLSFiles: Hashable, Sendable {
         self.crl = crl
         self.revocation = revocation
     }
-
-    var all: [String] { [certificate, key, ca, crl, identities?.path].compactMap { $0 } }
 }

@@ -10,62 +10,32 @@ final class TLSMaterial: @unchecked Sendable {
     let principal: Principal
     let certificate: CertificateInfo
     let trust: TrustStore
+    /// Checks open connections. They outlast an overdue list, so loading another file meanwhile must not end them.
+    private let trustWhileOpen: TrustStore
     let identities: Identities
     let acceptsTLS12: Bool
-    /// The state of the files before they were read.
-    let stamps: [FileStamp?]
+    let contents: TLSContents
+    /// This side's verified chain, from its certificate to the highest authority.
+    let chain: [X509Certificate]
     /// The reason if a new revocation list revokes this side's own certificate. The list is used all the same, because
     /// the other certificates that it revokes must not stay valid.
     let ownRevocation: String?
 
-    /// - Parameter old: the material to be replaced; nil for the first one.
-    /// - Throws: ``RaftError/Code/transport``, naming the file, what is wrong with it, and what to do.
-    init(_ files: TLSFiles, replacing old: TLSMaterial?) throws(RaftError) {
-        stamps = files.all.map { FileStamp($0) }
-        let chain = try X509Certificate.all(
-            in: SecureFile.read(files.certificate, .certificate), path: files.certificate, .certificate)
-        let authorities = try X509Certificate.all(in: SecureFile.read(files.ca, .authority), path: files.ca, .authority)
-        let key = try PrivateKey(file: files.key)
-        let leaf = chain[0]
-        ERR_clear_error()
-        guard X509_check_private_key(leaf.pointer, key.pointer) == 1 else {
-            ERR_clear_error()
-            throw RaftError(
-                .transport,
-                "key \(files.key) does not belong to certificate \(files.certificate); give the pair that was issued together"
-            )
+    /// - Throws: ``RaftError/Code/transport`` if there is no identity, or OpenSSL cannot use the certificate.
+    init(_ files: TLSFiles, _ checked: TLSCheck) throws(RaftError) {
+        guard let principal = checked.principal, let pair = checked.contents.pair else {
+            throw RaftError(problems: checked.problems.map(\.text))
         }
-        try Self.checkTime(leaf, files.certificate)
-        let identities = try Identities(files.identities, trusted: authorities, isStrict: old == nil)
-        let withoutLists = try TrustStore(authorities, lists: nil, files.revocation)
-        self.identities = identities
-        do throws(RaftError) {
-            principal = try identities.identify(leaf) {
-                withoutLists.issuers(of: leaf, chain: Array(chain.dropFirst()))
-            }.principal
-        } catch {
-            throw RaftError(.transport, "certificate file \(files.certificate): \(error.message)")
-        }
-        if let old, old.principal != principal {
-            throw RaftError(
-                .transport,
-                "certificate file \(files.certificate) now names \(principal), but this process runs as \(old.principal): an identity cannot change at run time; install a certificate for \(old.principal)"
-            )
-        }
-        certificate = CertificateInfo(leaf)
-        let lists = try Self.readLists(files, authorities)
-        trust = try TrustStore(authorities, lists: lists, files.revocation)
-        let refusal = trust.refusal(of: leaf, chain: Array(chain.dropFirst()), as: nil)
-        if let refusal, refusal.isRevoked, old != nil {
-            ownRevocation = "certificate file \(files.certificate): \(refusal.text)"
-        } else if let refusal {
-            throw RaftError(
-                .transport,
-                "CA file \(files.ca)\(files.crl.map { " with revocation lists \($0)" } ?? "") does not verify certificate \(files.certificate) of issuer \(leaf.issuer): \(refusal.text); give the CA that issued it"
-            )
-        } else {
-            ownRevocation = nil
-        }
+        let (chain, key) = (pair.chain, pair.key)
+        self.principal = principal
+        self.chain = [chain[0]] + checked.issuers
+        contents = checked.contents
+        certificate = CertificateInfo(chain[0])
+        trust = checked.trust
+        trustWhileOpen =
+            checked.problems.isEmpty ? trust : try TrustStore(trust.authorities, lists: trust.lists, .failOpen)
+        identities = checked.identities
+        ownRevocation = checked.ownRevocation
         acceptsTLS12 = files.acceptsTLS12
         let server = try Self.makeContext(
             TLS_server_method(), chain: chain, key: key, trust, oldest: acceptsTLS12 ? TLS1_2_VERSION : TLS1_3_VERSION)
@@ -87,74 +57,15 @@ final class TLSMaterial: @unchecked Sendable {
 
     /// Returns the reason to close an open connection; nil if it may stay open.
     func expulsion(of connection: LiveConnection) -> Expulsion? {
-        if let refusal = trust.refusal(of: connection.leaf, chain: connection.chain, as: connection.side) {
-            return Expulsion(reason: refusal.text, isSudden: refusal.isRevoked)
-        }
+        let (refusal, issuers) = trustWhileOpen.verify(
+            connection.leaf, chain: connection.chain, as: connection.side, ignoresTime: false)
+        if let refusal { return Expulsion(reason: refusal.text, isSudden: refusal.isRevoked) }
         do throws(RaftError) {
-            let (now, _) = try identities.identify(connection.leaf) {
-                trust.issuers(of: connection.leaf, chain: connection.chain)
-            }
+            let (now, _) = try identities.identify(connection.leaf) { issuers }
             return now == connection.principal ? nil : Expulsion(reason: "its identity is now \(now)", isSudden: true)
         } catch {
             return Expulsion(reason: error.message, isSudden: true)
         }
-    }
-
-    private static func checkTime(_ leaf: X509Certificate, _ file: String) throws(RaftError) {
-        switch leaf.validityNow {
-        case 0: break
-        case ..<0:
-            throw RaftError(
-                .transport,
-                "certificate \(file) is not valid yet (from \(UTC.text(leaf.notBefore)) on); check this machine's clock"
-            )
-        default:
-            throw RaftError(
-                .transport,
-                "certificate \(file) expired (at \(UTC.text(leaf.notAfter))); issue a new one with `raft cert issue`")
-        }
-    }
-
-    /// - Throws: when a list was not signed by its authority, or, with ``RevocationPolicy/failClosed``, when an
-    ///   authority has no current list. Reporting this immediately is better than refusing every connection later.
-    private static func readLists(
-        _ files: TLSFiles, _ authorities: [X509Certificate]
-    ) throws(RaftError) -> [RevocationList]? {
-        guard let path = files.crl else { return nil }
-        let all = try RevocationList.all(in: SecureFile.read(path, .list), path: path)
-        var lists: [RevocationList] = []
-        for list in all {
-            let namesakes = authorities.filter { list.isNamed(after: $0) }
-            func isSound(_ list: RevocationList) -> Bool { namesakes.contains { list.isSigned(by: $0) } }
-            if namesakes.isEmpty || isSound(list) {
-                lists.append(list)
-            } else if !all.contains(where: isSound) {
-                // If another list with this issuer name is valid, this one belongs to a former authority of the same
-                // name that is no longer trusted, and is ignored.
-                throw RaftError(
-                    .transport,
-                    "revocation list of \(list.issuer) in \(path) was not signed by the authority of that name in \(files.ca); fetch both files again"
-                )
-            }
-        }
-        guard files.revocation == .failClosed else { return lists }
-        let now = UTC.now
-        for authority in authorities where authority.isCA {
-            let own = lists.filter { $0.isSigned(by: authority) }
-            guard let newest = own.max(by: { $0.lastUpdate < $1.lastUpdate }) else {
-                throw RaftError(
-                    .transport,
-                    "\(path) holds no revocation list of authority \(authority.subject) (SHA-256 \(authority.fingerprint)), which is in \(files.ca); create one with `raft cert revoke`, or accept its absence with the policy \(RevocationPolicy.failOpen.rawValue)"
-                )
-            }
-            if let end = newest.nextUpdate, end <= now {
-                throw RaftError(
-                    .transport,
-                    "the revocation list of authority \(authority.subject) in \(path) is past its next update (\(UTC.text(end))); renew it with `raft cert revoke`, or accept an outdated list with the policy \(RevocationPolicy.failOpen.rawValue)"
-                )
-            }
-        }
-        return lists
     }
 
     // Options that OpenSSL defines with a macro that Swift cannot import (SSL_OP_BIT).

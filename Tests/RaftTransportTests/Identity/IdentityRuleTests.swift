@@ -86,7 +86,12 @@ struct IdentityRuleTests {
         "A wrong rule is refused with its line",
         arguments: [
             ("cn=a role=client name=a", "add authority="),
-            ("cn=a authority=nobody role=client name=a", "it has CN=own ca"),
+            ("authority=a issues=client", "use authority-file="), ("issues=client", "needs authority-file="),
+            ("authority-file=ca.pem issues=client,none", "issues= takes"), ("authority-key=ab issues=peer", "64 hex"),
+            ("cn=a authority-file=ca.pem issues=client", "\"cn\" is none of"),
+            ("cn=a authority=a role=client name=*", "needs cn=*"), ("cn=* role=client name=*", "add authority="),
+            ("cn=* authority=a role=peer name=*", "one name is one node"),
+            ("spiffe=spiffe://A/b role=client name=a", "lower case"),
             ("spiffe=spiffe://a/* role=peer name=1", "one name is one node"),
             ("spiffe=a/b role=client name=a", "is not spiffe://"),
             ("spiffe=spiffe://example.org/raft/1 role=peer name=2", "line 2 makes"), ("cn=a b", "is not KEY=VALUE"),
@@ -110,7 +115,7 @@ struct IdentityRuleTests {
         let saved = try #require(
             ("\u{FEFF}" + Self.rules.replacing("\n", with: "\r\n").replacing("  ", with: "\t")).data(using: encoding))
         #expect(
-            try IdentityRule.all(in: Array(saved), of: file) == IdentityRule.all(in: Array(Self.rules.utf8), of: file))
+            try IdentityRules(Array(saved), of: file) == IdentityRules(Array(Self.rules.utf8), of: file))
     }
 
     @Test("A check names the rule that applies")

@@ -44,10 +44,13 @@ struct RotationTests {
         await lab.stop()
     }
 
-    @Test("If the new files have any fault, the old ones stay in use and the error names the file")
+    @Test("If a new file has a fault, the old one stays in use and the error names the file")
     func refused() async throws {
         let lab = try AttackLab(list: true)
         let files = lab.files
+        let inUse = try own(lab.root)
+        try replace(files, inUse)
+        _ = try lab.tls.reload()
         let before = lab.tls.certificate.fingerprint
         let good = try own(lab.root)
         let stranger = try Forge.root("stranger")
@@ -88,7 +91,7 @@ struct RotationTests {
             ("a key that others may read", "chmod 600", { chmod(files.key, 0o644) }),
         ]
         func restore() throws {
-            try replace(files, good)
+            try replace(files, inUse)
             try AttackLab.write(lab.root.certificatePEM, files.ca)
             try AttackLab.write(Forge.list(of: lab.root), files.crl!)
         }
@@ -103,6 +106,7 @@ struct RotationTests {
         }
         #expect(try await lab.serves(.client), "the old ones still serve")
         // Files that were faulty only for a while are accepted again.
+        try replace(files, good)
         _ = try lab.tls.reload()
         #expect(lab.tls.certificate.fingerprint != before)
         #expect(lab.tls.status.lastFailure == nil)

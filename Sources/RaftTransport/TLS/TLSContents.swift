@@ -1,0 +1,54 @@
+/// The parsed contents of ``TLSFiles``. Each part is valid by itself; ``TLSCheck`` says whether they fit together.
+struct TLSContents: Sendable {
+    /// The unit of a reload.
+    enum Part: Hashable {
+        case lists, authorities, pair, rules
+        case authorityFile(String)
+
+        func path(in files: TLSFiles) -> String? {
+            switch self {
+            case .lists: files.crl
+            case .authorities: files.ca
+            case .pair: files.certificate
+            case .rules: files.identities?.path
+            case .authorityFile(let path): path
+            }
+        }
+    }
+
+    /// This side's certificate, its intermediates and its key.
+    var pair: (chain: [X509Certificate], key: PrivateKey)?
+    var authorities: [X509Certificate] = []
+    /// The revocation lists, and the hash of their file.
+    var lists: (all: [RevocationList], hash: [UInt8])?
+    var rules = IdentityRules()
+    /// The authorities of each `authority-file=`, by path.
+    var authorityFiles: [String: [Authority]] = [:]
+    /// The common names in ``IdentityFile/otherCA``.
+    var otherNames: Set<String> = []
+
+    /// Returns the parts that differ. Of two that exclude each other, the first should be loaded.
+    func changes(since old: TLSContents) -> [Part] {
+        var parts: [Part] = []
+        if lists?.hash != old.lists?.hash { parts.append(.lists) }
+        if authorities.map(\.fingerprint) != old.authorities.map(\.fingerprint) { parts.append(.authorities) }
+        if pair?.chain.map(\.fingerprint) != old.pair?.chain.map(\.fingerprint) { parts.append(.pair) }
+        if rules != old.rules { parts.append(.rules) }
+        let paths = old.rules.authorityFiles.filter { authorityFiles[$0] != old.authorityFiles[$0] }
+        return parts + paths.sorted().map(Part.authorityFile)
+    }
+
+    func keeping(_ parts: [Part], of old: TLSContents) -> TLSContents {
+        var mixed = self
+        for part in parts {
+            switch part {
+            case .lists: mixed.lists = old.lists
+            case .authorities: mixed.authorities = old.authorities
+            case .pair: mixed.pair = old.pair
+            case .rules: mixed.rules = old.rules
+            case .authorityFile(let path): mixed.authorityFiles[path] = old.authorityFiles[path]
+            }
+        }
+        return mixed
+    }
+}

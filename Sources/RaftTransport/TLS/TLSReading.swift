@@ -1,0 +1,96 @@
+internal import COpenSSL
+internal import Raft
+
+/// A file, and its state just before it was read.
+struct WatchedFile: Sendable {
+    let path: String
+    let stamp: FileStamp?
+}
+
+/// Reads every file that ``TLSFiles`` and its rules name. A file that cannot be read keeps its earlier contents.
+struct TLSReading {
+    private(set) var contents: TLSContents
+    private(set) var watched: [WatchedFile] = []
+    private(set) var problems: [String] = []
+
+    init(_ files: TLSFiles, after old: TLSContents = TLSContents(), readsPair: Bool = true) {
+        contents = old
+        if readsPair {
+            read(files.certificate, files.key) { new throws(RaftError) in new.pair = try Self.pair(files) }
+        }
+        read(files.ca) { new throws(RaftError) in new.authorities = try X509Certificate.read(files.ca, .authority) }
+        if let path = files.crl {
+            read(path) { new throws(RaftError) in
+                let bytes = try SecureFile.read(path, .list)
+                let hash = SHA256.hash(bytes)
+                if hash != old.lists?.hash { new.lists = (try RevocationList.all(in: bytes, path: path), hash) }
+            }
+        }
+        if let file = files.identities { readRules(file, after: old) }
+    }
+
+    /// - Throws: ``RaftError/Code/transport`` for the first file that could not be read.
+    func complete() throws(RaftError) -> TLSContents {
+        if let problem = problems.first { throw RaftError(.transport, problem) }
+        return contents
+    }
+
+    private mutating func read(
+        _ paths: String..., isRequired: Bool = true, body: (inout TLSContents) throws(RaftError) -> Void
+    ) {
+        watched += paths.map { WatchedFile(path: $0, stamp: FileStamp($0)) }
+        do { try body(&contents) } catch { if isRequired { problems.append(error.message) } }
+    }
+
+    private mutating func readRules(_ file: IdentityFile, after old: TLSContents) {
+        read(file.path) { new throws(RaftError) in
+            new.rules = try IdentityRules(SecureFile.read(file.path, .identities), of: file)
+        }
+        // The old rules may stay in use, so their files are read too.
+        let (needed, inUse) = (contents.rules.authorityFiles, old.rules.authorityFiles)
+        contents.authorityFiles = old.authorityFiles.filter { inUse.contains($0.key) }
+        for path in needed.union(inUse).sorted() {
+            read(path, isRequired: needed.contains(path)) { new throws(RaftError) in
+                let lowest = X509Certificate.lowestAuthorities(in: try X509Certificate.read(path, .ruleAuthority))
+                guard !lowest.isEmpty else {
+                    throw RaftError(
+                        .transport,
+                        "authority file \(path) holds no issuing authority; give the issuer's certificate in \(file.path)"
+                    )
+                }
+                new.authorityFiles[path] = lowest.map(Authority.init)
+            }
+        }
+        // A scope without its authority would restrict nothing.
+        if !needed.isSubset(of: contents.authorityFiles.keys) {
+            contents.rules = old.rules
+            problems.append("not loaded: \(file.path)")
+        }
+        guard let path = file.otherCA else { return }
+        read(path, isRequired: false) { new throws(RaftError) in
+            new.otherNames = Set(try X509Certificate.read(path, .authority).compactMap(\.commonName))
+        }
+    }
+
+    private static func pair(_ files: TLSFiles) throws(RaftError) -> (chain: [X509Certificate], key: PrivateKey) {
+        let chain = try X509Certificate.read(files.certificate, .certificate)
+        let key = try PrivateKey(file: files.key)
+        defer { ERR_clear_error() }
+        guard X509_check_private_key(chain[0].pointer, key.pointer) == 1 else {
+            throw RaftError(
+                .transport,
+                "key \(files.key) does not belong to certificate \(files.certificate); give the pair that was issued together"
+            )
+        }
+        return (chain, key)
+    }
+}
+
+extension RaftError {
+    init(problems: [String]) { self.init(.transport, problems.abridged(to: 6).joined(separator: "; ")) }
+}
+
+extension [String] {
+    /// Keeps a text about many files or lines short enough for a status.
+    func abridged(to limit: Int) -> [String] { count > limit ? prefix(limit) + ["and \(count - limit) more"] : self }
+}
