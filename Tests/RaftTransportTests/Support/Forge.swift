@@ -23,6 +23,13 @@ final class Forged: @unchecked Sendable {
         EVP_PKEY_free(key)
     }
 
+    /// The same certificate, presented without its chain.
+    var alone: Forged {
+        X509_up_ref(certificate)
+        EVP_PKEY_up_ref(key)
+        return Forged(certificate, key, above: [])
+    }
+
     /// The certificate and its chain as PEM.
     var chainPEM: String {
         ([self] + above).map { item in pem { PEM_write_bio_X509($0, item.certificate) } }.joined()
