@@ -6,8 +6,8 @@ struct Health: ParsableCommand {
         abstract: "Ask the node on this machine whether it is ready; needs no certificate.",
         discussion: """
             Asks at the socket that `raft serve --health` names. A node is ready once it can serve linearizable reads. It is \
-            not ready while it is starting, or behind the leader. While there is no leader, a node that was ready stays \
-            ready, because no other one could do more.
+            not ready while it is starting, behind the leader, or removed. While it hears no leader, a node that was ready \
+            stays ready. To avoid a node that is cut off, a load balancer should ask /readyz instead.
 
             Exit codes:
               0 ready; with --live: the node answers

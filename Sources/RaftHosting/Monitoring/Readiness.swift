@@ -4,7 +4,8 @@ internal import Raft
 ///
 /// A member that is not ready gets no clients, and no other member may be stopped meanwhile. So a member is taken out only
 /// while it knows a leader: then a majority works without it. While there is no leader, every member that was ready since
-/// its start stays ready, because no other one could do more.
+/// its start stays ready, because no other one could do more. That does not hold for a node that was removed: it hears no
+/// leader while the others work.
 struct ReadinessRules {
     private var wasReady = false
 
@@ -13,7 +14,11 @@ struct ReadinessRules {
     ///     everything that was acknowledged.
     ///   - leader: the leader in the member's status.
     /// - Returns: why the member is not ready; nil if it is.
-    mutating func refusal(readFailure failure: RaftError?, leader: LeaderHint?) -> String? {
+    mutating func refusal(readFailure failure: RaftError?, leader: LeaderHint?, isRemoved: Bool = false) -> String? {
+        guard !isRemoved else {
+            wasReady = false
+            return "this node was removed from the cluster; stop it, or add it again with an empty data directory"
+        }
         guard let failure else {
             wasReady = true
             return nil
@@ -54,7 +59,7 @@ final class Readiness<Machine: StateMachine>: Sendable {
     }
 
     private func judge(_ failure: RaftError?) -> String? {
-        let leader = node.status.leader
-        return rules.withLock { $0.refusal(readFailure: failure, leader: leader) }
+        let status = node.status
+        return rules.withLock { $0.refusal(readFailure: failure, leader: status.leader, isRemoved: status.isRemoved) }
     }
 }

@@ -26,6 +26,15 @@ struct ReadinessTests {
         for failure in [leaderless, late] { #expect(rules.refusal(readFailure: failure, leader: nil) == nil) }
     }
 
+    @Test("A removed node is not ready, whether or not it still hears a leader")
+    func removed() {
+        for (failure, leader) in [(nil, leader), (leaderless, nil)] as [(RaftError?, LeaderHint?)] {
+            var rules = ReadinessRules()
+            #expect(rules.refusal(readFailure: nil, leader: self.leader) == nil)
+            #expect(rules.refusal(readFailure: failure, leader: leader, isRemoved: true)?.contains("removed") == true)
+        }
+    }
+
     @Test("A leader that has just lost its majority stays ready, although its status still names it as the leader")
     func steppingDown() {
         var rules = ReadinessRules()
