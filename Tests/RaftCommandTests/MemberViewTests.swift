@@ -69,6 +69,24 @@ struct MemberViewTests {
         #expect(status.nodes.last?.problem == "n1:1: node 1 answers there")
     }
 
+    @Test("The status and the list of members name each zone whose loss would leave no majority")
+    func zoneRisks() {
+        func risks(_ zones: String?...) -> [Substring] {
+            var leader = Self.status(1, "leader", voters: zones.indices.map { NodeID(UInt64($0 + 1)) }, learners: [9])
+            for (at, zone) in (zones + ["a"]).enumerated() { leader.members[at].zone = zone }
+            let status = ClusterStatus(cluster: "test", answers: [("n1:1", .success(leader))])
+            let risks = status.notes.filter { $0.contains("no majority without") }
+            #expect(risks.allSatisfy(MemberView(status).notes.contains))
+            return risks.map { $0.prefix { $0 != "," } }
+        }
+        #expect(risks("a", "a", "b") == ["zone a has 2 of the 3 voters"])
+        #expect(risks("a", "a", "a") == ["zone a has 3 of the 3 voters"])
+        #expect(risks("a", "b", "a", "b") == ["zone a has 2 of the 4 voters", "zone b has 2 of the 4 voters"])
+        for none in [risks("a"), risks("a", "b", "c"), risks("a", "a", "b", "b", "c"), risks("a", nil, nil)] {
+            #expect(none.isEmpty)
+        }
+    }
+
     @Test("Zones that differ only in case, and a preferred zone where nobody can lead, are reported")
     func zoneProblems() {
         func problems(_ zones: [String], preferred: String? = nil) -> [String] {

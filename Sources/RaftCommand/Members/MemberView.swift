@@ -153,7 +153,7 @@ struct MemberView: Hashable {
         if let failureTolerance {
             notes.append(ClusterStatus.note(ofTolerance: failureTolerance, zones: policy.durableZones))
         }
-        return notes + problems()
+        return notes + zoneRisks.map { MemberText.escaped($0) } + problems()
     }
 
     /// Writes that are on too few disks; the members that the leader cannot reach or send entries to, and why; those that
@@ -175,6 +175,19 @@ struct MemberView: Hashable {
             }
         }
         return (disks + unreached + shared + zoneProblems).map { MemberText.escaped($0) }
+    }
+
+    /// Names each zone without which the other voters are no majority.
+    var zoneRisks: [String] {
+        let voters = rows.filter(\.isVoter)
+        // During a change, the rows mix two sets of voters.
+        guard voters.count > 1, !isJoint else { return [] }
+        return Set(voters.compactMap(\.zone)).sorted().compactMap { zone in
+            let count = voters.count { $0.zone == zone }
+            guard count * 2 >= voters.count else { return nil }
+            return
+                "zone \(zone) has \(count) of the \(voters.count) voters, so there is no majority without it; spread the voters over three zones, of which one may have only a witness"
+        }
     }
 
     /// Zones that are probably not what the operator meant.

@@ -250,7 +250,8 @@ struct ClusterStatus: Hashable {
         }
         notes += leading?.application?.notes ?? []
         notes += leading?.repairs ?? []
-        notes += MemberView(self).zoneProblems
+        let members = MemberView(self)
+        notes += members.zoneRisks + members.zoneProblems
         if let held = Self.note(ofHolders: holders) { notes.append(held) }
         if let releaseNote { notes.append(releaseNote) }
         if let backupNote { notes.append(backupNote) }
