@@ -37,7 +37,7 @@ struct CallerTests {
                 == Set(
                     common + [
                         "Election/Leader", "Election/Observe", "KV/Range", "KV/Txn", "Lease/LeaseLeases",
-                        "Lease/LeaseTimeToLive", "Watch/Watch",
+                        "KV/RangeStream", "Lease/LeaseTimeToLive", "Watch/Watch",
                     ]))
         #expect(
             Set(names(.client)).subtracting(names(.clientRead))

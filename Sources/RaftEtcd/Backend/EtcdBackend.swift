@@ -29,6 +29,8 @@ package protocol EtcdBackend: Sendable {
     func range(_ request: EtcdRangeRequest, for caller: EtcdCaller, answer: @escaping Answer<EtcdRangeResponse>)
     /// The same, with the encoded response as the answer.
     func encodedRange(_ request: EtcdRangeRequest, for caller: EtcdCaller, answer: @escaping Answer<[UInt8]>)
+    /// Reads the next part of a range, in the order of the keys and without filters.
+    func rangePart(from cursor: EtcdRangeCursor, for caller: EtcdCaller, answer: @escaping Answer<EtcdRangePart>)
     /// Succeeds if the node can read: with a quorum, or from its own state. Needs no permission.
     func probe(isSerializable: Bool, for caller: EtcdCaller, answer: @escaping Answer<Void>)
     func put(_ request: EtcdPutRequest, for caller: EtcdCaller, answer: @escaping Answer<EtcdPutResponse>)
@@ -98,6 +100,12 @@ extension EtcdBackend {
 
     package func encodedRange(_ request: EtcdRangeRequest, for caller: EtcdCaller, answer: @escaping Answer<[UInt8]>) {
         range(request, for: caller) { result in answer(result.map { header.response($0) }) }
+    }
+
+    package func rangePart(
+        from cursor: EtcdRangeCursor, for caller: EtcdCaller, answer: @escaping Answer<EtcdRangePart>
+    ) {
+        encodedRange(cursor.request, for: caller) { result in answer(result.map { EtcdRangePart($0) }) }
     }
 }
 

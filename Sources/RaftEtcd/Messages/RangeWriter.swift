@@ -7,6 +7,14 @@ package struct RangeWriter {
         writer.put(header.at(revision))
     }
 
+    /// Begins a part of a stream, which has no header unless it turns out to be the last.
+    package init() {}
+
+    /// The response so far.
+    package var bytes: [UInt8] { writer.bytes }
+
+    package mutating func append(_ header: EtcdHeader, at revision: Int64) { writer.put(header.at(revision)) }
+
     package mutating func append(
         key: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer, createRevision: Int64, modRevision: Int64,
         version: Int64, lease: Int64

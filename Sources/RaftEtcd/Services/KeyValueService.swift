@@ -18,6 +18,10 @@ struct KeyValueService {
                     }
                 }
             })
+        // As in etcd, the JSON gateway lacks it. So nothing needs the shape of its responses.
+        calls.register(
+            "etcdserverpb.KV/RangeStream", Callers.readers, pages: [], MessageShape(etcd__range_request__init),
+            MessageShape(etcd__nothing__init), .stream { [backend] in RangeStream($0, backend) })
         calls.register(
             "etcdserverpb.KV/Put", Callers.writers, pages: ["kv/put"],
             MessageShape(etcd__put_request__init), MessageShape(etcd__put_response__init),

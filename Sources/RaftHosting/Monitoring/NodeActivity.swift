@@ -14,7 +14,7 @@ final class NodeActivity: Sendable {
 
     private static let etcdReads: Set<String> = [
         "etcdserverpb.KV/Range", "etcdserverpb.Lease/LeaseTimeToLive", "etcdserverpb.Lease/LeaseLeases",
-        "v3electionpb.Election/Leader",
+        "etcdserverpb.KV/RangeStream", "v3electionpb.Election/Leader",
     ]
     /// Their duration says nothing about the node.
     private static let streams: Set<UInt16> = [

@@ -24,7 +24,8 @@ struct EtcdLab {
     /// - Parameter voters: with more than one, the node may have no leader yet. Only member 1 may lead.
     init(
         id: NodeID = 1, of voters: [NodeID] = [1], on network: LocalNetwork = LocalNetwork(),
-        longReads: LargeWork = LargeWork(on: MultiThreadedEventLoopGroup.singleton.next())
+        longReads: LargeWork = LargeWork(on: MultiThreadedEventLoopGroup.singleton.next()),
+        maximumValueBytes: Int = 100
     ) async throws {
         directory = try TemporaryDirectory()
         let loops = NodeLoops.threads()
@@ -49,7 +50,7 @@ struct EtcdLab {
         }
         relay.set(front)
         store = EtcdStore(
-            node: node, front, cluster: "c", maximumValueBytes: 100, on: watchLoop
+            node: node, front, cluster: "c", maximumValueBytes: maximumValueBytes, on: watchLoop
         ) { [leaderCalls] method, _, _, _, completion in
             leaderCalls.withLock { $0.append(method.name) }
             completion(.failure(RPCStatus(RaftError(.unknownNode, "it is not a member"))))

@@ -33,7 +33,7 @@ struct NodeActivityTests {
                 ])
         #expect(
             names(NodeActivity.isRead)
-                == ["KV/Range", "Lease/LeaseLeases", "Lease/LeaseTimeToLive", "Election/Leader"])
+                == ["KV/Range", "KV/RangeStream", "Lease/LeaseLeases", "Lease/LeaseTimeToLive", "Election/Leader"])
         await lab.stop()
     }
 }

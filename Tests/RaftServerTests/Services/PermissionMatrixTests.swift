@@ -108,6 +108,7 @@ struct PermissionMatrixTests {
         return [
             "KV/Range": keys(
                 "{\(one)}", #"{\#(all),"count_only":true}"#, #"{\#(all),"serializable":true,"revision":5}"#),
+            "KV/RangeStream": keys("{\(one)}", "{\(all)}", #"{\#(all),"count_only":true}"#),
             "KV/Put": keys(
                 "{\(one)}", #"{\#(one),"ignore_value":true,"prev_kv":true}"#, #"{"key":"OWN","lease":LEASE}"#),
             "KV/DeleteRange": keys("{\(one)}", #"{\#(all),"prev_kv":true}"#),
