@@ -6471,7 +6471,7 @@ const ProtobufCMessageDescriptor etcd__alarm_response__descriptor =
   (ProtobufCMessageInit) etcd__alarm_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor etcd__status_response__field_descriptors[10] =
+static const ProtobufCFieldDescriptor etcd__status_response__field_descriptors[11] =
 {
   {
     "header",
@@ -6593,10 +6593,23 @@ static const ProtobufCFieldDescriptor etcd__status_response__field_descriptors[1
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "dbSizeQuota",
+    12,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_INT64,
+    0,   /* quantifier_offset */
+    offsetof(Etcd__StatusResponse, dbsizequota),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned etcd__status_response__field_indices_by_name[] = {
   2,   /* field[2] = dbSize */
   8,   /* field[8] = dbSizeInUse */
+  10,   /* field[10] = dbSizeQuota */
   7,   /* field[7] = errors */
   0,   /* field[0] = header */
   9,   /* field[9] = isLearner */
@@ -6606,10 +6619,11 @@ static const unsigned etcd__status_response__field_indices_by_name[] = {
   5,   /* field[5] = raftTerm */
   1,   /* field[1] = version */
 };
-static const ProtobufCIntRange etcd__status_response__number_ranges[1 + 1] =
+static const ProtobufCIntRange etcd__status_response__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 0, 10 }
+  { 12, 10 },
+  { 0, 11 }
 };
 const ProtobufCMessageDescriptor etcd__status_response__descriptor =
 {
@@ -6619,10 +6633,10 @@ const ProtobufCMessageDescriptor etcd__status_response__descriptor =
   "Etcd__StatusResponse",
   "etcd",
   sizeof(Etcd__StatusResponse),
-  10,
+  11,
   etcd__status_response__field_descriptors,
   etcd__status_response__field_indices_by_name,
-  1,  etcd__status_response__number_ranges,
+  2,  etcd__status_response__number_ranges,
   (ProtobufCMessageInit) etcd__status_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };

@@ -1,3 +1,4 @@
+internal import CLMDB
 internal import Glibc
 internal import Raft
 package import RaftKeyValueModel
@@ -9,6 +10,8 @@ package struct StateUsage: Hashable, Sendable {
     package var historyBytes = 0
     /// The size of the state's files on this member.
     package var fileBytes = 0
+    package var keyCount = 0
+    package var leaseCount = 0
     /// The quotas that members have announced.
     package var quotas: [MemberQuota] = []
 
@@ -64,7 +67,13 @@ extension KeyValueMachine {
         usage.byteCount = head.quota == nil ? head.sum.byteCount + head.sum.indexBytes : head.usedBytes
         usage.historyBytes = environment.head.historyBytes
         usage.fileBytes = environment.files.byteCount + environment.index.mapBytes
-        usage.quotas = try environment.reader().quotas()
+        let transaction = try environment.reader()
+        let databases = transaction.databases
+        usage.quotas = try transaction.quotas()
+        for keys in [databases.values, databases.longValues] {
+            usage.keyCount += try transaction.table(keys).statistics().ms_entries
+        }
+        usage.leaseCount = try transaction.table(databases.leases).statistics().ms_entries
         return usage
     }
 

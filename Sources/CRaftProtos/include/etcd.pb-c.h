@@ -847,10 +847,11 @@ struct  Etcd__StatusResponse
   char **errors;
   int64_t dbsizeinuse;
   protobuf_c_boolean islearner;
+  int64_t dbsizequota;
 };
 #define ETCD__STATUS_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&etcd__status_response__descriptor) \
-    , NULL, (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, 0,NULL, 0, 0 }
+    , NULL, (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, 0,NULL, 0, 0, 0 }
 
 
 struct  Etcd__HashKVRequest

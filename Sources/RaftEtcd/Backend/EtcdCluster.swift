@@ -68,6 +68,8 @@ package struct EtcdStatus: Hashable, Sendable {
     /// The size of the state on disk, and the part of it that is in use.
     package var storedBytes: Int64 = 0
     package var usedBytes: Int64 = 0
+    /// The size of the keys and values at which puts are refused; 0 if it is not known.
+    package var quotaBytes: Int64 = 0
     /// The leader's id; 0 if the node knows none.
     package var leader: UInt64 = 0
     package var commitIndex: UInt64 = 0

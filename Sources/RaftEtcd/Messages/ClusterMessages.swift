@@ -124,6 +124,7 @@ extension WireWriter {
         for problem in status.problems { put(element: 8, problem.utf8) }
         put(9, status.usedBytes)
         put(10, status.isLearner)
+        put(12, status.quotaBytes)
     }
 
     mutating func put(_ alarms: [EtcdAlarm]) {

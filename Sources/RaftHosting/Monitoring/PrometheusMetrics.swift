@@ -49,7 +49,10 @@ final class PrometheusMetrics: MetricsFactory {
         find(label, dimensions) { Histogram(Histogram.seconds) }
     }
 
-    // All metrics live as long as the process.
+    /// Forgets a gauge with all its dimensions.
+    func removeMeters(label: String) { values.withLock { $0 = $0.filter { $0.key.name != label } } }
+
+    // All other metrics live as long as the process.
     func destroyCounter(_ handler: any CounterHandler) {}
     func destroyRecorder(_ handler: any RecorderHandler) {}
     func destroyMeter(_ handler: any MeterHandler) {}

@@ -65,6 +65,22 @@ final class ServerMetrics: Sendable {
         memoryLimit.set(use.maximumBytes)
     }
 
+    func note(_ memory: ResidentMemory) {
+        for (kind, count) in [("anonymous", memory.anonymous), ("file", memory.file)] {
+            Meter(label: "raft_resident_memory_bytes", dimensions: [("kind", kind)], factory: backend)
+                .set(count.map(Double.init) ?? .nan)
+        }
+    }
+
+    /// Replaces the round trips, so that none remains of a member that is gone, or of an earlier leadership.
+    func note(roundTrips: [(peer: NodeID, time: Duration?)]) {
+        let label = "raft_peer_round_trip_seconds"
+        backend.removeMeters(label: label)
+        for case (let peer, let time?) in roundTrips {
+            Meter(label: label, dimensions: [("peer", "\(peer)")], factory: backend).set(time / .seconds(1))
+        }
+    }
+
     /// Records the state machine's own figures for the next page.
     func note(_ gauges: [String: Double]) {
         for (name, value) in gauges { Meter(label: "raft_" + name, factory: backend).set(value) }
@@ -81,7 +97,11 @@ final class ServerMetrics: Sendable {
         _ status: NodeStatus?, _ tls: TLSStatus, connectionCount: Int, logBytes: Int?, disk: DiskSpace? = nil,
         backups: MemberStatus.Backups? = nil, now: Int64
     ) -> String {
-        if let status { node?.report(status) }
+        if let status {
+            node?.report(status)
+            note(roundTrips: status.peers.filter(\.isReachable).map { ($0.id, $0.roundTrip) })
+        }
+        note(ResidentMemory())
         self.logBytes.set(logBytes.map(Double.init) ?? .nan)
         diskBytes.set(disk.map { Double($0.byteCount) } ?? .nan)
         freeDiskBytes.set(disk.map { Double($0.freeByteCount) } ?? .nan)

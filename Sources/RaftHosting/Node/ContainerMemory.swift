@@ -30,7 +30,7 @@ enum ContainerMemory {
         }.min()
     }
 
-    private static func lines(_ path: String) -> [String] {
+    static func lines(_ path: String) -> [String] {
         let descriptor = open(path, O_RDONLY | O_CLOEXEC)
         guard descriptor >= 0 else { return [] }
         defer { close(descriptor) }

@@ -101,12 +101,13 @@ extension EtcdStore {
     }
 
     func status(for caller: EtcdCaller, answer: @escaping Answer<EtcdStatus>) {
-        look(.local, caller, answer) { [node] machine in
+        look(.local, caller, answer) { [node, quota] machine in
             let status = node.status
             var answer = EtcdStatus()
             let usage = try machine.usage()
             answer.storedBytes = Int64(usage.fileBytes)
             answer.usedBytes = Int64(min(usage.byteCount + usage.historyBytes, usage.fileBytes))
+            answer.quotaBytes = Int64(quota() ?? usage.quota ?? 0)
             answer.leader = status.leader?.id.rawValue ?? 0
             answer.commitIndex = status.commitIndex.rawValue
             answer.appliedIndex = status.lastApplied.rawValue

@@ -28,6 +28,8 @@ final class EtcdStore: EtcdBackend {
     private let maximumAnswerBytes: Int
     /// Nil if there are no backups.
     let snapshots: SnapshotReads?
+    /// The lowest quota that this node knows. The state lacks a default one while it is small.
+    let quota: @Sendable () -> Int?
     /// Runs work after the current work of the calling thread.
     let eventLoop: any EventLoop
     let callLeader: LeaderCall
@@ -45,7 +47,7 @@ final class EtcdStore: EtcdBackend {
     init(
         node: RaftNode<KeyValueMachine>, _ front: KeyValueFrontend, cluster: String, maximumValueBytes: Int,
         maximumAnswerBytes: Int = AnswerSize.usualBytes, snapshots: SnapshotReads? = nil,
-        on eventLoop: any EventLoop, callLeader: @escaping LeaderCall
+        quota: @escaping @Sendable () -> Int? = { nil }, on eventLoop: any EventLoop, callLeader: @escaping LeaderCall
     ) {
         self.node = node
         self.front = front
@@ -54,6 +56,7 @@ final class EtcdStore: EtcdBackend {
         // No message of gRPC has more than 2 GiB.
         self.maximumAnswerBytes = min(max(maximumAnswerBytes, AnswerSize.usualBytes), 1900 << 20)
         self.snapshots = snapshots
+        self.quota = quota
         self.eventLoop = eventLoop
         self.callLeader = callLeader
         clusterID = EtcdHeader.clusterID(of: cluster)

@@ -124,6 +124,10 @@ package final class KeyValueFrontend: Sendable {
         return table
     }
 
+    var gauges: [String: Double] {
+        ["watches": Double(watches.watchCount), "revision": Double(published.changeRevision)]
+    }
+
     /// Does the periodic work of watches. Call it every ``interval``.
     package func check() { watches.check() }
 

@@ -204,13 +204,17 @@ public final class NodeService: Sendable {
             now: { loop.now })
         relay.set(front)
         host.server.serve(.client, isWitness ? Witness.refusing(front.table, of: node) : front.table)
-        if isWitness { host.server.refuseEtcd() } else { serveEtcd(configuration, host, node, front, snapshots, loops) }
         let keeper = StateKeeper(node: node, budget, configuration, logger: logger, publish: host.noteSpace) {
             [path = host.directory.path] in isWitness ? nil : DiskBudget(of: path)
         }
+        if isWitness {
+            host.server.refuseEtcd()
+        } else {
+            serveEtcd(configuration, host, node, front, snapshots, keeper, loops)
+        }
         host.serve(
             node, snapshots, admin: AccessService(node: node, audit: host.audit, isWitness: isWitness).table,
-            gauges: { keeper.gauges })
+            gauges: { keeper.gauges.merging(front.gauges) { own, _ in own } })
         try await node.start()
         if let error = source.failure, let id = node.status.snapshot?.id { node.replaceSnapshot(id, because: error) }
         host.every(KeyValueFrontend.interval) { front.check() }
@@ -223,12 +227,13 @@ public final class NodeService: Sendable {
 
     private static func serveEtcd(
         _ configuration: ServerConfiguration, _ host: NodeHost, _ node: RaftNode<KeyValueMachine>,
-        _ front: KeyValueFrontend, _ snapshots: SnapshotReads, _ loops: EventLoops
+        _ front: KeyValueFrontend, _ snapshots: SnapshotReads, _ keeper: StateKeeper, _ loops: EventLoops
     ) {
         let store = EtcdStore(
             node: node, front, cluster: configuration.cluster, maximumValueBytes: configuration.maximumValueBytes,
             // An answer exists twice while its connection takes it.
-            maximumAnswerBytes: host.server.limits.maximumMemoryBytes / 2, snapshots: snapshots, on: loops.watches
+            maximumAnswerBytes: host.server.limits.maximumMemoryBytes / 2, snapshots: snapshots,
+            quota: { keeper.report.quota }, on: loops.watches
         ) { [weak transport = host.transport] method, request, caller, leader, completion in
             guard let transport, let address = leader.address else { return completion(.failure(EtcdError.notLeader)) }
             transport.call(

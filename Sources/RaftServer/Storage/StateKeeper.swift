@@ -55,6 +55,7 @@ final class StateKeeper: Sendable {
         return [
             "state_bytes": Double(usage.byteCount), "history_bytes": Double(usage.historyBytes),
             "state_file_bytes": Double(usage.fileBytes), "quota_bytes": quota.map(Double.init) ?? .nan,
+            "keys": Double(usage.keyCount), "leases": Double(usage.leaseCount),
         ]
     }
 

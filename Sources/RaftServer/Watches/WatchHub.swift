@@ -425,6 +425,8 @@ final class WatchHub: Sendable {
 
     // MARK: Periodic work
 
+    var watchCount: Int { state.withLock { $0.watchers.count } }
+
     /// Whether this node has no vote, and could not ask the leader in the last check.
     var isCutOff: Bool { state.withLock { $0.isCutOff } }
 
