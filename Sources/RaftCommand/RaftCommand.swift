@@ -49,6 +49,7 @@ struct RaftCommand: AsyncParsableCommand {
             }
         } catch let failure as Failure {
             Console.error(ByteText.legible(failure.message))
+            if failure.code == .usage { printEtcdHints(arguments, after: failure.message) }
             Console.leave(failure.code.rawValue)
         } catch {
             let code = exitCode(for: error)
@@ -56,10 +57,18 @@ struct RaftCommand: AsyncParsableCommand {
             let suggestion = Suggestion.line(for: arguments ?? Array(CommandLine.arguments.dropFirst()))
             let message = explained(fullMessage(for: error)) + (suggestion.map { "\n\($0)" } ?? "")
             Console.error(ByteText.legible(message), prefix: "")
+            printEtcdHints(arguments, after: message)
             // Wrong arguments exit with our own code, not with EX_USAGE of sysexits.h.
             Console.leave(code == .validationFailure ? Failure.Code.usage.rawValue : code.rawValue)
         }
         Console.leave(0)
+    }
+
+    private static func printEtcdHints(_ arguments: [String]?, after error: String) {
+        let arguments = arguments ?? Array(CommandLine.arguments.dropFirst())
+        for hint in EtcdFlags.hints(for: arguments, error: error, environment: Console.environment) {
+            Console.error(hint, prefix: "")
+        }
     }
 
     /// - Parameter arguments: nil for the arguments of this process.
