@@ -53,7 +53,87 @@ tests:
         eval_time: 5m
         exp_samples:
           - { labels: 'ALERTS{alertname="RaftNoLeader",alertstate="firing",job="raft",severity="critical"}', value: 1 }
+          - { labels: 'ALERTS{alertname="RaftWritesStopped",alertstate="firing",job="raft",severity="critical"}', value: 1 }
           - { labels: 'ALERTS{alertname="RaftNodeDown",alertstate="firing",instance="b",job="raft",severity="warning"}', value: 1 }
+
+  - name: No alert resolves when the last node stops
+    interval: 1m
+    input_series:
+      - { series: 'up{job="raft",instance="a"}', values: "1x9 0" }
+      - { series: 'raft_role{job="raft",instance="a",role="leader"}', values: "0x9 stale" }
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing",severity="critical"})
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="RaftNoLeader",job="raft"}', value: 1 }
+          - { labels: '{alertname="RaftWritesStopped",job="raft"}', value: 1 }
+
+  - name: All nodes are down, or no longer among the targets
+    interval: 1m
+    input_series:
+      - { series: 'up{job="raft",instance="a"}', values: "0x10" }
+      - { series: 'up{job="raft-gone",instance="a"}', values: "1 1 stale" }
+      - { series: 'up{job="raft-moved",instance="a"}', values: "1 1 stale" }
+      - { series: 'up{job="raft-moved",instance="b"}', values: "_ _ 1x8" }
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing",severity="critical"})
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="RaftClusterDown",job="raft"}', value: 1 }
+          - { labels: '{alertname="RaftNoLeader",job="raft"}', value: 1 }
+          - { labels: '{alertname="RaftWritesStopped",job="raft"}', value: 1 }
+          - { labels: '{alertname="RaftNotScraped",job="raft-gone"}', value: 1 }
+
+  - name: Writes have stopped under a stuck leader, but not under an idle or a busy one
+    interval: 1m
+    input_series:
+      - { series: 'raft_role{job="raft-idle",instance="a",role="leader"}', values: "1x10" }
+      - { series: 'raft_last_index{job="raft-idle",instance="a"}', values: "7x10" }
+      - { series: 'raft_applied_index{job="raft-idle",instance="a"}', values: "7x10" }
+      - { series: 'raft_role{job="raft-busy",instance="a",role="leader"}', values: "1x10" }
+      - { series: 'raft_last_index{job="raft-busy",instance="a"}', values: "9+50x10" }
+      - { series: 'raft_applied_index{job="raft-busy",instance="a"}', values: "1+50x10" }
+      - { series: 'raft_role{job="raft-stuck",instance="a",role="leader"}', values: "1x10" }
+      - { series: 'raft_last_index{job="raft-stuck",instance="a"}', values: "8x10" }
+      - { series: 'raft_applied_index{job="raft-stuck",instance="a"}', values: "7x10" }
+      - { series: 'raft_role{job="raft-flaps",instance="a",role="leader"}', values: "1 0 1 0 1 0 1 0 1 0 1" }
+      - { series: 'raft_last_index{job="raft-flaps",instance="a"}', values: "8x10" }
+      - { series: 'raft_applied_index{job="raft-flaps",instance="a"}', values: "7x10" }
+      - { series: 'raft_role{job="raft-closed",instance="a",role="leader"}', values: "1x10" }
+      - { series: 'raft_unavailable{job="raft-closed",instance="a"}', values: "1x10" }
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing",severity="critical"})
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="RaftWritesStopped",job="raft-stuck"}', value: 1 }
+          - { labels: '{alertname="RaftWritesStopped",job="raft-flaps"}', value: 1 }
+          - { labels: '{alertname="RaftWritesStopped",job="raft-closed"}', value: 1 }
+
+  - name: Two leaders that last, but not two that one collection sees during a change
+    interval: 1m
+    input_series:
+      - { series: 'raft_role{job="raft",instance="a",role="leader"}', values: "1x10" }
+      - { series: 'raft_role{job="raft",instance="b",role="leader"}', values: "1x10" }
+      - { series: 'raft_role{job="raft-change",instance="a",role="leader"}', values: "1x10" }
+      - { series: 'raft_role{job="raft-change",instance="b",role="leader"}', values: "0x9 1" }
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing",severity="critical"})
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="RaftTwoLeaders",job="raft"}', value: 1 }
+
+  - name: A host has groups without a leader
+    interval: 1m
+    input_series:
+      - { series: 'raft_groups_leaderless{job="raft",instance="a"}', values: "2x10" }
+      - { series: 'raft_groups_stalled{job="raft",instance="a"}', values: "0x10" }
+      - { series: 'raft_groups_stopped{job="raft",instance="a"}', values: "0x10" }
+      - { series: 'raft_host_is_stalled{job="raft",instance="a"}', values: "0x10" }
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing",severity="critical"})
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="RaftGroupsDown",job="raft"}', value: 1 }
 
   - name: The next failure stops writes, but not in a cluster of one, which never tolerates any
     interval: 1m

@@ -3,8 +3,57 @@
 groups:
   - name: raft
     rules:
+      - alert: RaftClusterDown
+        expr: max by (job) (up{job=~"raft.*"}) == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "No node of {{ $labels.job }} answers"
+          description: "Start the members; the last lines of their logs say why they stopped. If `raft status` reaches them, check the network and the certificate of Prometheus."
+
+      # With service discovery, a target that is gone has no `up` at all.
+      - alert: RaftNotScraped
+        expr: count by (job) (last_over_time(up{job=~"raft.*"}[1d])) unless count by (job) (up{job=~"raft.*"})
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.job }} has lost all its targets, so no other alert can fire"
+          description: "Check whether its nodes still exist, and the service discovery. If the cluster was retired, silence this alert for a day."
+
+      # It includes RaftNoLeader, so that it also fires while leaders come and go without writing anything.
+      - alert: RaftWritesStopped
+        expr: |
+          count by (job) (
+            raft_role{role="leader"} == 1 and ignoring (role) (
+              raft_failure_tolerance < 0
+              or raft_unavailable == 1
+              or (raft_last_index > raft_applied_index and idelta(raft_applied_index[5m]) == 0)))
+          or max by (job) (raft_role{role="leader"}) == 0
+          or max by (job) (up{job=~"raft.*"}) == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.job }} completes no writes"
+          description: "`raft status` says why: there is no leader, too few voters or zones store its entries, or its disk or state machine is stuck."
+
+      - alert: RaftTwoLeaders
+        expr: sum by (job) (raft_role{role="leader"}) > 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.job }} has {{ $value }} leaders: clients may write to different clusters"
+          description: "Old members run beside a restored or recovered cluster, or a member was bootstrapped twice. Stop the wrong side, and keep its data. Separate clusters need separate scrape jobs."
+
+      - alert: RaftGroupsDown
+        expr: raft_groups_leaderless + raft_groups_stalled + raft_groups_stopped + raft_host_is_stalled > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "Groups on the host {{ $labels.instance }} make no progress"
+          description: "`raft group list` names them; see docs/operations/hosts.md."
+
       - alert: RaftNoLeader
-        expr: max by (job) (raft_role{role="leader"}) == 0
+        expr: max by (job) (raft_role{role="leader"}) == 0 or max by (job) (up{job=~"raft.*"}) == 0
         for: 1m
         labels: { severity: critical }
         annotations:
