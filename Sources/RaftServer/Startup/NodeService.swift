@@ -233,7 +233,7 @@ public final class NodeService: Sendable {
             node: node, front, cluster: configuration.cluster, maximumValueBytes: configuration.maximumValueBytes,
             // An answer exists twice while its connection takes it.
             maximumAnswerBytes: host.server.limits.maximumMemoryBytes / 2, snapshots: snapshots,
-            quota: { keeper.report.quota }, on: loops.watches
+            quota: keeper.currentQuota, on: loops.watches
         ) { [weak transport = host.transport] method, request, caller, leader, completion in
             guard let transport, let address = leader.address else { return completion(.failure(EtcdError.notLeader)) }
             transport.call(

@@ -50,6 +50,8 @@ final class StateKeeper: Sendable {
         state.withLock { ($0.usage, [$0.usage.quota, $0.ownQuota].compactMap { $0 }.min()) }
     }
 
+    func currentQuota() -> Int? { report.quota }
+
     var gauges: [String: Double] {
         let (usage, quota) = report
         return [
