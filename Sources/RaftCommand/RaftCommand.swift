@@ -45,7 +45,7 @@ struct RaftCommand: AsyncParsableCommand {
             if var asynchronous = command as? any AsyncParsableCommand {
                 try await asynchronous.run()
             } else {
-                try command.run()
+                try DataHandover.run(&command)
             }
         } catch let failure as Failure {
             Console.error(ByteText.legible(failure.message))

@@ -10,7 +10,10 @@ enum StandardInputFile {
     ///   existing parent, since that file system must have room for the data anyway.
     static func path(besides data: String) throws(Failure) -> String {
         var status = stat()
-        if fstat(0, &status) == 0, status.st_mode & S_IFMT == S_IFREG { return "/dev/fd/0" }
+        // Root's shell may have opened a file that this user cannot open again.
+        if fstat(0, &status) == 0, status.st_mode & S_IFMT == S_IFREG, access("/dev/fd/0", R_OK) == 0 {
+            return "/dev/fd/0"
+        }
         let (file, directory) = try unlinkedFile(besides: data)
         var chunk = [UInt8](repeating: 0, count: 1 << 18)
         while true {

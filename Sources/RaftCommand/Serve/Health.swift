@@ -25,7 +25,7 @@ struct Health: ParsableCommand {
         guard let path = socket ?? Console.setting(Console.environment("RAFT_HEALTH")) else {
             throw Failure(.usage, "name the socket of `raft serve --health`, or set RAFT_HEALTH")
         }
-        let answer = try LocalSocket.read(path, within: 5)
+        let answer = try LocalSocket.read(path, within: .seconds(5))
         guard live || answer == "ready" else { throw Failure(.unavailable, answer) }
         try Console.out(answer + "\n")
     }

@@ -2,10 +2,7 @@ internal import Glibc
 
 /// Reads what a program on this machine sends at its Unix socket.
 enum LocalSocket {
-    /// Returns the first line.
-    ///
-    /// - Throws: a ``Failure`` with code ``Failure/Code/unavailable`` if nothing answers in time.
-    static func read(_ path: String, within seconds: Int) throws(Failure) -> String {
+    static func address(_ path: String) throws(Failure) -> sockaddr_un {
         var address = sockaddr_un()
         address.sun_family = sa_family_t(AF_UNIX)
         let name = Array(path.utf8)
@@ -15,10 +12,19 @@ enum LocalSocket {
             return true
         }
         guard fits else { throw Failure(.usage, "\(path) is too long for the path of a socket") }
+        return address
+    }
+
+    /// Returns the first line.
+    ///
+    /// - Throws: a ``Failure`` with code ``Failure/Code/unavailable`` if nothing answers in time.
+    static func read(_ path: String, within time: Duration) throws(Failure) -> String {
+        var address = try address(path)
         let file = socket(AF_UNIX, Int32(SOCK_STREAM.rawValue), 0)
         guard file >= 0 else { throw .system("open a socket for", path) }
         defer { close(file) }
-        var limit = timeval(tv_sec: seconds, tv_usec: 0)
+        let milliseconds = max(Int(time / .milliseconds(1)), 1)
+        var limit = timeval(tv_sec: milliseconds / 1000, tv_usec: milliseconds % 1000 * 1000)
         for option in [SO_RCVTIMEO, SO_SNDTIMEO] {
             setsockopt(file, SOL_SOCKET, option, &limit, socklen_t(MemoryLayout<timeval>.size))
         }
@@ -36,6 +42,6 @@ enum LocalSocket {
             if byte == UInt8(ascii: "\n") { return String(decoding: line, as: UTF8.self) }
             line.append(byte)
         }
-        throw Failure(.unavailable, "the node did not answer at \(path) within \(seconds) s")
+        throw Failure(.unavailable, "the node did not answer at \(path) within \(time.formatted)")
     }
 }

@@ -29,6 +29,7 @@ struct Serve: AsyncParsableCommand {
         for warning in ServeOptions.misspelled(ProcessInfo.processInfo.environment.keys) {
             logger.warning("\(warning)")
         }
+        if let warning = DataHandover.warning(serving: configuration.data) { logger.warning("\(warning)") }
         let signals = Signals([.terminate, .interrupt, .hangUp], endOfInput: options.stopOnEOF)
         let running = Locked<(service: NodeService?, isStopping: Bool)>((nil, false))
         let stopping = Task {
@@ -104,6 +105,7 @@ struct Serve: AsyncParsableCommand {
         if let endpoint = configuration.metrics, let port = service.metricsPort {
             logger.notice("metrics at https://\(Self.place(endpoint, port))/metrics")
         }
+        do throws(Failure) { try Systemd.reportStart() } catch { logger.warning("\(error.message)") }
         return service
     }
 

@@ -127,6 +127,14 @@ package struct NodeStart {
         notes += settings.skippedEntries.sorted { $0.index < $1.index }.map {
             .warning("entry \($0) is skipped, as set with `raft log skip`; every member must skip it")
         }
+        if host == .server, let members, let newest,
+            case .contradicts = try GivenMembers(members, log.configurations, snapshot: snapshot)
+        {
+            notes.append(
+                .warning(
+                    "--members has no effect: the cluster was restored or recovered, and consists of \(newest.addressList); leave the list out"
+                ))
+        }
         guard !addresses.isEmpty, !areOld else { return notes }
         let list = addresses.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }.joined(separator: ",")
         let name = host == .server ? "--members" : "members"
@@ -217,8 +225,8 @@ package struct NodeStart {
         switch try GivenMembers(members, stored, snapshot: snapshot) {
         case .fits(let addresses, let areOld): return (addresses, areOld)
         case .contradicts(let newest):
-            // A restore or a recovery forgets the first list, which a program has in its text.
-            if host == .program, let snapshot, IndexGap.isBefore(snapshot.last.index) { return ([:], true) }
+            // A restore or a recovery forgets the first list, which a program has in its text, and a service in raft.env.
+            if let snapshot, IndexGap.isBefore(snapshot.last.index) { return ([:], true) }
             let fact = "says \(members.addressList), but \(path) holds a cluster of \(newest.addressList)"
             throw RaftError(
                 .invalidConfiguration,

@@ -75,7 +75,7 @@ enum SecureFile {
     static func replace(_ files: [(path: String, text: String, mode: mode_t)]) throws(RaftError) {
         let staged = files.map { "\($0.path).new-\(getpid())" }
         do throws(RaftError) {
-            for (file, beside) in zip(files, staged) { try create(beside, file.text, mode: file.mode) }
+            for (file, beside) in zip(files, staged) { try create(beside, file.text, mode: file.mode, like: file.path) }
             for (file, beside) in zip(files, staged) {
                 guard rename(beside, file.path) == 0 else {
                     throw RaftError(.transport, "cannot replace \(file.path): \(String(cString: strerror(errno)))")
@@ -96,7 +96,9 @@ enum SecureFile {
     }
 
     /// Creates a file, writes it and syncs it. Fails if the file already exists.
-    static func create(_ path: String, _ text: String, mode: mode_t) throws(RaftError) {
+    ///
+    /// - Parameter model: a file whose owner and mode the new one gets if root creates it, so that its node can read it.
+    static func create(_ path: String, _ text: String, mode: mode_t, like model: String? = nil) throws(RaftError) {
         // The mode is set at creation, so others can never read a key.
         let file = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, mode)
         guard file >= 0 else {
@@ -110,7 +112,15 @@ enum SecureFile {
             throw RaftError(.transport, "cannot create \(path): \(String(cString: strerror(error)))")
         }
         defer { close(file) }
-        do throws(RaftError) { try write(Array(text.utf8), to: file, path) } catch {
+        do throws(RaftError) {
+            var old = stat()
+            if let model, geteuid() == 0, stat(model, &old) == 0,
+                fchown(file, old.st_uid, old.st_gid) != 0 || fchmod(file, old.st_mode & 0o777) != 0
+            {
+                throw RaftError(.transport, "cannot keep the owner of \(model): \(String(cString: strerror(errno)))")
+            }
+            try write(Array(text.utf8), to: file, path)
+        } catch {
             unlink(path)
             throw error
         }

@@ -1,0 +1,29 @@
+internal import Glibc
+
+/// Talks to the service manager.
+enum Systemd {
+    static var isRunning: Bool { access("/run/systemd/system", F_OK) == 0 }
+
+    /// Runs `systemctl VERB raft.service`.
+    static func control(_ verb: String) async throws(Failure) {
+        let program = access("/usr/bin/systemctl", X_OK) == 0 ? "/usr/bin/systemctl" : "/bin/systemctl"
+        try await ChildProcess.run(program, [verb, "raft.service"], log: "/run/raft-systemctl-\(getpid())")
+    }
+
+    /// Reports that the node has started (sd_notify). Only then does the unit remove the settings of the first start.
+    static func reportStart(to path: String? = Console.environment("NOTIFY_SOCKET")) throws(Failure) {
+        guard let path, !path.isEmpty else { return }
+        var address = try LocalSocket.address(path)
+        if path.hasPrefix("@") { address.sun_path.0 = 0 }
+        let file = socket(AF_UNIX, Int32(SOCK_DGRAM.rawValue), 0)
+        guard file >= 0 else { throw .system("open a socket for", path) }
+        defer { close(file) }
+        let (message, size) = (Array("READY=1".utf8), MemoryLayout<sa_family_t>.size + path.utf8.count)
+        let count = withUnsafePointer(to: &address) { address in
+            address.withMemoryRebound(to: sockaddr.self, capacity: 1) {
+                sendto(file, message, message.count, 0, $0, socklen_t(size))
+            }
+        }
+        guard count >= 0 else { throw .system("report the start to systemd at", path) }
+    }
+}
