@@ -129,6 +129,13 @@ struct ServeOptions: ParsableArguments {
         return configuration
     }
 
+    /// The configuration of a node that is started without flags.
+    static func configuration(of variables: @escaping (String) -> String?) throws(Failure) -> ServerConfiguration {
+        let options: ServeOptions
+        do { options = try parse([]) } catch { throw Failure(.usage, message(for: error)) }
+        return try options.configuration(environment: variables)
+    }
+
     private func setLimits(_ limits: inout TransportLimits, _ values: ServeValues) throws(Failure) {
         if let count = try values.integer(bounds.maxConnections, "--max-connections", 16...65_536) {
             limits.maximumConnections = count

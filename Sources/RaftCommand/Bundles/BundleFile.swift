@@ -1,0 +1,32 @@
+internal import FoundationEssentials
+
+/// All that one machine needs, as a JSON file. It contains private keys.
+struct BundleFile: Codable, Hashable {
+    static let nodeFiles = ["ca.pem", "node-key.pem", "node.pem"]
+    static let operatorFiles = [
+        "ca.pem", "admin-ops-key.pem", "admin-ops.pem", "client-app-key.pem", "client-app.pem", "context.json",
+    ]
+
+    var format = 1
+    /// The text of each file in `/etc/raft`.
+    var files: [String: String]
+    /// The variables for `raft.env`; nil in the operator's bundle.
+    var settings: [String: String]?
+    /// The initial members; nil unless the node is one of them.
+    var members: String?
+
+    /// The files, in the order in which to write them.
+    var names: [String] { settings == nil ? Self.operatorFiles : Self.nodeFiles }
+
+    static func decode(_ text: String, from source: String) throws(Failure) -> BundleFile {
+        guard let bundle = try? JSONDecoder().decode(Self.self, from: Data(text.utf8)), bundle.format == 1,
+            Set(bundle.files.keys) == Set(bundle.names)
+        else {
+            throw Failure(
+                .usage, "\(source) is not a complete bundle of format 1; name a file that `raft bundle create` wrote")
+        }
+        for (name, value) in bundle.settings ?? [:] { try EnvironmentFile.check(name, value) }
+        try EnvironmentFile.check("RAFT_MEMBERS", bundle.members ?? "")
+        return bundle
+    }
+}

@@ -1,0 +1,115 @@
+internal import ArgumentParser
+internal import Raft
+
+/// The machines of a cluster and their settings: the file `cluster.json` in a folder of bundles.
+struct BundlePlan: Codable, Hashable {
+    struct Machine: Codable, Hashable {
+        var id: UInt64
+        var name: String
+        var address: String
+        var zone: String?
+        var isWitness = false
+
+        /// The address for clients, and the one for members if they have their own.
+        var endpoints: [String] { address.split(separator: "+").map(String.init) }
+        var endpoint: String { endpoints.first ?? address }
+        var hosts: [String] {
+            Set(endpoints.map { String($0.dropLast(Self.port($0).count + 1).filter { $0 != "[" && $0 != "]" }) })
+                .sorted()
+        }
+        var listeners: [String] { endpoints.map { "\($0.hasPrefix("[") ? "[::]" : "0.0.0.0"):\(Self.port($0))" } }
+
+        private static func port(_ endpoint: String) -> Substring { endpoint.split(separator: ":").last ?? "" }
+
+        /// Parses `NAME=HOST[:PORT][@ZONE]`.
+        init(_ text: String, id: UInt64) throws(Failure) {
+            let sides = text.split(separator: "=", maxSplits: 1)
+            guard sides.count == 2 else {
+                throw Failure(.usage, "\"\(text)\" is not NAME=HOST[:PORT][@ZONE]; write a=10.0.0.1@paris")
+            }
+            self.id = id
+            name = String(sides[0])
+            guard name != "operator", name.utf8.count <= 64, !name.hasPrefix("."),
+                name.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "-_.".contains($0)) })
+            else {
+                throw Failure(
+                    .usage,
+                    "\"\(name)\" cannot name a machine; use up to 64 letters, digits and -_., but not \"operator\"")
+            }
+            let place = sides[1].split(separator: "@", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
+            address = place[0].contains(":") && !place[0].hasSuffix("]") ? place[0] : place[0] + ":7001"
+            zone = place.count == 2 ? place[1] : nil
+            for endpoint in endpoints { try MembersArgument.checkAddress(endpoint, "machine \(name)") }
+            if let fault = MemberText.fault(ofZone: zone) { throw Failure(.usage, "machine \(name): \(fault)") }
+        }
+    }
+
+    /// The variables that a bundle decides.
+    static let ownVariables = [
+        "ID", "CLUSTER", "ADVERTISE", "ZONE", "WITNESS", "CERT", "KEY", "CA", "MEMBERS", "BOOTSTRAP", "JOIN",
+    ].map { "RAFT_" + $0 }
+
+    let cluster: String
+    private(set) var machines: [Machine] = []
+    /// Further variables for every machine.
+    private(set) var settings: [String: String] = [:]
+
+    var members: String { machines.map { "\($0.id)=\($0.address)" }.joined(separator: ",") }
+
+    init(cluster: String, machines: [String], witnesses: [String] = [], settings: [String] = []) throws(Failure) {
+        self.cluster = cluster
+        for setting in settings {
+            let sides = setting.split(separator: "=", maxSplits: 1).map(String.init)
+            guard sides.count == 2 else { throw Failure(.usage, "--set \(setting): write NAME=VALUE") }
+            guard !Self.ownVariables.contains(sides[0]) else {
+                throw Failure(.usage, "--set \(sides[0]): the bundle sets this variable; leave it out")
+            }
+            self.settings[sides[0]] = sides[1]
+        }
+        if let problem = ServeOptions.misspelled(self.settings.keys).first { throw Failure(.usage, "--set \(problem)") }
+        for text in machines { try add(text, isWitness: witnesses.contains { text.hasPrefix($0 + "=") }) }
+        for name in witnesses where !self.machines.contains(where: { $0.name == name }) {
+            throw Failure(.usage, "--witness \(name): no machine has this name")
+        }
+        guard self.machines.contains(where: { !$0.isWitness }) else {
+            throw Failure(.usage, "name at least one machine that is not a witness")
+        }
+        _ = try MembersArgument.parse(members)
+    }
+
+    /// Adds a machine, and checks its settings as `raft serve` will.
+    ///
+    /// - Parameter id: nil for the next one.
+    @discardableResult
+    mutating func add(_ text: String, id: UInt64? = nil, isWitness: Bool) throws(Failure) -> Machine {
+        var machine = try Machine(text, id: id ?? (machines.map(\.id).max() ?? 0) &+ 1)
+        machine.isWitness = isWitness
+        if let other = machines.first(where: { $0.name == machine.name || $0.id == machine.id }) {
+            throw Failure(.usage, "machine \(other.name) is node \(other.id) already; choose another name and id")
+        }
+        let variables = variables(of: machine)
+        for (name, value) in variables { try EnvironmentFile.check(name, value) }
+        _ = try ServeOptions.configuration { variables[$0] ?? ($0 == "RAFT_DATA" ? Installation.data : nil) }
+        machines.append(machine)
+        return machine
+    }
+
+    func variables(of machine: Machine) -> [String: String] {
+        var all = [
+            "RAFT_ID": "\(machine.id)", "RAFT_CLUSTER": cluster, "RAFT_ADVERTISE": machine.address,
+            "RAFT_CERT": "/etc/raft/node.pem", "RAFT_KEY": "/etc/raft/node-key.pem", "RAFT_CA": "/etc/raft/ca.pem",
+            "RAFT_HEALTH": Installation.health,
+        ]
+        // With one port for both, only the host can tell the listeners apart.
+        let listeners = Set(machine.listeners).count < machine.endpoints.count ? machine.endpoints : machine.listeners
+        all.merge(zip(["RAFT_LISTEN", "RAFT_PEER_LISTEN"], listeners)) { $1 }
+        all.merge(settings) { $1 }
+        all["RAFT_ZONE"] = machine.zone
+        guard machine.isWitness else { return all }
+        all["RAFT_WITNESS"] = "1"
+        // A witness has nothing to back up, and must not get the keys of the backups' storage.
+        return all.filter { name, _ in
+            !["RAFT_BACKUP", "RAFT_EVERY", "RAFT_KEEP", "RCLONE_"].contains { name.hasPrefix($0) }
+        }
+    }
+}

@@ -1,0 +1,131 @@
+internal import FoundationEssentials
+internal import Glibc
+internal import Raft
+internal import RaftServer
+internal import RaftStorage
+
+/// The files of the package's service on one machine.
+struct Installation {
+    enum FirstStart { case bootstrap, join }
+
+    /// What ``install(_:start:replacing:)`` has found.
+    struct Node {
+        let title: String
+        let hasData: Bool
+        /// Whether the node was installed already, so that its certificates and settings are unchanged.
+        let isKept: Bool
+    }
+
+    static let context = "/etc/raft/context.json"
+    static let data = "/var/lib/raft/data"
+    static let health = "/run/raft/health"
+
+    /// The prefix of all paths; empty except in tests.
+    var root = ""
+    var service = FileOwner.service
+
+    /// The unit reads this file, and removes it once the node has started.
+    var firstStart: String { root + "/run/raft-first-start" }
+    private func file(_ name: String) -> String { "\(root)/etc/raft/\(name)" }
+
+    private func text(_ name: String) throws(Failure) -> String? {
+        access(file(name), F_OK) == 0 ? try PlainFile.text(file(name)) : nil
+    }
+
+    /// Checks everything, then writes the files. Returns nil for the operator's bundle.
+    func install(_ bundle: BundleFile, start: FirstStart?, replacing: Bool) throws -> Node? {
+        guard let settings = bundle.settings else {
+            guard start == nil else {
+                throw Failure(.usage, "the operator's bundle starts no node; leave out --bootstrap and --join")
+            }
+            if try text("node.pem") != nil, try !trusts(bundle) {
+                throw Failure(.refused, "the node of this machine has another authority; use --context instead")
+            }
+            try write(bundle, keysFor: nil, replacing: replacing)
+            return nil
+        }
+        guard let service else { throw Failure(.refused, "there is no user raft; install the package first") }
+        var variables = EnvironmentFile(try text("raft.env") ?? "")
+        let isSame = ["RAFT_ID", "RAFT_CLUSTER"].allSatisfy { variables[$0] == settings[$0] }
+        if let id = variables["RAFT_ID"], !isSame, !replacing {
+            throw Failure(
+                .refused,
+                "\(file("raft.env")) is for node \(id) of cluster \(variables["RAFT_CLUSTER"] ?? "?"); use that node's bundle, or add --replace"
+            )
+        }
+        // Certificates may have been renewed since, and settings corrected.
+        let isKept = try isSame && !replacing && trusts(bundle) && bundle.names.allSatisfy { try text($0) != nil }
+        if !isKept {
+            for name in Set(BundlePlan.ownVariables + settings.keys).sorted() { variables[name] = settings[name] }
+            if variables["RAFT_DATA"] == nil { variables["RAFT_DATA"] = Self.data }
+        }
+        let first = try start.map { try Self.variables(for: $0, bundle) }
+        let node = try ServeOptions.configuration { [variables] in first?[$0] ?? variables[$0] }
+        let hasData = try hasData(node)
+        let mark = root + StartedMark(beside: node.data, cluster: node.cluster, node: node.id).path
+        if start == .bootstrap, !hasData, access(mark, F_OK) == 0 {
+            throw Failure(
+                .refused,
+                "\(node.data) is empty, but \(mark) says that it had data; mount its disk. If the data is lost, remove the member and use --join. Only to begin a new cluster, remove that file"
+            )
+        }
+
+        if !isKept {
+            try write(bundle, keysFor: service, replacing: replacing)
+            try PlainFile.replace(file("raft.env"), with: variables.text, mode: 0o640)
+        }
+        // A folder elsewhere may be a disk that is not mounted.
+        if let folder = variables["RAFT_BACKUP"], folder.split(separator: "/").dropLast() == ["var", "lib", "raft"],
+            mkdir(root + folder, 0o700) == 0
+        {
+            try service.take(root + folder)
+        }
+        // With RAFT_REJOIN, the mark would stop the start.
+        if start == .join, !hasData { unlink(mark) }
+        if let first { try PlainFile.replace(firstStart, with: first.text, mode: 0o644) }
+        return Node(title: "node \(node.id) of cluster \(node.cluster)", hasData: hasData, isKept: isKept)
+    }
+
+    private static func variables(for start: FirstStart, _ bundle: BundleFile) throws(Failure) -> EnvironmentFile {
+        guard start == .bootstrap else { return EnvironmentFile("RAFT_JOIN=1") }
+        guard let members = bundle.members else {
+            throw Failure(.usage, "this bundle is not for an initial member; use --join")
+        }
+        var variables = EnvironmentFile("RAFT_BOOTSTRAP=1")
+        variables["RAFT_MEMBERS"] = members
+        return variables
+    }
+
+    private func hasData(_ node: ServerConfiguration) throws -> Bool {
+        let problem: String
+        switch try DataDirectory.contents(of: root + node.data) {
+        case .empty: return false
+        case .ours(let identity):
+            if identity.node == node.id, identity.cluster == node.cluster { return true }
+            problem = "it belongs to node \(identity.node) of cluster \(identity.cluster)"
+        case .foreign(let reason): problem = reason
+        }
+        throw Failure(
+            .refused, "node \(node.id) cannot use \(node.data): \(problem). Move it away, or use another bundle")
+    }
+
+    private func trusts(_ bundle: BundleFile) throws(Failure) -> Bool {
+        guard let authority = bundle.files["ca.pem"] else { return false }
+        return try text("ca.pem")?.contains(authority) == true
+    }
+
+    private func write(_ bundle: BundleFile, keysFor owner: FileOwner?, replacing: Bool) throws {
+        // Authorities that the operator has added stay.
+        let names = try bundle.names.filter { try $0 != "ca.pem" || !trusts(bundle) }
+        for name in names where !replacing {
+            guard let old = try text(name), old != bundle.files[name] else { continue }
+            throw Failure(.refused, "\(file(name)) differs from the bundle's; add --replace to overwrite it")
+        }
+        if mkdir(file(""), 0o755) == 0 { chmod(file(""), 0o755) }
+        for name in names {
+            let isKey = name.hasSuffix("-key.pem")
+            try PlainFile.replace(
+                file(name), with: bundle.files[name] ?? "", mode: isKey ? 0o600 : 0o644, owner: isKey ? owner : nil)
+        }
+    }
+}
