@@ -17,11 +17,14 @@ extension KeyValueClient {
     }
 
     /// Returns what a host says about itself, and unless `onlyHost` all its replicas.
-    package func groups(of endpoint: String, onlyHost: Bool = false) async throws(RaftClientError) -> GroupList {
+    package func groups(of endpoint: String, onlyHost: Bool = false, timeout: Duration? = nil)
+        async throws(RaftClientError) -> GroupList
+    {
         var replicas: [GroupList.Replica] = []
         var request = ListGroupsRequest(after: onlyHost ? ListGroupsRequest.afterAll : "")
         while true {
-            var page = try await ask(endpoint, ClientMethods.listGroups, request.encoded(), nil, decode: GroupList.init)
+            var page = try await ask(
+                endpoint, ClientMethods.listGroups, request.encoded(), timeout, decode: GroupList.init)
             replicas += page.replicas
             guard page.hasMore, let last = page.replicas.last?.group, last > request.after else {
                 page.replicas = replicas

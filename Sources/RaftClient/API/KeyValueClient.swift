@@ -52,6 +52,8 @@ public final class KeyValueClient: Sendable {
         /// amount that the node sends ahead.
         package var watchReportBytes = Options.usualReportBytes
         static let usualReportBytes: UInt64 = 64 << 10
+        /// Limits all calls together.
+        package var budget: TimeBudget?
         public init() {}
     }
 
@@ -247,10 +249,10 @@ public final class KeyValueClient: Sendable {
         _ endpoint: String, _ method: Method, _ request: [UInt8], _ timeout: Duration?,
         decode: (_ bytes: [UInt8]) throws(RPCStatus) -> Response
     ) async throws(RaftClientError) -> Response {
-        let deadline = clock.now + (timeout ?? options.timeout)
+        let timeout = withinBudget(timeout ?? options.timeout)
+        let deadline = clock.now + timeout
         do throws(RPCStatus) {
-            let channel = try await pool.channel(
-                to: endpoint, purpose: method.purpose, within: timeout ?? options.timeout)
+            let channel = try await pool.channel(to: endpoint, purpose: method.purpose, within: timeout)
             let left = max(deadline - clock.now, .milliseconds(1))
             return try decode(try await channel.call(method, request, timeout: left))
         } catch {

@@ -63,7 +63,7 @@ extension KeyValueClient {
         let isExactlyOnce = session != nil
         let timeout = timeout ?? options.timeout
         let begun = failed?.begun ?? clock.now
-        let deadline = begun + timeout
+        let deadline = begun + withinBudget(timeout)
         func attempt(_ place: NodeFinder.Place, now: Duration) async throws(RPCStatus) {
             let isRepeatable = isRead || isExactlyOnce
             let left = deadline - now
@@ -87,7 +87,7 @@ extension KeyValueClient {
 
         let finder = NodeFinder(
             self, method.purpose, servers(of: method, needsLeader: needsLeader), first: first, until: deadline,
-            maximumReserve: isRead ? .zero : timeout / 4)
+            maximumReserve: isRead ? .zero : (deadline - begun) / 4)
         // With a session, an earlier attempt may have had an effect. Then any error means that the outcome is unknown.
         var mayHaveHappened = false
         do throws(RaftClientError) {

@@ -17,16 +17,8 @@ struct CertReload: AsyncParsableCommand {
 
     func run() async throws {
         let answers = try await options.withClient(.admin) { client, context in
-            var answers: [Answer] = []
-            for endpoint in context.endpoints {
-                do throws(RaftClientError) {
-                    let (certificates, dropped) = try await client.reloadCertificates(of: endpoint)
-                    answers.append(Answer(endpoint: endpoint, result: .success((certificates, dropped))))
-                } catch {
-                    answers.append(Answer(endpoint: endpoint, result: .failure(error)))
-                }
-            }
-            return answers
+            await client.askEach(context.endpoints) { try await client.reloadCertificates(of: $0) }
+                .map { answer in Answer(endpoint: answer.endpoint, result: answer.result.map { ($0.0, $0.1) }) }
         }
         switch options.output {
         case .table: for answer in answers { try Console.out(answer.line + "\n", orExitWith: .unwritten) }

@@ -38,14 +38,9 @@ struct SnapshotTrigger: AsyncParsableCommand {
 
     func run() async throws {
         let answers = try await options.withClient(.admin) { client, context in
-            var answers: [Answer] = []
-            for node in endpoint.isEmpty ? context.endpoints : endpoint {
-                do throws(RaftClientError) {
-                    let built = try await client.triggerSnapshot(onceServing: node, timeout: options.timeout.duration)
-                    answers.append((node, .success(built)))
-                } catch {
-                    answers.append((node, .failure(error)))
-                }
+            let timeout = options.timeout.duration
+            let answers = await client.askEach(endpoint.isEmpty ? context.endpoints : endpoint) {
+                try await client.triggerSnapshot(onceServing: $0, timeout: timeout)
             }
             // Not every host has a replica of a group.
             let replicas = answers.filter { $0.result.failure.map(Status.isWithoutReplica) != true }

@@ -45,8 +45,11 @@ struct SnapshotSave: AsyncParsableCommand {
             throw Failure(.usage, "standard output is a terminal; name a file, or pipe the output to another program")
         }
         let manifest = try await options.withClient(.admin, saysWaiting: false) { client, context in
-            let node: String
-            if let endpoint { node = endpoint } else { node = try await Self.leader(client, context) }
+            let node = try await client.retrying(for: options.timeout.duration) {
+                guard let endpoint else { return try await Self.leader(client, context) }
+                _ = try await client.status(of: endpoint)
+                return endpoint
+            }
             // Open the file first, so that the node does not create a snapshot in vain.
             let writer = try Self.local {
                 isStreamed
@@ -98,7 +101,7 @@ struct SnapshotSave: AsyncParsableCommand {
         guard let leader = status.nodes.first(where: { $0.id == status.leader && $0.status?.role == "leader" }) else {
             throw RaftClientError(
                 .unavailable,
-                "\(status.leader.map { "node \($0) leads, but does not answer this client" } ?? "there is no leader"); wait for one, or save the state of one node with --endpoint"
+                "\(status.leader.map { "node \($0) leads, but does not answer this client" } ?? "there is no leader"); raise --timeout, or save the state of one node with --endpoint"
             )
         }
         return leader.address

@@ -23,14 +23,16 @@ struct Group: ParsableCommand {
     {
         try await options.withClient(.admin, awaited: "the hosts") { client, context in
             let deadline = ContinuousClock.now + options.timeout.duration
-            let endpoint = try await GroupTable.find(host, client, context)
+            let endpoint = try await client.retrying { try await GroupTable.find(host, client, context) }
             do throws(RaftClientError) {
                 try await client.change(change, at: endpoint, timeout: deadline - .now)
-            } catch  where error.code == .unavailable {
+            } catch {
+                guard error.code == .unavailable else {
+                    if error.message.contains("no host has a group") { throw Failure(.absent, error.message) }
+                    throw error
+                }
                 let advice = error.message.hasSuffix("repeat the call") ? "" : "; repeat the command"
                 throw Failure(.unknown, error.message + advice)
-            } catch  where error.message.contains("no host has a group") {
-                throw Failure(.absent, error.message)
             }
         }
         try say(done, options)

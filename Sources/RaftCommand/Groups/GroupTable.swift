@@ -76,6 +76,12 @@ struct GroupTable {
 
     /// Asks the endpoints, and then the hosts that they know.
     init(_ client: KeyValueClient, _ context: ClusterContext, onlyHosts: Bool = false) async throws {
+        self.init(try await client.retrying { try await Self.answers(client, context, onlyHosts: onlyHosts) })
+    }
+
+    private static func answers(_ client: KeyValueClient, _ context: ClusterContext, onlyHosts: Bool) async throws
+        -> [Answer]
+    {
         var (answers, next): ([Answer], [String]) = ([], context.endpoints)
         while !next.isEmpty {
             answers += await Self.ask(client, next, onlyHosts: onlyHosts)
@@ -85,7 +91,7 @@ struct GroupTable {
         var seen: Set<NodeID> = []
         answers.removeAll { (try? $0.result.get().host).map { !seen.insert($0).inserted } ?? false }
         guard !seen.isEmpty else { throw Self.failure(answers.compactMap(\.result.failure)) }
-        self.init(answers)
+        return answers
     }
 
     private static func ask(_ client: KeyValueClient, _ endpoints: [String], onlyHosts: Bool) async -> [Answer] {
@@ -96,7 +102,12 @@ struct GroupTable {
     }
 
     private static func ask(_ client: KeyValueClient, _ endpoint: String, onlyHost: Bool) async -> Answer {
-        do { return (endpoint, .success(try await client.groups(of: endpoint, onlyHost: onlyHost))) } catch {
+        do {
+            return (
+                endpoint,
+                .success(try await client.groups(of: endpoint, onlyHost: onlyHost, timeout: client.roundTimeout))
+            )
+        } catch {
             return (endpoint, .failure(error))
         }
     }

@@ -25,7 +25,9 @@ struct ReplaceHost: AsyncParsableCommand {
     func run() async throws {
         let count = try await options.withClient(.admin, saysWaiting: false) { client, context in
             let endpoint = try await GroupTable.find(new.id, client, context)
-            let table = try await GroupTable(client, context)
+            let table = try await client.retrying(for: options.timeout.duration) {
+                try await GroupTable(client, context)
+            }
             let names = Self.groups(from: old.id, to: new.id, in: table)
             try await move(names, at: endpoint, client)
             for row in table.rows where row.replica.learners.contains(old.id) && !names.contains(row.replica.group) {

@@ -1,4 +1,5 @@
 internal import ArgumentParser
+internal import Glibc
 internal import NIOCore
 internal import NIOPosix
 internal import Raft
@@ -11,8 +12,8 @@ struct ClientOptions: ParsableArguments {
         help: ArgumentHelp(
             "The cluster's context file, or a directory that contains it as context.json.",
             discussion: """
-                Default: $RAFT_CONTEXT, else ./raft-dev/context.json, which `raft dev` writes. For any other cluster, write \
-                the file yourself:
+                Default: $RAFT_CONTEXT, else ./raft-dev/context.json, which `raft dev` writes, else \
+                /etc/raft/context.json. `raft bundle create` writes such a file:
                 \(ClusterContext.example)
                 Paths are relative to the file. "client" is the certificate for commands that read and write keys; "admin" the one for status, member, leader, snapshot, auth and session. Add "identities" with the file of `raft serve --identities` if these or the nodes' certificates need its rules.
                 """, valueName: "file"))
@@ -29,11 +30,15 @@ struct ClientOptions: ParsableArguments {
 
     /// As long as a node waits for a handshake. A connection takes two round trips, so that serves nodes two seconds away.
     private static let connectTimeout = Duration.seconds(5)
-    static let defaultContext = "./raft-dev/context.json"
+
+    static func defaultContext(exists: (String) -> Bool = { access($0, F_OK) == 0 }) -> String {
+        // A folder of `raft dev` counts even without its file: an experiment must not reach the installed cluster.
+        !exists("./raft-dev") && exists(Installation.context) ? Installation.context : "./raft-dev/context.json"
+    }
 
     func loadContext() throws(Failure) -> ClusterContext {
         let variable = Console.setting(Console.environment("RAFT_CONTEXT"))
-        return try ClusterContext.load(context.map(ByteText.plain) ?? variable ?? Self.defaultContext)
+        return try ClusterContext.load(context.map(ByteText.plain) ?? variable ?? Self.defaultContext())
     }
 
     /// Adds the hosts that those of the context file know, because a group may have moved there.
@@ -53,18 +58,22 @@ struct ClientOptions: ParsableArguments {
     /// - Parameters:
     ///   - forwarding: the `--forward` option of a command without ``WriteOptions``.
     ///   - saysWaiting: false prints no notice, for commands that wait by design or report their own progress.
+    ///     They have the timeout for each call, and so do reads of keys, which may have many pages. Others have it once.
     ///   - awaited: what the notice names; nil for the endpoints.
     func withClient<Result>(
         _ role: Role, writing write: WriteOptions? = nil, usesSessions: Bool = false,
         forwarding: ForwardOption? = nil, saysWaiting: Bool = true, awaited: String? = nil, inGroup: String? = nil,
         _ body: (KeyValueClient, ClusterContext) async throws -> Result
     ) async throws -> Result {
+        let begun = ContinuousClock.now
         let context = inGroup == nil ? try loadContext() : try await contextWithAllHosts(role)
+        let spent = inGroup == nil ? .zero : min(begun.duration(to: .now), timeout.duration / 2)
+        let budget = saysWaiting && (role == .admin || write != nil) ? TimeBudget(timeout.duration - spent) : nil
         let trace = write?.trace == true ? CommandTrace() : nil
         let client = try Self.client(
             context, role, timeout: timeout.duration, usesSessions: write?.session ?? usesSessions,
             forwardsWrites: write?.forwarding.forward ?? forwarding?.forward ?? false, tracer: trace?.recorder,
-            connectTimeout: Self.connectTimeout, inGroup: inGroup)
+            connectTimeout: Self.connectTimeout, inGroup: inGroup, budget: budget)
         let notice = Task { [timeout] in
             try await Task.sleep(for: .seconds(1))
             guard saysWaiting else { return }
@@ -87,11 +96,13 @@ struct ClientOptions: ParsableArguments {
                 }
             }
             notice.cancel()
+            budget?.allowReport()
             await trace?.report(client, context.endpoints)
             await client.close()
             return result
         } catch let error as RaftClientError {
             notice.cancel()
+            budget?.allowReport()
             await trace?.report(client, context.endpoints)
             throw Failure(error)
         }
@@ -101,7 +112,7 @@ struct ClientOptions: ParsableArguments {
     static func client(
         _ context: ClusterContext, _ role: Role, timeout: Duration, usesSessions: Bool = false,
         spreadsReads: Bool = false, forwardsWrites: Bool = false, tracer: (any CallTracer)? = nil,
-        connectTimeout: Duration? = nil, inGroup: String? = nil,
+        connectTimeout: Duration? = nil, inGroup: String? = nil, budget: TimeBudget? = nil,
         on group: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton
     ) throws(Failure) -> KeyValueClient {
         guard let credentials = role == .admin ? context.admin : context.client else {
@@ -129,6 +140,7 @@ struct ClientOptions: ParsableArguments {
         options.usesSessions = usesSessions
         options.forwardsWrites = forwardsWrites
         options.spreadsReads = spreadsReads
+        options.budget = budget
         options.tracer = tracer
         options.reloadsCertificates = true
         if let connectTimeout { options.connectTimeout = connectTimeout }

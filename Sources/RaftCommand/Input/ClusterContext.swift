@@ -1,4 +1,5 @@
 internal import FoundationEssentials
+internal import Glibc
 
 /// A context file: the addresses of a cluster's nodes, and the certificates for its clients.
 struct ClusterContext: Codable, Hashable {
@@ -35,9 +36,12 @@ struct ClusterContext: Codable, Hashable {
             FileManager.default.fileExists(atPath: path, isDirectory: &isDirectory) && isDirectory
             ? (path.hasSuffix("/") ? path : path + "/") + "context.json" : path
         guard let bytes = FileManager.default.contents(atPath: path) else {
+            if access(path, R_OK) != 0, errno == EACCES {
+                throw Failure(.usage, "this user may not read \(path); use sudo, or name another file with --context")
+            }
             throw Failure(
                 .usage,
-                "no context file at \(path); start a cluster here with `raft dev`, or name one with --context or RAFT_CONTEXT. For any other cluster, write one: \(example.split(separator: "\n").joined())"
+                "no context file at \(path); start a cluster here with `raft dev`, or name one with --context or RAFT_CONTEXT. For any other cluster, install its operator.bundle as \(Installation.context), or write one: \(example.split(separator: "\n").joined())"
             )
         }
         var context: ClusterContext

@@ -36,12 +36,14 @@ struct SessionListing: AsyncParsableCommand {
     func run() async throws {
         let list = try await options.withClient(.admin) { client, context in
             let endpoints = endpoint.map { [$0] } ?? context.endpoints
-            for other in endpoints.dropLast() {
-                if let list = try? await client.listSessions(of: other, timeout: options.timeout.duration) {
-                    return list
+            // Silent nodes must leave time for the last one.
+            let share = options.timeout.duration / endpoints.count
+            return try await client.retrying {
+                for other in endpoints.dropLast() {
+                    if let list = try? await client.listSessions(of: other, timeout: share) { return list }
                 }
+                return try await client.listSessions(of: endpoints[endpoints.count - 1])
             }
-            return try await client.listSessions(of: endpoints[endpoints.count - 1], timeout: options.timeout.duration)
         }
         switch options.output {
         case .table: try Console.out(Self.text(list, color: Console.usesColor), orExitWith: .unwritten)

@@ -20,6 +20,7 @@ struct CatchUp {
     ) async throws {
         guard failure.code == .outcomeUnknown else { throw failure }
         var failure = failure
+        client.budget?.allowReport()
         while true {
             // The leader reports its peers once per heartbeat, so an earlier report may be older than its answer.
             try await Task.sleep(for: .milliseconds(200))

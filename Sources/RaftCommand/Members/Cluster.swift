@@ -30,6 +30,7 @@ struct ClusterVersionCommand: AsyncParsableCommand {
                 try await client.change(
                     .version(ClusterVersion(rawValue: version)), ifUnchangedSince: options.ifEntry?.id,
                     timeout: options.client.timeout.duration)
+                client.budget?.allowReport()
             }
             return try await Status.gather(client, context)
         }

@@ -52,7 +52,7 @@ struct LeaderTransfer: AsyncParsableCommand {
 
     func run() async throws {
         let view = try await options.withClient(.admin) { client, context in
-            let before = LeaderView(try await Status.gather(client, context))
+            let before = LeaderView(try await Status.gather(client, context, timeout: options.timeout.duration / 3))
             if let node, before.leader == node.id.rawValue { return before }
             let watch = Task { await Self.watch(client, context) }
             defer { watch.cancel() }
@@ -60,7 +60,8 @@ struct LeaderTransfer: AsyncParsableCommand {
                 try await client.transferLeadership(to: node?.id, timeout: options.timeout.duration)
             } catch {
                 // The transfer may have succeeded all the same: another request did it, or the answer was lost.
-                guard let node, let status = try? await Status.gather(client, context),
+                client.budget?.allowReport()
+                guard let node, let status = try? await Status.gatherOnce(client, context),
                     case let view = LeaderView(status), view.leader == node.id.rawValue
                 else { throw error }
                 return view
@@ -94,10 +95,13 @@ struct LeaderTransfer: AsyncParsableCommand {
         of before: LeaderView, _ client: KeyValueClient, _ context: ClusterContext, _ timeout: Duration
     ) async throws -> LeaderView {
         let clock = ContinuousClock()
-        var end = clock.now + timeout
+        var end = clock.now + (client.budget?.remaining ?? timeout)
+        client.budget?.allowReport()
         var view = before
         while true {
-            if let status = try? await Status.gather(client, context) { view = LeaderView(status) }
+            if let status = try? await Status.gather(client, context, timeout: max(timeout / 3, .seconds(1))) {
+                view = LeaderView(status)
+            }
             if view.leader != nil, view.term > before.term {
                 if view.members.hasLeaderReport { return view }
                 end = min(end, clock.now + MemberView.reportTimeout)
@@ -132,7 +136,8 @@ struct LeaderPrefer: AsyncParsableCommand {
                 .prefer(node.id, preference.value), ifUnchangedSince: options.ifEntry?.id,
                 timeout: options.client.timeout.duration)
             // The change is committed. It has succeeded even if no node answers this request.
-            return (try? await Status.gather(client, context)).map(LeaderView.init)
+            client.budget?.allowReport()
+            return (try? await Status.gatherOnce(client, context)).map(LeaderView.init)
         }
         if let view { try Leader.print(view, options.client.output, orExitWith: .unwritten) }
     }
@@ -159,7 +164,8 @@ struct LeaderZone: AsyncParsableCommand {
         let view = try await options.client.withClient(.admin) { client, context in
             try await client.change(
                 .preferredZone(zone), ifUnchangedSince: options.ifEntry?.id, timeout: options.client.timeout.duration)
-            return (try? await Status.gather(client, context)).map(LeaderView.init)
+            client.budget?.allowReport()
+            return (try? await Status.gatherOnce(client, context)).map(LeaderView.init)
         }
         if let view { try Leader.print(view, options.client.output, orExitWith: .unwritten) }
     }

@@ -75,16 +75,17 @@ extension MemberChangeOptions {
     private static func members(
         after request: ConfigurationRequest, _ waiting: Bool, _ client: KeyValueClient, _ context: ClusterContext
     ) async throws -> (members: MemberView, warnings: [String]) {
-        var status = try await Status.gather(client, context)
+        client.budget?.allowReport()
+        var status = try await Status.gatherOnce(client, context)
         let added: NodeID? = if case .add(let id, _, _)? = request.membership { id } else { nil }
         func isSettled(_ members: MemberView) -> Bool {
             members.rows.contains { $0.isLeader && $0.isVoter } && members.rows.hasLeaderReport
                 && !(waiting && members.rows.contains { $0.id == added?.rawValue && $0.lag == nil })
         }
         let end = ContinuousClock.now + MemberView.reportTimeout
-        while !isSettled(MemberView(status)), ContinuousClock.now < end {
+        while !isSettled(MemberView(status)), ContinuousClock.now < end, client.hasTime(.seconds(1)) {
             try await Task.sleep(for: .milliseconds(50))
-            status = try await Status.gather(client, context)
+            status = try await Status.gatherOnce(client, context)
         }
         guard added != nil else { return (MemberView(status), []) }
         // The leader may reach a member that is added again at its earlier address, which hides a mistyped one.

@@ -21,9 +21,12 @@ struct CommandTrace {
         try? await Task.sleep(for: Self.delay)
         var view = TraceView(trace: trace)
         view.add(recorder.spans(of: trace), from: "client")
-        for endpoint in endpoints {
+        let answers = await client.askEach(endpoints, retries: false) { [trace, recorder] in
+            try await client.spans(of: trace, at: $0, now: recorder.now, timeout: .seconds(1))
+        }
+        for (endpoint, result) in answers {
             do throws(RaftClientError) {
-                let answer = try await client.spans(of: trace, at: endpoint, now: recorder.now, timeout: .seconds(1))
+                let answer = try result.get()
                 view.add(answer.spans, from: "node \(answer.node)")
             } catch {
                 Console.error("the spans of \(endpoint) are missing: \(error.message)")

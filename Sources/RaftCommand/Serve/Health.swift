@@ -15,18 +15,32 @@ struct Health: ParsableCommand {
               4 not ready, or no answer within five seconds
             """)
 
-    @Argument(help: ArgumentHelp("The socket. Default: $RAFT_HEALTH.", valueName: "file"))
+    @Argument(help: ArgumentHelp("The socket. Default: $RAFT_HEALTH, else /run/raft/health.", valueName: "file"))
     var socket: String?
 
     @Flag(help: "Only check that the node answers, whether it is ready or not.")
     var live = false
 
+    @Option(
+        help: ArgumentHelp("Keep asking for this long. Default: ask once.", valueName: "time"),
+        transform: { try TimeArgument(parsing: $0) })
+    var timeout: TimeArgument?
+
     func run() throws {
-        guard let path = socket ?? Console.setting(Console.environment("RAFT_HEALTH")) else {
+        let installed = access("/etc/raft/raft.env", F_OK) == 0 ? Installation.health : nil
+        guard let path = socket ?? Console.setting(Console.environment("RAFT_HEALTH")) ?? installed else {
             throw Failure(.usage, "name the socket of `raft serve --health`, or set RAFT_HEALTH")
         }
-        let answer = try LocalSocket.read(path, within: .seconds(5))
-        guard live || answer == "ready" else { throw Failure(.unavailable, answer) }
-        try Console.out(answer + "\n")
+        let end = ContinuousClock.now + (timeout?.duration ?? .zero)
+        while true {
+            do throws(Failure) {
+                let answer = try LocalSocket.read(path, within: timeout == nil ? .seconds(5) : end - .now)
+                guard live || answer == "ready" else { throw Failure(.unavailable, answer) }
+                return try Console.out(answer + "\n")
+            } catch {
+                guard error.code == .unavailable, end - .now > .milliseconds(200) else { throw error }
+                usleep(100_000)
+            }
+        }
     }
 }

@@ -8,6 +8,9 @@ enum AddressCheck {
     /// Asks each member that has answered at another endpoint once more, at its address.
     static func warnings(_ status: ClusterStatus, _ client: KeyValueClient) async -> [String] {
         let doubtful = doubtful(status)
+        // Without time, every address would seem wrong.
+        client.budget?.allowReport()
+        guard client.hasTime(.milliseconds(500)) else { return [] }
         let answers = await Status.ask(client, doubtful.map(\.address))
         return zip(doubtful, answers).compactMap { warning($0, found: try? $1.result.get().id) }
     }

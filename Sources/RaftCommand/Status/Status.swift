@@ -19,7 +19,7 @@ struct Status: AsyncParsableCommand {
     func run() async throws {
         let (status, warnings) = try await options.withClient(.admin) { client, context in
             var status = try await Self.gather(client, context)
-            if let count = status.failureTolerance, count < 0 {
+            if let count = status.failureTolerance, count < 0, client.hasTime(.seconds(2)) {
                 // A leader that has just been elected has not heard from its followers yet: look again.
                 try await Task.sleep(for: .milliseconds(500))
                 status = try await Self.gather(client, context)
@@ -39,8 +39,14 @@ struct Status: AsyncParsableCommand {
 
     /// Asks all endpoints concurrently, then the members that their answers name and that were not asked.
     ///
-    /// - Throws: when no node answers.
+    /// - Throws: when no node answers within the client's budget.
     static func gather(
+        _ client: KeyValueClient, _ context: ClusterContext, timeout: Duration? = nil
+    ) async throws -> ClusterStatus {
+        try await client.retrying { try await gatherOnce(client, context, timeout: timeout) }
+    }
+
+    static func gatherOnce(
         _ client: KeyValueClient, _ context: ClusterContext, timeout: Duration? = nil
     ) async throws -> ClusterStatus {
         var answers = await ask(client, context.endpoints, timeout: timeout)
@@ -61,6 +67,7 @@ struct Status: AsyncParsableCommand {
         }
         // While this client waited for the leader, its followers may have given it up.
         let again = await ask(client, status.nodes.compactMap(\.answeredAt), timeout: timeout)
+            .filter { $0.result.failure == nil }
         return ClusterStatus(
             cluster: context.cluster, answers: answers.map { old in again.first { $0.endpoint == old.endpoint } ?? old }
         )
@@ -83,7 +90,8 @@ struct Status: AsyncParsableCommand {
     static func ask(
         _ client: KeyValueClient, _ endpoints: [String], timeout: Duration? = nil
     ) async -> [(endpoint: String, result: Result<MemberStatus, RaftClientError>)] {
-        await withTaskGroup { group in
+        let timeout = timeout ?? client.roundTimeout
+        return await withTaskGroup { group in
             for (position, endpoint) in endpoints.enumerated() {
                 group.addTask {
                     let result: Result<MemberStatus, RaftClientError>

@@ -48,7 +48,10 @@ struct Top: AsyncParsableCommand {
         options.timeout = TimeArgument(min(options.timeout.duration, max(interval.duration, .seconds(1))))
         try await options.withClient(.admin, saysWaiting: false) { client, context in
             // Errors are printed as usual until the first answers arrive.
-            let screen = TopScreen(TopView(try await Status.gather(client, context), order: sort))
+            let first = try await client.retrying(for: self.options.timeout.duration) {
+                try await Status.gather(client, context)
+            }
+            let screen = TopScreen(TopView(first, order: sort))
             try TerminalMode.begin()
             defer { TerminalMode.restore() }
             DispatchQueue(label: "terminal").async { screen.run() }
@@ -66,7 +69,9 @@ struct Top: AsyncParsableCommand {
 
     private func printOnce() async throws {
         let view = try await options.withClient(.admin, saysWaiting: false) { client, context in
-            let first = try await Status.gather(client, context)
+            let first = try await client.retrying(for: options.timeout.duration) {
+                try await Status.gather(client, context)
+            }
             try await Task.sleep(for: interval.duration)
             return TopView(try await Status.gather(client, context), since: first, order: sort)
         }
