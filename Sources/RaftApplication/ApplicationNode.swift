@@ -35,6 +35,12 @@ public final class ApplicationNode<Machine: Application>: Sendable {
         let clock = NodeTime(of: configuration.id, loop, wallClock: wallClock)
         var configuration = configuration
         configuration.codesValues = true
+        configuration.forwardCheck = ForwardCheck<HostedCommand<Machine.Command>> { command, _, _ in
+            switch command.content {
+            case .bare, .command: nil
+            case .upkeep, .repair: "only the leader fires timers, finishes effects and repairs them"
+            }
+        }
         // Commands that travel in a group would get no time.
         configuration.usesFastPath = false
         configuration.clocks = ClockExchange(for: watch(clock)) { wallClock().nanoseconds }

@@ -50,7 +50,7 @@ struct ForwardReceiver: Sendable {
         note(Diagnostic(weight: .info, text: "node \(sender) forwards writes of \(caller?.identity ?? "its program")"))
     }
 
-    func receive(_ request: ForwardRequest, isMember: Bool, reply path: any ReplyPath) {
+    func receive(_ request: ForwardRequest, from standing: PeerStanding, reply path: any ReplyPath) {
         let (id, sender, caller) = (request.id, request.sender, request.caller)
         @Sendable func answer(_ result: Result<[UInt8], RaftError>) {
             switch result {
@@ -61,9 +61,9 @@ struct ForwardReceiver: Sendable {
         }
         func refuse(_ code: RaftError.Code, _ message: String) { answer(.failure(RaftError(code, message))) }
 
-        guard isMember else {
+        if let reason = standing.refusal(of: sender, forAdministrator: false) {
             // The caller is not at fault, and can ask another node.
-            return refuse(.notLeader, "node \(sender) is not a member and may not forward writes; ask another node")
+            return refuse(.notLeader, reason)
         }
         if let reason = refusal(sender, caller) {
             guard !reason.isEmpty else { return refuse(.notAuthorized, reason) }
@@ -80,7 +80,7 @@ struct ForwardReceiver: Sendable {
         }
         let proposal: Proposal
         do throws(RaftError) {
-            proposal = try applier.proposal(request, answer)
+            proposal = try applier.proposal(request, from: standing, answer)
         } catch {
             note(
                 Diagnostic(
@@ -88,7 +88,7 @@ struct ForwardReceiver: Sendable {
                     text:
                         "refused a write that node \(sender) forwarded for \(caller?.description ?? "its program"): \(error)"
                 ))
-            return refuse(.corrupt, error.message)
+            return refuse(error.code == .notAuthorized ? .notAuthorized : .corrupt, error.message)
         }
         if let span = request.trace, span.isSampled, settings.tracer != nil {
             proposal.call.trace = TracedCall(span, since: deadlines.loop.now)

@@ -68,6 +68,10 @@ public struct Configuration: Sendable {
     package var applyMarks: ApplyMarks?
     /// Whether the transport needs addresses of the form `host:port`.
     package var needsPorts = false
+    /// Whether this node reaches other members only at a ``MemberAddress/peer``.
+    package var needsPeerAddresses = false
+    /// A ``ForwardCheck`` for the commands of the node's state machine.
+    package var forwardCheck: (any AnyObject & Sendable)?
     /// The budget at the start. With one, a snapshot that finds no room to be restored is tried again.
     package var stateBudget: StateBudget?
     var versions: SupportedVersions {

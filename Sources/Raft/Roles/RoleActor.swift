@@ -30,6 +30,7 @@ struct RoleReport {
     var history: ClusterHistory?
     /// The leader of the current term, even if it is no longer a member.
     var leader: NodeID?
+    var lastLeaderContact: Instant?
 }
 
 extension RoleActor {
@@ -73,7 +74,8 @@ extension RoleActor {
             return RoleReport(
                 deadline: earliest(rules.deadline(state), state.handedOver.deadline),
                 configurationID: state.membership.currentID,
-                clusterGenerationID: state.membership.clusterGenerationID, history: state.history, leader: state.leader)
+                clusterGenerationID: state.membership.clusterGenerationID, history: state.history, leader: state.leader,
+                lastLeaderContact: state.lastLeaderContact)
         } ?? RoleReport()
     }
 }

@@ -4,6 +4,7 @@
 /// 1. A message with a lower term is refused or dropped.
 /// 2. A higher term is adopted, except from a pre-vote or a granted vote.
 /// 3. A node that hears a leader refuses votes, whatever their term, except in a leadership transfer.
+/// 4. It also ignores a witness that acts as a leader. Without a leader it cannot, because the id may have a new owner.
 enum TermGate {
     /// The highest term that a node adopts. Elections alone never reach it. `Term.next` of the highest possible term is
     /// that term again, so a node could vote twice in it.
@@ -17,12 +18,16 @@ enum TermGate {
         term <= lastTerm && term.rawValue <= state.currentTerm.rawValue + greatestStep
     }
 
+    private static func isWitness(_ node: NodeID, _ state: borrowing NodeState) -> Bool {
+        node != state.leader && state.membership.current?.member(node)?.isWitness == true
+    }
+
     /// Handles everything that the term alone decides. Returns nil if the role must handle the message.
     ///
     /// - Parameters:
     ///   - isPassive: Whether the role is a follower or learner, which continues after it adopts a term.
     ///   - hearsLeader: The condition of rule 3: this node heard a leader within the minimum election timeout or, if it
-    ///     is the leader, a quorum answered within it. Evaluated only for vote requests.
+    ///     is the leader, a quorum answered within it. Evaluated only for vote requests and witnesses.
     static func check(
         _ message: Message, isPassive: Bool, hearsLeader: (borrowing NodeState) -> Bool, _ state: inout NodeState,
         _ effects: inout Effects
@@ -39,6 +44,7 @@ enum TermGate {
             )
             return .stay
         case .request(.vote(let request), let path):
+            if request.isTransfer, isWitness(request.candidate, state), hearsLeader(state) { return .stay }
             return checkVote(request, path, isPassive: isPassive, hearsLeader: hearsLeader(state), &state, &effects)
         case .request(.timeoutNow, _), .request(.readIndex, _):
             return nil
@@ -47,6 +53,10 @@ enum TermGate {
                 if let refusal = refusal(of: request, in: state.currentTerm) {
                     state.answer(path, refusal, &effects)
                 }
+                return .stay
+            }
+            if state.membership.current?.hasWitnesses == true, isWitness(request.sender, state), hearsLeader(state) {
+                effects.warn("request of node \(request.sender) ignored: a witness neither leads nor passes entries on")
                 return .stay
             }
             return adopt(request.term, isPassive: isPassive, &state, &effects)

@@ -2,11 +2,18 @@ extension Applier {
     /// Turns a forwarded write into a proposal. Decodes the bytes first, in the same way as when they are applied:
     /// bytes that cannot be decoded must never enter the log.
     nonisolated func proposal(
-        _ request: ForwardRequest, _ done: @escaping @Sendable (Result<[UInt8], RaftError>) -> Void
+        _ request: ForwardRequest, from standing: PeerStanding,
+        _ done: @escaping @Sendable (Result<[UInt8], RaftError>) -> Void
     ) throws(RaftError) -> Proposal {
         let payload = request.payload
         func command(_ bytes: ArraySlice<UInt8>, _ kind: EntryKind) throws -> Proposal {
-            func decode() throws { _ = try Machine.Command(decoding: bytes) }
+            func decode() throws {
+                let command = try Machine.Command(decoding: bytes)
+                guard let check = settings.forwardCheck as? ForwardCheck<Machine.Command>,
+                    let reason = check.refusal(command, request, standing)
+                else { return }
+                throw RaftError(.notAuthorized, reason)
+            }
             // So that this leader learns whether a command needs the next version.
             if let form = settings.dataForm { try form.using({ .first }, decode) } else { try decode() }
             guard let codec = OutputCodec<Machine.Output>.found else {

@@ -10,7 +10,8 @@ protocol ApplierProtocol: AnyObject, Sendable {
     ///
     /// - Throws: ``RaftError/Code/corrupt`` if this state machine could not apply the bytes.
     func proposal(
-        _ request: ForwardRequest, _ done: @escaping @Sendable (Result<[UInt8], RaftError>) -> Void
+        _ request: ForwardRequest, from standing: PeerStanding,
+        _ done: @escaping @Sendable (Result<[UInt8], RaftError>) -> Void
     ) throws(RaftError) -> Proposal
     /// Whether the state machine can make and restore snapshots.
     var makesSnapshots: Bool { get }

@@ -1,10 +1,11 @@
 /// The parts of a node that other threads can use: its mailbox, its handshake with peers, and its status.
-final class NodeHandle: PeerReceiver, Sendable {
+final class NodeHandle: PeerReceiver, KnowsMembers, Sendable {
     private struct Published: Sendable {
         var hello: Hello
         var configuration: ClusterConfiguration?
         /// The leader of the node's term, even if it is no longer a member.
         var leader: NodeID?
+        var lastLeaderContact: Instant?
         var status: NodeStatus {
             didSet { version += 1 }
         }
@@ -22,6 +23,7 @@ final class NodeHandle: PeerReceiver, Sendable {
 
     private let peers: any PeerMemory
     private let forwards: ForwardReceiver?
+    private let ownElectionTimeout: Duration
     let watchers = Watchers()
 
     /// - Parameter forwards: Handles writes that other members forward; nil if nothing does.
@@ -31,6 +33,7 @@ final class NodeHandle: PeerReceiver, Sendable {
         self.mailbox = mailbox
         self.forwards = forwards
         self.peers = peers
+        ownElectionTimeout = settings.electionTimeout.lowerBound
         var hello = Hello(
             cluster: settings.cluster, node: settings.id, incarnation: Incarnation(rawValue: 0), bootstrap: nil,
             configuration: .zero)
@@ -165,6 +168,7 @@ final class NodeHandle: PeerReceiver, Sendable {
             published.hello.bootstrap = roleReport.clusterGenerationID
             published.hello.history = roleReport.history
             published.leader = roleReport.leader
+            published.lastLeaderContact = roleReport.lastLeaderContact
             published.configuration = published.status.configuration
             return (roleReport.deadline, isNew ? published.configuration : nil, roleReport.leader, published.isWatched)
         }
@@ -226,7 +230,9 @@ final class NodeHandle: PeerReceiver, Sendable {
                 "node \(hello.node) is not a member in configuration \(mine.configuration): \(configuration.members.map(\.id))"
             )
         }
-        guard let configuration, let member = configuration.member(hello.node) else { return .accepted }
+        guard let configuration, let member = configuration.member(hello.node) else {
+            return refusal(ofStranger: hello) ?? .accepted
+        }
         if hello.isRejoining, member.incarnation != hello.incarnation,
             member.incarnation != nil || configuration.isVoter(hello.node)
         {
@@ -244,6 +250,29 @@ final class NodeHandle: PeerReceiver, Sendable {
             isNewer: hello.configuration > mine.configuration && isOfThisHistory)
     }
 
+    /// Refuses a node that claims to be a member of a newer configuration, as long as this member has a leader.
+    ///
+    /// A member that is behind must hear a leader or a candidate that it does not know yet (dissertation §4.1). Waiting
+    /// only delays that: its leader either sends the newer configuration, or loses its quorum and falls silent. A leader
+    /// that rests does neither.
+    private func refusal(ofStranger hello: Hello) -> Admission? {
+        let now = mailbox.loop.now
+        return published.withLock { own in
+            guard let leader = own.leader, leader != hello.node, !own.status.isResting,
+                let configuration = own.configuration
+            else { return nil }
+            if leader != own.hello.node {
+                let timeout = configuration.policy.timing?.electionTimeout.lowerBound ?? ownElectionTimeout
+                guard configuration.contains(own.hello.node), let contact = own.lastLeaderContact,
+                    now - contact < timeout
+                else { return nil }
+            }
+            return .refused(
+                "node \(hello.node) is not a member in configuration \(own.hello.configuration), the newest from the leader, node \(leader); if it was just added, this ends by itself"
+            )
+        }
+    }
+
     private static func otherHistory(_ hello: Hello, than ours: ClusterHistory) -> Admission {
         func hex(_ id: UInt64?) -> String { id.map { String($0, radix: 16) } ?? "none" }
         return .refused(
@@ -257,7 +286,7 @@ final class NodeHandle: PeerReceiver, Sendable {
     /// have acknowledged entries that the new one lacks. The configuration says which incarnation is the member. Until
     /// it does, the first incarnation of a voter that this node has met is the member.
     ///
-    /// A peer with a newer configuration is accepted in any case. It got that configuration from a leader that knows
+    /// A peer with a newer configuration counts as a stranger. It got that configuration from a leader that knows
     /// its incarnation. The old incarnation may have been removed, and the new one added and elected. Nothing that the
     /// peer says counts until this node has that configuration, too.
     ///
@@ -271,7 +300,8 @@ final class NodeHandle: PeerReceiver, Sendable {
     ) -> Admission {
         if let bound = member.incarnation {
             guard bound == hello.incarnation || isNewer else { return Self.otherIncarnation(hello, than: bound) }
-            guard bound == hello.incarnation, !isLasting, configuration.isVoter(hello.node),
+            guard bound == hello.incarnation else { return refusal(ofStranger: hello) ?? .accepted }
+            guard !isLasting, configuration.isVoter(hello.node),
                 peers.incarnation(of: hello.node) == nil
             else { return .accepted }
             return remember(hello)
@@ -302,14 +332,17 @@ final class NodeHandle: PeerReceiver, Sendable {
         )
     }
 
+    func standing(of node: NodeID) -> PeerStanding {
+        published.withLock { PeerStanding(of: node, in: $0.configuration) }
+    }
+
     func connectionBroke(from peer: NodeID) {
         _ = mailbox.offer(.connectionBroke(from: peer), headroom: Self.peerHeadroom)
     }
 
     func receive(_ request: PeerRequest, reply: any ReplyPath) {
         if case .forward(let write) = request {
-            let isMember = published.withLock { $0.configuration?.contains(write.sender) } ?? false
-            forwards?.receive(write, isMember: isMember, reply: reply)
+            forwards?.receive(write, from: standing(of: write.sender), reply: reply)
             return
         }
         // If the mailbox is full or closed, the request is lost, which Raft tolerates. Callers reach their limit first:

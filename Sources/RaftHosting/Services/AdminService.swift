@@ -133,7 +133,9 @@ struct AdminService<Machine: StateMachine>: Sendable {
             do throws(RPCStatus) {
                 let request = try RequestBackupTurnRequest(decoding: call.request)
                 let through = call.principal.node.flatMap {
-                    backupTurns.request(by: $0, request, node.status, now: now())
+                    // Any node's certificate can call this directly, and would take the turns of those who have data.
+                    [.voter, .learner].contains(PeerStanding(of: $0, in: node.status.configuration))
+                        ? backupTurns.request(by: $0, request, node.status, now: now()) : nil
                 }
                 call.respond(RequestBackupTurnResponse(through: through).encoded())
             } catch {

@@ -1,5 +1,7 @@
-internal import Raft
+package import Raft
 internal import RaftClient
+package import RaftKeyValue
+internal import RaftKeyValueModel
 internal import RaftTransport
 
 /// Decides whether the leader accepts a write that another member forwards for a client.
@@ -28,10 +30,34 @@ package struct ForwardedCallers: Sendable {
         guard let method = methods[name] else {
             return "the method \"\(name)\" cannot be forwarded; only \(methods.keys.sorted()) can"
         }
-        guard method.roles.contains(principal.role) else {
-            return
-                "\(name) is for \(method.roles.map(\.rawValue).sorted().joined(separator: ", ")), not for \(principal)"
+        return method.admits(principal) ? nil : method.refusal(of: principal)
+    }
+
+    /// Returns why a command cannot be that of the caller whom its member names; nil if it can.
+    package static func refusal(of command: KeyValueCommand, _ request: ForwardRequest, from standing: PeerStanding)
+        -> String?
+    {
+        // Only this case can name a user, or change a setting.
+        guard case .transaction = command else { return isOfClient(request) ? nil : mismatch }
+        var (inner, author) = (command, Caller.unnamed)
+        if case .request(let named, let enclosed)? = command.serverCommand { (inner, author) = (enclosed, named) }
+        if case .transaction(let transaction) = inner, let quota = transaction.quota {
+            return request.caller == StateKeeper.caller && quota.member == request.sender.rawValue ? nil : mismatch
         }
-        return nil
+        if case .changeAccess? = inner.serverCommand {
+            guard request.caller?.method == ClientMethods.changeAccess.name else { return mismatch }
+            return standing.refusal(of: request.sender, forAdministrator: true)
+        }
+        if case .raiseRevision? = inner.serverCommand { return mismatch }
+        guard isOfClient(request), author != .member else { return mismatch }
+        guard case .user(let name) = author else { return nil }
+        let own = request.caller?.identity.utf8.reversed().prefix { $0 != UInt8(ascii: "/") }
+        return own?.elementsEqual(name.utf8.reversed()) == true ? nil : mismatch
+    }
+
+    private static let mismatch = "the command needs other rights than those of its caller; check the node that sent it"
+
+    private static func isOfClient(_ request: ForwardRequest) -> Bool {
+        request.caller?.method.hasPrefix("raft.client.") == true
     }
 }

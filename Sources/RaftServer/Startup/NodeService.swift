@@ -166,6 +166,7 @@ public final class NodeService: Sendable {
         var settings = host.configuration
         settings.tracer = spans
         settings.past = past
+        settings.forwardCheck = ForwardCheck { ForwardedCallers.refusal(of: $0, $1, from: $2) }
         budget.fit(&settings)
         if !isWitness {
             try machine.limitWork(toBytes: budget.workBytes)

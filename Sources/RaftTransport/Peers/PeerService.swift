@@ -60,6 +60,7 @@ enum PeerService {
                 return .success(LinkReceiver(admitted, receiver, purpose, connection))
             })
         guard purpose == forwardToLeader.purpose else { return table }
+        let members = receiver as? any KnowsMembers
         table.add(
             forwardToLeader,
             .connected { call, connection in
@@ -67,7 +68,7 @@ enum PeerService {
                     guard let admitted = connection.attachment as? Admitted,
                         receiver.admit(admitted.hello) == .accepted
                     else { throw RPCStatus(.failedPrecondition, "only members may forward calls; send a hello first") }
-                    try serve(call, findPassedOn)
+                    try serve(call, from: members?.standing(of: admitted.hello.node) ?? .stranger, findPassedOn)
                 } catch {
                     call.fail(error)
                 }
@@ -77,7 +78,7 @@ enum PeerService {
 
     /// Serves a call that another member forwarded, if this node would serve it for the client itself.
     private static func serve(
-        _ call: ServerCall, _ find: (String) -> ServiceTable.Entry?
+        _ call: ServerCall, from standing: PeerStanding, _ find: (String) -> ServiceTable.Entry?
     ) throws(RPCStatus) {
         guard case .forward(let request) = try PeerCodec.decodeRequest(call.request),
             request.sender == call.principal.node, let caller = request.caller
@@ -91,6 +92,12 @@ enum PeerService {
         }
         guard principal.cluster == call.principal.cluster, entry.method.admits(principal) else {
             throw RPCStatus(.permissionDenied, "\(entry.method.name) is not for \(principal)")
+        }
+        guard principal.role != .peer || principal == call.principal else {
+            throw RPCStatus(.permissionDenied, "node \(request.sender) may not speak for \(principal)")
+        }
+        if let reason = standing.refusal(of: request.sender, forAdministrator: principal.role == .admin) {
+            throw RPCStatus(.failedPrecondition, reason)
         }
         handler(ServerCall(entry.method, principal: principal, request: request.payload, forwardedBy: call))
     }
