@@ -2005,7 +2005,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__status_request__descriptor =
   (ProtobufCMessageInit) raft__admin__v1__status_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__member__field_descriptors[9] =
+static const ProtobufCFieldDescriptor raft__admin__v1__member__field_descriptors[10] =
 {
   {
     "id",
@@ -2115,6 +2115,18 @@ static const ProtobufCFieldDescriptor raft__admin__v1__member__field_descriptors
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "peer_address",
+    105,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__Member, peer_address),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__admin__v1__member__field_indices_by_name[] = {
   1,   /* field[1] = address */
@@ -2123,14 +2135,16 @@ static const unsigned raft__admin__v1__member__field_indices_by_name[] = {
   8,   /* field[8] = is_standby */
   2,   /* field[2] = is_voter */
   7,   /* field[7] = is_witness */
+  9,   /* field[9] = peer_address */
   4,   /* field[4] = preference */
   5,   /* field[5] = promoted_when_ready */
   6,   /* field[6] = zone */
 };
-static const ProtobufCIntRange raft__admin__v1__member__number_ranges[1 + 1] =
+static const ProtobufCIntRange raft__admin__v1__member__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 0, 9 }
+  { 105, 9 },
+  { 0, 10 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__member__descriptor =
 {
@@ -2140,10 +2154,10 @@ const ProtobufCMessageDescriptor raft__admin__v1__member__descriptor =
   "Raft__Admin__V1__Member",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__Member),
-  9,
+  10,
   raft__admin__v1__member__field_descriptors,
   raft__admin__v1__member__field_indices_by_name,
-  1,  raft__admin__v1__member__number_ranges,
+  2,  raft__admin__v1__member__number_ranges,
   (ProtobufCMessageInit) raft__admin__v1__member__init,
   NULL,NULL,NULL    /* reserved[123] */
 };

@@ -130,6 +130,7 @@ final class DurableNode<Machine: StateMachine>: Sendable {
         var wanted = HostSettings(start, directory: settings.directory, listen: settings.listen, tls: tls)
         (wanted.metrics, wanted.health, wanted.audit) = (options.metrics, options.health, options.audit)
         (wanted.backup, wanted.limits) = (options.backup, options.limits)
+        wanted.peerListener = options.peerListener
         wanted.maximumRejoinCount = options.rejoins ? options.maximumRejoinCount : nil
         let host = try await NodeHost.open(wanted, logger: settings.logger)
         // On a full disk the node must start all the same; `raft` can also tell by the data.

@@ -14,6 +14,8 @@ public struct NodeOptions<Machine: StateMachine>: Sendable {
     public var backup: BackupSettings?
     /// The file that records changes of members, backups and refusals; nil for the node's logger.
     public var audit: String?
+    /// A separate listener for members; nil to accept them where clients connect.
+    public var peerListener: PeerListener?
     /// Limits for connections and messages.
     public var limits = TransportLimits()
     /// Whether a node with damage that it cannot repair sets its data aside, and returns as a new incarnation in its former

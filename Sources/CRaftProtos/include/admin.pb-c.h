@@ -111,10 +111,14 @@ struct  Raft__Admin__V1__Member
    * Whether the learner replaces a silent voter of its zone.
    */
   protobuf_c_boolean is_standby;
+  /*
+   * The address of its separate listener for members; empty if it has none.
+   */
+  char *peer_address;
 };
 #define RAFT__ADMIN__V1__MEMBER__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__member__descriptor) \
-    , 0, (char *)protobuf_c_empty_string, 0, 0, RAFT__ADMIN__V1__LEADERSHIP_PREFERENCE__ORDINARY, 0, (char *)protobuf_c_empty_string, 0, 0 }
+    , 0, (char *)protobuf_c_empty_string, 0, 0, RAFT__ADMIN__V1__LEADERSHIP_PREFERENCE__ORDINARY, 0, (char *)protobuf_c_empty_string, 0, 0, (char *)protobuf_c_empty_string }
 
 
 /*

@@ -30,7 +30,7 @@ public final class MessageQueue<Message: Sendable>: Sendable {
     }
 
     private let contents = Locked(Contents())
-    private let loop: any Loop
+    let loop: any Loop
     private let maximumCount: Int
 
     /// - Parameter maximumCount: The number of waiting messages above which ``offer(_:headroom:)`` refuses new ones.

@@ -217,7 +217,7 @@ final class ForwardLink: PeerLinkObserver, Sendable {
         }
         return RaftError(
             .notLeader,
-            "node \(settings.id) cannot reach the leader, node \(leader.id): \(reason); send the command to it\(leader.address.map { " at \($0)" } ?? "")",
+            "node \(settings.id) cannot reach the leader, node \(leader.id): \(reason); send the command to it\(leader.clientAddress.map { " at \($0)" } ?? "")",
             leader: leader)
     }
 }

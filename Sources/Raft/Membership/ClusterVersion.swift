@@ -15,6 +15,8 @@ public struct ClusterVersion: RawRepresentable, Hashable, Comparable, Sendable, 
     public static let bytes = ClusterVersion(rawValue: 3)
     /// Standbys.
     public static let standbys = ClusterVersion(rawValue: 4)
+    /// Addresses with a part for members.
+    package static let peerAddresses = standbys
     /// The newest version that this program can read and write.
     public static let newest = standbys
 

@@ -36,6 +36,7 @@ package enum MemberText {
             return "is a URL; write HOST:PORT without \(address[..<scheme.upperBound]), such as a.example:7001"
         }
         if address.contains(where: \.isWhitespace) { return "has a space or a line end in it; write a.example:7001" }
+        if MemberAddress(address).peer != nil { return "is more than one address; write one HOST:PORT here" }
         let colon = address.lastIndex(of: ":")
         let port = colon.flatMap { UInt16(address[address.index(after: $0)...]) }
         if colon == address.startIndex, anyPort, let port {
@@ -77,7 +78,9 @@ extension ConfigurationRequest {
         case .membership, .preferredZone, .durableZones, .version, .standby: break
         }
         let fault =
-            address.flatMap { MemberText.fault(ofAddress: $0, needsPort: needsPorts) } ?? MemberText.fault(ofZone: zone)
+            address.flatMap {
+                needsPorts ? MemberAddress($0).fault() : MemberText.fault(ofAddress: $0, needsPort: false)
+            } ?? MemberText.fault(ofZone: zone)
         return fault.map { RaftError(.invalidConfiguration, "change refused: \($0)") }
     }
 }

@@ -262,7 +262,7 @@ struct NodeState: ~Copyable, Sendable {
         let message =
             switch leaderHint {
             case .some(let hint) where hint.id != me:
-                "not the leader in term \(currentTerm); ask node \(hint.id)\(hint.address.map { " at \($0)" } ?? "")"
+                "not the leader in term \(currentTerm); ask node \(hint.id)\(hint.clientAddress.map { " at \($0)" } ?? "")"
             default:
                 "not the leader in term \(currentTerm), and no leader is known\(noLeaderReason.map { ": \($0)" } ?? ""); try again soon"
             }

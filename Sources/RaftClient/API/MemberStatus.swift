@@ -6,6 +6,8 @@ public struct MemberStatus: Hashable, Sendable {
     public struct Member: Hashable, Sendable {
         public let id: NodeID
         public let address: String
+        /// The address of its separate listener for members; nil if it has none.
+        public var peerAddress: String?
         public let isVoter: Bool
         /// The incarnation of the node that is this member; nil while none is bound to it.
         public let incarnation: Incarnation?

@@ -18,7 +18,9 @@ extension MemberStatus {
     package func encoded() -> [UInt8] { nodeFields() + (application?.statusField ?? []) }
 
     private func nodeFields() -> [UInt8] {
-        let addresses = members.reduce(0) { $0 + $1.address.utf8.count + ($1.zone?.utf8.count ?? 0) + 160 }
+        let addresses = members.reduce(0) { sum, member in
+            [member.address, member.peerAddress, member.zone].reduce(sum + 192) { $0 + ($1?.utf8.count ?? 0) }
+        }
         let repairLines = repairs.joined(separator: "\n")
         let reasons =
             [release, stopReason, logShortage, noLeaderReason, unavailableReason, backups?.problem]
@@ -33,7 +35,7 @@ extension MemberStatus {
         message.role = arena.string(role)
         message.term = term.rawValue
         message.leader_id = leader?.id.rawValue ?? 0
-        message.leader_address = arena.string(leader?.address ?? "")
+        message.leader_address = arena.string(leader?.clientAddress ?? "")
         message.last_term = last.term.rawValue
         message.last_index = last.index.rawValue
         message.commit_index = commit.rawValue
@@ -60,6 +62,7 @@ extension MemberStatus {
                 raft__admin__v1__member__init(&field)
                 field.id = member.id.rawValue
                 field.address = arena.string(member.address)
+                field.peer_address = arena.string(member.peerAddress ?? "")
                 field.is_voter = member.isVoter ? 1 : 0
                 field.incarnation = member.incarnation?.rawValue ?? 0
                 field.preference = member.preference.message
@@ -143,6 +146,7 @@ extension MemberStatus {
                             // A preference that only a newer version knows is shown as ordinary.
                             preference: LeadershipPreference(message: $0.pointee.preference) ?? .ordinary,
                             isPromotedWhenReady: $0.pointee.promoted_when_ready != 0)
+                        member.peerAddress = ProtobufCodec.text($0.pointee.peer_address)
                         member.zone = ProtobufCodec.text($0.pointee.zone)
                         member.isWitness = $0.pointee.is_witness != 0
                         member.isStandby = $0.pointee.is_standby != 0

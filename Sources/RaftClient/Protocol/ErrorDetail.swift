@@ -32,7 +32,7 @@ package struct ErrorDetail: Hashable, Sendable {
             ? RAFT__CLIENT__V1__OUTCOME__OUTCOME_UNKNOWN : RAFT__CLIENT__V1__OUTCOME__NOTHING_HAPPENED
         message.leader_id = leader?.id.rawValue ?? 0
         // An address in a configuration has at most 1024 bytes, so it fits.
-        message.leader_address = arena.string(leader?.address ?? "")
+        message.leader_address = arena.string(leader?.clientAddress ?? "")
         message.revision = revision
         return ProtobufCodec.encode(message)
     }

@@ -33,7 +33,7 @@ struct RecoverOptions: ParsableArguments {
     static func absolute(_ path: String) -> String { URL(fileURLWithPath: path).standardizedFileURL.path }
 
     func load() throws(Failure) -> OfflineRecovery {
-        if let address { try MembersArgument.checkAddress(address, "--address") }
+        if let address { try MembersArgument.checkMemberAddress(address, "--address") }
         guard !compare.contains(where: { Self.absolute($0) == Self.absolute(data) }) else {
             throw Failure(.usage, "--compare names the same directory as --data; name those of other members, or none")
         }
@@ -128,10 +128,10 @@ struct RecoverApply: ParsableCommand {
             throw Failure(error)
         }
         progress.end()
-        let listen = plan.configuration.address(of: plan.survivor.node) ?? ""
+        let listen = MembersArgument.listenOptions(plan.configuration.address(of: plan.survivor.node))
         try Console.out(
             """
-            done. Start this node first, alone: raft serve --id \(plan.survivor.node) --cluster \(plan.survivor.cluster) --data \(into) --listen \(listen) …
+            done. Start this node first, alone: raft serve --id \(plan.survivor.node) --cluster \(plan.survivor.cluster) --data \(into) \(listen) …
             Then start each other node with --join and an empty data directory, and add it: raft member add ID HOST:PORT --promote
 
             """, orExitWith: .unwritten)

@@ -88,7 +88,7 @@ struct SnapshotRestore: ParsableCommand {
         let mark = String(plan.mark, radix: 16)
         let start =
             isKeyValue
-            ? "raft serve --id \(id) --cluster \(cluster) --data \(data) --listen \(members.address(of: NodeID(id)) ?? "") …"
+            ? "raft serve --id \(id) --cluster \(cluster) --data \(data) \(MembersArgument.listenOptions(members.address(of: NodeID(id)))) …"
             : "it holds a program's own state machine, so run that program on \(data)"
         try Console.out(
             """

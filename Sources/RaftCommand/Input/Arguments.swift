@@ -75,8 +75,10 @@ enum MembersArgument {
                 throw Failure(
                     .usage, "--members: \"\(part)\" is not ID=HOST:PORT; write 1=a.example:7001,2=b.example:7001")
             }
-            try checkAddress(String(sides[1]), "--members")
-            if let other = members.first(where: { $0.address == sides[1] }), other.id.rawValue != id {
+            try checkMemberAddress(String(sides[1]), "--members")
+            if let other = members.first(where: {
+                !parts(ofAddress: $0.address).isDisjoint(with: parts(ofAddress: String(sides[1])))
+            }), other.id.rawValue != id {
                 throw Failure(
                     .usage,
                     "--members: nodes \(other.id) and \(id) have the same address, \(sides[1]); correct one of them")
@@ -105,6 +107,22 @@ enum MembersArgument {
             ids.append(NodeID(number))
         }
         return ids
+    }
+
+    private static func parts(ofAddress text: String) -> Set<String> {
+        let address = MemberAddress(text)
+        return [address.client, address.peer ?? address.client]
+    }
+
+    /// Checks an address that may have a part for members.
+    static func checkMemberAddress(_ address: String, _ name: String) throws(Failure) {
+        if let fault = MemberAddress(address).fault() { throw Failure(.usage, "\(name): \(fault)") }
+    }
+
+    /// The options with which a node listens at its address.
+    static func listenOptions(_ text: String?) -> String {
+        let address = MemberAddress(text ?? "")
+        return "--listen \(address.client)" + (address.peer.map { " --peer-listen \($0)" } ?? "")
     }
 
     /// - Parameter anyPort: whether port 0 is allowed, which lets the kernel choose a port.

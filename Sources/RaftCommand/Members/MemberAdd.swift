@@ -16,7 +16,10 @@ struct MemberAdd: AsyncParsableCommand {
             """)
 
     @Argument(help: "The node's id.", transform: { try NodeArgument(parsing: $0) }) var node: NodeArgument
-    @Argument(help: "The address at which the other members reach it: host:port.") var address: String
+    @Argument(
+        help:
+            "The address at which the other members reach it: host:port. With --peer-listen, that for clients, a +, and that for members."
+    ) var address: String
     @Flag(help: "Wait until the node has caught up and can be promoted. Raise --timeout to allow for that.")
     var wait = false
     @Flag(
@@ -39,7 +42,7 @@ struct MemberAdd: AsyncParsableCommand {
     @OptionGroup var options: MemberChangeOptions
 
     func run() async throws {
-        try MembersArgument.checkAddress(address, "address")
+        try MembersArgument.checkMemberAddress(address, "address")
         let request = ConfigurationRequest.add(
             node.id, address: address, promotedWhenReady: promote, zone: zone, isWitness: witness)
         guard let zone else { return try await options.make(request, waiting: wait) }

@@ -16,21 +16,25 @@ struct MemberMove: AsyncParsableCommand {
             """)
 
     @Argument(help: "The member's id.", transform: { try NodeArgument(parsing: $0) }) var node: NodeArgument
-    @Argument(help: "The new address at which the other members reach it: host:port.") var address: String
+    @Argument(
+        help:
+            "The new address at which the other members reach it: host:port. With --peer-listen, that for clients, a +, and that for members."
+    ) var address: String
     @OptionGroup var options: MemberChangeOptions
 
     func run() async throws {
-        try MembersArgument.checkAddress(address, "address")
+        try MembersArgument.checkMemberAddress(address, "address")
         try await options.make(.changeAddress(node.id, to: address))
+        let endpoint = MemberAddress(address).client
         let answer = try await options.client.withClient(.admin, saysWaiting: false) {
             client, _ -> Result<MemberStatus, RaftClientError> in
             do throws(RaftClientError) {
-                return .success(try await client.status(of: address, timeout: .seconds(1)))
+                return .success(try await client.status(of: endpoint, timeout: .seconds(1)))
             } catch {
                 return .failure(error)
             }
         }
-        if let warning = Self.warning(node.id, answer, at: address) { Console.error(warning) }
+        if let warning = Self.warning(node.id, answer, at: endpoint) { Console.error(warning) }
     }
 
     /// Says that another node or none answers at the new address. The members find theirs at the old one meanwhile, so a

@@ -30,6 +30,7 @@ struct MemberView: Hashable {
         /// Why the member does not catch up although it answers; nil if it does, or without a leader.
         var stall: String?
         var isStandby = false
+        var peerAddress: String?
 
         var state: String {
             if isLeader { return "leader" }
@@ -96,7 +97,8 @@ struct MemberView: Hashable {
                 isPromotedWhenReady: member.isPromotedWhenReady,
                 incarnation: member.incarnation.map { "\($0)" }, failure: peer?.failure,
                 incompatibility: peer?.incompatibility, zone: member.zone, roundTrip: peer?.roundTrip,
-                isWitness: member.isWitness, stall: peer?.stall, isStandby: member.isStandby)
+                isWitness: member.isWitness, stall: peer?.stall, isStandby: member.isStandby,
+                peerAddress: member.peerAddress)
         }
     }
 
@@ -108,7 +110,7 @@ struct MemberView: Hashable {
             let zone: [Table.Cell] = hasZones ? [.init(row.zone ?? "-")] : []
             table.add(
                 [
-                    .init("\(row.id)"), .init(row.address),
+                    .init("\(row.id)"), .init(row.address + (row.peerAddress.map { "+" + $0 } ?? "")),
                     .init(row.state, row.isLeader ? .green : .plain),
                     .init(row.lag.map { "\($0)" } ?? "?"),
                     .init(row.isLeader ? "-" : row.heardBefore.map { "\(Self.age($0)) ago" } ?? "?"),
@@ -241,23 +243,27 @@ struct MemberView: Hashable {
                 "members",
                 .array(
                     rows.map { row in
-                        .object([
-                            .init("id", .number(row.id)), .init("address", .string(row.address)),
-                            .init("voter", .bool(row.isVoter)), .init("witness", .bool(row.isWitness)),
-                            .init("leader", .bool(row.isLeader)),
-                            .init("lag", .number(row.lag)),
-                            .init("reachable", row.isReachable.map { .bool($0) } ?? .null),
-                            .init("incarnation", .string(row.incarnation)),
-                            .init("heardMillisecondsAgo", .number(row.heardBefore.map(\.wholeMilliseconds))),
-                            .init("steady", row.isSteady.map { .bool($0) } ?? .null),
-                            .init("preference", .string(row.preference.word)),
-                            .init("promotedWhenReady", .bool(row.isPromotedWhenReady)),
-                            .init("failure", .string(row.failure)),
-                            .init("incompatibility", .string(row.incompatibility)), .init("zone", .string(row.zone)),
-                            .init(
-                                "roundTripMicroseconds", .number(row.roundTrip.map { UInt64($0 / .microseconds(1)) })),
-                            .init("standby", .bool(row.isStandby)),
-                        ])
+                        let peer: [JSON.Field] = row.peerAddress.map { [.init("peerAddress", .string($0))] } ?? []
+                        return .object(
+                            [
+                                .init("id", .number(row.id)), .init("address", .string(row.address)),
+                                .init("voter", .bool(row.isVoter)), .init("witness", .bool(row.isWitness)),
+                                .init("leader", .bool(row.isLeader)),
+                                .init("lag", .number(row.lag)),
+                                .init("reachable", row.isReachable.map { .bool($0) } ?? .null),
+                                .init("incarnation", .string(row.incarnation)),
+                                .init("heardMillisecondsAgo", .number(row.heardBefore.map(\.wholeMilliseconds))),
+                                .init("steady", row.isSteady.map { .bool($0) } ?? .null),
+                                .init("preference", .string(row.preference.word)),
+                                .init("promotedWhenReady", .bool(row.isPromotedWhenReady)),
+                                .init("failure", .string(row.failure)),
+                                .init("incompatibility", .string(row.incompatibility)),
+                                .init("zone", .string(row.zone)),
+                                .init(
+                                    "roundTripMicroseconds",
+                                    .number(row.roundTrip.map { UInt64($0 / .microseconds(1)) })),
+                                .init("standby", .bool(row.isStandby)),
+                            ] + peer)
                     })),
             .init("standbyMilliseconds", .number(policy.standbyDelay.wholeMilliseconds)),
             .init("standbysPaused", .bool(policy.areStandbysPaused)),

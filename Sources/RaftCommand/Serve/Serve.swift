@@ -102,6 +102,7 @@ struct Serve: AsyncParsableCommand {
         #if DEBUG
             logger.notice("this is a debug build, several times slower than a release one")
         #endif
+        if let peers = configuration.peerListener { logger.notice("members connect at \(peers.listen)") }
         if let endpoint = configuration.metrics, let port = service.metricsPort {
             logger.notice("metrics at https://\(Self.place(endpoint, port))/metrics")
         }

@@ -8,6 +8,7 @@ struct ServeOptions: ParsableArguments {
     @OptionGroup(title: "Node options") var node: Node
     @OptionGroup(title: "First start") var start: FirstStart
     @OptionGroup(title: "Certificates") var tls: Certificates
+    @OptionGroup(title: "A separate listener for members") var peers: Peers
     @OptionGroup(title: "Timers") var timers: Timers
     @OptionGroup(title: "While the node leads") var leading: Leading
     @OptionGroup(title: "Backups, snapshots and history") var storage: Storage
@@ -33,7 +34,7 @@ struct ServeOptions: ParsableArguments {
             try MembersArgument.parse(text)
         }
         let advertise = values.optional(node.advertise, "--advertise")
-        if let advertise { try MembersArgument.checkAddress(advertise, "--advertise") }
+        if let advertise { try MembersArgument.checkMemberAddress(advertise, "--advertise") }
         if let members {
             guard let own = members.address(of: NodeID(number)) else {
                 throw Failure(
@@ -67,7 +68,7 @@ struct ServeOptions: ParsableArguments {
             guard let policy = RevocationPolicy(rawValue: text) else {
                 throw Failure(.usage, "--crl-policy \"\(text)\": write fail-closed or fail-open")
             }
-            guard configuration.crl != nil else {
+            guard configuration.crl ?? values.optional(peers.peerCrl, "--peer-crl") != nil else {
                 throw Failure(
                     .usage, "--crl-policy \(text) has no effect without --crl; add --crl, or leave --crl-policy out")
             }
@@ -78,6 +79,7 @@ struct ServeOptions: ParsableArguments {
         case "1.2": configuration.acceptsTLS12 = true
         case let other?: throw Failure(.usage, "--tls-min \"\(other)\": write 1.3 or 1.2")
         }
+        configuration.peerListener = try peers.listener(values)
         configuration.members = members
         if isBootstrap { configuration.firstStart = .bootstrap }
         if isJoin { configuration.firstStart = .join }

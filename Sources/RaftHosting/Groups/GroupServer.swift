@@ -17,8 +17,7 @@ package final class GroupServer<Machine: StateMachine>: Sendable {
     private let listeners: Listeners
     private let directory: DataDirectory
     private let audit: AuditLog
-    private let tls: TLSContext
-    private let certificates: CertificateWatcher
+    private let certificates: NodeCertificates
     private let activity = NodeActivity()
     private let logger: Logger
     private let scrubbing = Locked<Scrubbing?>(nil)
@@ -53,6 +52,8 @@ package final class GroupServer<Machine: StateMachine>: Sendable {
         settings.hasGroups = true
         var template = settings.start.settings
         if let path = settings.audit { try LineFile.check(path, of: AuditLog.contents) }
+        let routes = try settings.routes(logger)
+        try settings.check(addresses: hosts, areGiven: true, logger)
         let limits = NodeHost.fitToMachine(settings.limits, logger)
         let resources = HostResources()
         let loop = NIOLoop(resources.loops.node)
@@ -60,7 +61,7 @@ package final class GroupServer<Machine: StateMachine>: Sendable {
         let (failures, failed) = AsyncStream.makeStream(of: RaftError.self)
         var bound: Listeners?
         do throws(RaftError) {
-            let listeners = try await Listeners(settings, limits, resources.loops)
+            let listeners = try await Listeners(settings, routes, limits, resources.loops)
             bound = listeners
             let measured = activity.fileSystem(alsoTelling: listeners.metrics?.metrics)
             var generator = SystemRandomNumberGenerator()
@@ -75,9 +76,11 @@ package final class GroupServer<Machine: StateMachine>: Sendable {
             }
             let audit = try AuditLog(settings.audit, node: template.id, logger: logger) { loop.now }
             resources.keep { $0.audit = audit }
-            listeners.server.onRefusal(audit.recordRefusal(ofConnectionFrom:_:))
+            listeners.onRefusal(audit.recordRefusal(ofConnectionFrom:_:))
             template.applyMarks = ApplyMarks.open(in: directory.path, hasGroups: true, logger: logger)
-            let wire = HostWire(server: listeners.server, tls: settings.tls, loop: loop, limits: settings.limits)
+            let wire = HostWire(
+                server: listeners.server, peerServer: listeners.peers, routes: routes,
+                admitted: settings.acceptsUnlistedHosts ? nil : Set(hosts.keys), loop: loop, limits: settings.limits)
             let loops = GroupHost<Machine>.Loops(
                 loop: loop, disk: threads.disk, preparation: resources.preparation, apply: threads.apply.makeLoop,
                 reads: threads.reads.makeLoop, builds: threads.builds.makeLoop)
@@ -93,15 +96,15 @@ package final class GroupServer<Machine: StateMachine>: Sendable {
             throw error.advising(host: template.id)
         }
         self.logger = logger
-        (self.resources, self.threads, self.failures, tls) = (resources, threads, failures, settings.tls)
-        certificates = CertificateWatcher(settings.tls, on: resources.certificates, logger: logger)
+        (self.resources, self.threads, self.failures) = (resources, threads, failures)
+        certificates = NodeCertificates(routes, on: resources.certificates, logger: logger)
     }
 
     /// Returns once all replicas have started. Call ``close()`` in the end.
     package func start() async {
         let server = listeners.server
         let service = GroupService(
-            host, audit: audit, tls: tls, certificates: certificates, worker: resources.certificates
+            host, audit: audit, certificates: certificates, worker: resources.certificates
         ) { [weak server, activity, directory] in server.map { activity.report($0, directory) } }
         server.serve(.admin, service.table)
         let tick = TimeAmount.milliseconds(Int64(AuditLog.tick / .milliseconds(1)))
@@ -114,7 +117,7 @@ package final class GroupServer<Machine: StateMachine>: Sendable {
         let started = Scrubbing(host.makeScrubber(), disk: threads.disk, logger: logger)
         scrubbing.withLock { $0 = started }
         listeners.metrics?.open(
-            { nil }, server, tls, directory, nil, started.adding { [host] in Self.gauges(host.status) })
+            { nil }, server, certificates, directory, nil, started.adding { [host] in Self.gauges(host.status) })
         // Whether a group has a leader says little about one host.
         listeners.health?.open { [host] answer in
             let status = host.status

@@ -9,8 +9,7 @@ final class GroupService<Machine: StateMachine>: Sendable {
 
     private let host: GroupHost<Machine>
     private let audit: AuditLog
-    private let tls: TLSContext
-    private let certificates: CertificateWatcher
+    private let certificates: NodeCertificates
     /// Makes lists, which would delay the heartbeats of all groups. It must not be one that waits for syncs.
     private let worker: any Loop
     private let activity: @Sendable () -> MemberStatus.Activity?
@@ -18,11 +17,11 @@ final class GroupService<Machine: StateMachine>: Sendable {
     private let readers = Locked<[String: (node: ObjectIdentifier, reads: SnapshotReads)]>([:])
 
     init(
-        _ host: GroupHost<Machine>, audit: AuditLog, tls: TLSContext, certificates: CertificateWatcher,
+        _ host: GroupHost<Machine>, audit: AuditLog, certificates: NodeCertificates,
         worker: any Loop,
         activity: @escaping @Sendable () -> MemberStatus.Activity?
     ) {
-        (self.host, self.audit, self.tls, self.certificates) = (host, audit, tls, certificates)
+        (self.host, self.audit, self.certificates) = (host, audit, certificates)
         (self.worker, self.activity) = (worker, activity)
     }
 
@@ -39,7 +38,7 @@ final class GroupService<Machine: StateMachine>: Sendable {
             let request = try ListGroupsRequest(decoding: call.request)
             worker.post(Block { [self] in call.respond(list(after: request.after).encoded()) })
         }
-        table.registerReload(of: certificates, tls)
+        table.registerReload(of: certificates)
         for method in [
             ClientMethods.status, ClientMethods.changeMembership, ClientMethods.triggerSnapshot,
             ClientMethods.pushSnapshot,
@@ -66,7 +65,7 @@ final class GroupService<Machine: StateMachine>: Sendable {
                 RaftError(.notLeader, "host \(host.id) \(InGroupRequest.absence) \(name.cut(toBytes: 200))"))
         }
         var service = AdminService(
-            node: group.node, snapshots: reader(of: group, name), audit: audit, tls: tls, certificates: certificates,
+            node: group.node, snapshots: reader(of: group, name), audit: audit, certificates: certificates,
             activity: activity, backups: nil, backupTurns: BackupTurns(), isWitness: false,
             holdsVersion: !host.template.raisesClusterVersion, now: { [host] in host.loop.now })
         service.scope = "group \(name): "
@@ -129,7 +128,7 @@ final class GroupService<Machine: StateMachine>: Sendable {
         let names = Set(groups.keys).union(failures.keys).filter { $0 > after }.sorted()
         var list = GroupList(host: host.id)
         (list.isDraining, list.hasMore, list.addresses) = (
-            status.isDraining, names.count > Self.pageCount, status.addresses
+            status.isDraining, names.count > Self.pageCount, status.addresses.map { MemberAddress($0).client }
         )
         list.problem = status.problem
         // A disk that hangs must not hold up the answer that says so.

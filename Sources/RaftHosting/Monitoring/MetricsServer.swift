@@ -35,7 +35,7 @@ final class MetricsServer: Sendable {
 
     /// Starts to answer requests.
     func open(
-        _ status: @escaping @Sendable () -> NodeStatus?, _ main: RPCServer, _ tls: TLSContext,
+        _ status: @escaping @Sendable () -> NodeStatus?, _ main: RPCServer, _ certificates: NodeCertificates,
         _ directory: DataDirectory,
         _ backups: BackupMaker?, _ gauges: @escaping NodeHost.Gauges
     ) {
@@ -43,7 +43,7 @@ final class MetricsServer: Sendable {
             if let main { metrics.noteMemory(main.memoryUse) }
             metrics.note(gauges())
             return metrics.page(
-                status(), tls.status, connectionCount: main?.connectionCount ?? 0,
+                status(), certificates.status, connectionCount: main?.connectionCount ?? 0,
                 logBytes: try? directory.logBytes(), disk: DiskSpace(of: directory.path), backups: backups?.status,
                 now: TLSContext.now)
         }

@@ -9,6 +9,9 @@ package struct HostSettings {
     package var directory: String
     package var listen: String
     package var tls: TLSContext
+    package var peerListener: PeerListener?
+    /// Whether a host of many groups talks to hosts that it was not given.
+    package var acceptsUnlistedHosts = true
     package var limits = TransportLimits()
     /// Runs the connections of clients and administrators; nil for the node's loop.
     package var clientLoops: (any EventLoopGroup)?

@@ -31,8 +31,7 @@ package final class NodeHost: Sendable {
     private let listeners: Listeners
     private let log: SegmentedLog
     private let snapshots: SnapshotDirectory
-    private let tls: TLSContext
-    private let certificates: CertificateWatcher
+    private let certificates: NodeCertificates
     private let activity = NodeActivity()
     private let backup: BackupSettings?
     private let rejoiner: Rejoiner
@@ -68,6 +67,10 @@ package final class NodeHost: Sendable {
         try settings.backup?.validate()
         if let path = settings.audit { try LineFile.check(path, of: AuditLog.contents) }
         if let warning = TLSTransport.warning(for: start.settings) { logger.warning("\(warning)") }
+        let routes = try settings.routes(logger)
+        if mode == .create, let members = start.initialMembers {
+            try settings.check(addresses: members.addresses, areGiven: true, logger)
+        }
         let limits = Self.fitToMachine(settings.limits, logger)
         let resources = HostResources()
         let loop = NIOLoop(resources.loops.node)
@@ -76,9 +79,9 @@ package final class NodeHost: Sendable {
             // Before it listens, so that members that start together do not wait for each other.
             if mode == .create, start.host == .program, let members = start.initialMembers {
                 try await RecoveredMembers.refuseBootstrap(
-                    of: members, tls: settings.tls, on: loop.eventLoop, limits: limits)
+                    of: members, routes: routes, on: loop.eventLoop, limits: limits)
             }
-            let listeners = try await Listeners(settings, limits, resources.loops)
+            let listeners = try await Listeners(settings, routes, limits, resources.loops)
             bound = listeners
             let measured = activity.fileSystem(alsoTelling: listeners.metrics?.metrics)
             var generator = SystemRandomNumberGenerator()
@@ -88,7 +91,7 @@ package final class NodeHost: Sendable {
             resources.keep { $0.directory = directory }
             let audit = try AuditLog(settings.audit, node: start.settings.id, logger: logger) { loop.now }
             resources.keep { $0.audit = audit }
-            listeners.server.onRefusal(audit.recordRefusal(ofConnectionFrom:_:))
+            listeners.onRefusal(audit.recordRefusal(ofConnectionFrom:_:))
             let log = try SegmentedLog(
                 directory: directory,
                 segmentBytes: settings.segmentBytes?(directory.path) ?? SegmentedLog.defaultSegmentBytes,
@@ -99,6 +102,8 @@ package final class NodeHost: Sendable {
             for note in try start.check(directory, recovered) {
                 logger.log(level: note.isWarning ? .warning : .notice, "\(note.text)")
             }
+            try settings.check(
+                ClusterConfiguration.newest(recovered.configurations, snapshot: start.snapshot), start.settings, logger)
             (self.listeners, self.directory, self.audit, self.log, self.recovered) = (
                 listeners, directory, audit, log, recovered
             )
@@ -111,17 +116,19 @@ package final class NodeHost: Sendable {
         self.loop = loop
         self.logger = logger
         var completed = start.settings
+        completed.needsPeerAddresses = routes.isSeparate
         if completed.isWitness {
             completed.clocks = ClockExchange { UTC.nanoseconds }
         } else if start.host == .program {
             completed.applyMarks = ApplyMarks.open(in: directory.path, hasGroups: false, logger: logger)
         }
-        (configuration, snapshot, tls, backup) = (completed, start.snapshot, settings.tls, settings.backup)
+        (configuration, snapshot, backup) = (completed, start.snapshot, settings.backup)
         snapshots = SnapshotDirectory(directory: directory)
         replayMark = ReplayMarkFile(in: directory.path, of: recovered.incarnation)
-        certificates = CertificateWatcher(settings.tls, on: resources.certificates, logger: logger)
+        certificates = NodeCertificates(routes, on: resources.certificates, logger: logger)
         transport = TLSTransport(
-            server: listeners.server, tls: settings.tls, loop: loop, bulk: resources.loops.bulk, limits: settings.limits
+            server: listeners.server, peerServer: listeners.peers, routes: routes, loop: loop,
+            bulk: resources.loops.bulk, limits: settings.limits
         )
     }
 
@@ -197,7 +204,7 @@ package final class NodeHost: Sendable {
             }
         }
         let admin = AdminService(
-            node: node, snapshots: reads, audit: audit, tls: tls, certificates: certificates,
+            node: node, snapshots: reads, audit: audit, certificates: certificates,
             activity: { [weak server, activity, directory] in server.map { activity.report($0, directory) } },
             backups: backups?.maker, backupTurns: turns, isWitness: isWitness,
             holdsVersion: !configuration.raisesClusterVersion, now: { [loop] in loop.now },
@@ -217,7 +224,7 @@ package final class NodeHost: Sendable {
         certificates.start { [weak node] in node?.announceCertificates($0, isUsed: $1) }
         let gauges = scrub(node)?.adding(to: gauges) ?? gauges
         let status: @Sendable () -> NodeStatus? = { node.status }
-        listeners.metrics?.open(status, server, tls, directory, backups?.maker) {
+        listeners.metrics?.open(status, server, certificates, directory, backups?.maker) {
             gauges().merging(["unavailable": node.unavailableReason == nil ? 0 : 1]) { own, _ in own }
         }
         listeners.health?.open(Readiness(node, isWitness: isWitness).check)

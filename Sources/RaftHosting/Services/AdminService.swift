@@ -7,8 +7,7 @@ struct AdminService<Machine: StateMachine>: Sendable {
     let node: RaftNode<Machine>
     let snapshots: SnapshotReads
     let audit: AuditLog
-    let tls: TLSContext
-    let certificates: CertificateWatcher
+    let certificates: NodeCertificates
     let activity: @Sendable () -> MemberStatus.Activity?
     /// Nil if this node makes no regular backups.
     let backups: BackupMaker?
@@ -39,7 +38,7 @@ struct AdminService<Machine: StateMachine>: Sendable {
             do throws(RPCStatus) {
                 _ = try StatusRequest(decoding: call.request)
                 var status = MemberStatus(node.status)
-                status.certificates = MemberStatus.Certificates(tls.status)
+                status.certificates = MemberStatus.Certificates(certificates.status)
                 status.release = Release.description
                 status.unavailableReason = node.unavailableReason
                 status.holdsVersion = holdsVersion
@@ -114,7 +113,7 @@ struct AdminService<Machine: StateMachine>: Sendable {
                 call.fail(error)
             }
         }
-        table.registerReload(of: certificates, tls)
+        table.registerReload(of: certificates)
         table.register(ClientMethods.listSessions) { call in
             do throws(RPCStatus) {
                 _ = try ListSessionsRequest(decoding: call.request)
@@ -161,15 +160,15 @@ struct AdminService<Machine: StateMachine>: Sendable {
 }
 
 extension ServiceTable {
-    mutating func registerReload(of certificates: CertificateWatcher, _ tls: TLSContext) {
+    mutating func registerReload(of certificates: NodeCertificates) {
         register(ClientMethods.reloadCertificates) { call in
             do throws(RPCStatus) {
                 _ = try ReloadCertificatesRequest(decoding: call.request)
-                certificates.reload("requested by \(call.principal)") { [tls] result in
+                certificates.reload("requested by \(call.principal)") { result in
                     switch result {
                     case .success(let dropped):
                         let response = ReloadCertificatesResponse(
-                            certificates: .init(tls.status), droppedCount: UInt64(dropped.count))
+                            certificates: .init(certificates.status), droppedCount: UInt64(dropped.count))
                         call.respond(response.encoded())
                     case .failure(let error):
                         call.fail(RPCStatus(refusing: "kept the certificates in use: \(error.message)"))
@@ -221,10 +220,12 @@ extension MemberStatus {
             leader: status.leader, last: status.last, commit: status.commitIndex, applied: status.lastApplied,
             snapshot: status.snapshot?.last.index ?? .zero,
             members: configuration?.members.map { member in
+                let address = MemberAddress(member.address)
                 var shown = Member(
-                    id: member.id, address: member.address, isVoter: configuration?.isVoter(member.id) ?? false,
+                    id: member.id, address: address.client, isVoter: configuration?.isVoter(member.id) ?? false,
                     incarnation: member.incarnation, preference: member.preference,
                     isPromotedWhenReady: member.isPromotedWhenReady)
+                shown.peerAddress = address.peer
                 shown.zone = member.zone
                 shown.isWitness = member.isWitness
                 shown.isStandby = member.isStandby

@@ -16,6 +16,11 @@ public struct HostOptions: Sendable {
     public var health: String?
     /// The file that records changes of groups and members, backups and refusals; nil for the host's logger.
     public var audit: String?
+    /// A separate listener for other hosts; nil to accept them where administrators connect.
+    public var peerListener: PeerListener?
+    /// Whether any node certificate of the cluster makes its holder a host, with power over all groups. If false, only
+    /// the ids in `hosts` do.
+    public var acceptsUnlistedHosts = true
     /// Limits for connections and messages.
     public var limits = TransportLimits()
 
@@ -76,6 +81,7 @@ public func withRaftHost<Machine: StateMachine, Value: Sendable>(
         NodeStart(template, in: directory, .join, members: nil, by: .program), directory: directory, listen: listen,
         tls: context)
     (settings.metrics, settings.health, settings.audit) = (options.metrics, options.health, options.audit)
+    (settings.peerListener, settings.acceptsUnlistedHosts) = (options.peerListener, options.acceptsUnlistedHosts)
     settings.limits = options.limits
     let server = try await GroupServer(settings, options.configuration, hosts: hosts, logger: logger, machine: machine)
     let host = RaftHost(server.host)
@@ -98,7 +104,7 @@ private func check(_ hosts: [NodeID: String], of id: NodeID) throws(RaftError) {
             .invalidConfiguration, "hosts names \(hosts.keys.sorted()), but not host \(id); add its own address")
     }
     for (host, address) in hosts.sorted(by: { $0.key < $1.key }) {
-        var fault = MemberText.fault(ofAddress: address, anyPort: hosts.count == 1)
+        var fault = MemberAddress(address).fault(anyPort: hosts.count == 1)
         if let other = hosts.first(where: { $0.key < host && $0.value == address })?.key {
             fault = "\(address) is the address of host \(other), too"
         }

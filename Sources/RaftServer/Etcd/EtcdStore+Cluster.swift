@@ -11,10 +11,12 @@ extension EtcdStore {
     var members: [EtcdMember] {
         guard let configuration = node.status.configuration else { return [] }
         return configuration.members.map { member in
-            // One port serves members and clients. A witness serves no clients, so they must not learn of it.
-            let urls = ["https://\(member.address)"]
+            // A witness serves no clients, so they must not learn of it.
+            let address = MemberAddress(member.address)
+            let urls = ["https://\(address.client)"]
             return EtcdMember(
-                id: member.id.rawValue, name: "\(member.id)", peerURLs: urls, clientURLs: member.isWitness ? [] : urls,
+                id: member.id.rawValue, name: "\(member.id)", peerURLs: address.peer.map { ["https://\($0)"] } ?? urls,
+                clientURLs: member.isWitness ? [] : urls,
                 isLearner: !configuration.isVoter(member.id))
         }
     }
@@ -32,7 +34,8 @@ extension EtcdStore {
         case .promote(let id): request = .promote(NodeID(id))
         case .update(let id, let urls):
             guard let address = Self.address(urls) else { return answer(.failure(EtcdError.memberBadURLs)) }
-            request = .changeAddress(NodeID(id), to: address)
+            let old = MemberAddress(node.status.configuration?.address(of: NodeID(id)) ?? "")
+            request = .changeAddress(NodeID(id), to: old.peer == nil ? address : "\(old.client)+\(address)")
         }
         changeMembers(request, caller) { [self] result in
             answer(result.map { EtcdMemberChangeResponse(members: members(after: change)) })
@@ -86,7 +89,9 @@ extension EtcdStore {
             members.map { member in
                 var member = member
                 if member.id == id {
-                    (member.peerURLs, member.clientURLs) = (urls, member.clientURLs.isEmpty ? [] : urls)
+                    (member.peerURLs, member.clientURLs) = (
+                        urls, member.clientURLs == member.peerURLs ? urls : member.clientURLs
+                    )
                 }
                 return member
             }

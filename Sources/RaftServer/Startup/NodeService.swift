@@ -79,6 +79,7 @@ public final class NodeService: Sendable {
             configuration.metrics, configuration.health, configuration.audit
         )
         wanted.segmentBytes = { DiskBudget(of: $0).segmentBytes }
+        wanted.peerListener = configuration.peerListener
         wanted.maximumRejoinCount = configuration.rejoins ? configuration.maximumRejoinCount : nil
         let host: NodeHost
         do throws(RaftError) { host = try await NodeHost.open(wanted, logger: logger) } catch {

@@ -49,6 +49,8 @@ public struct ServerConfiguration: Sendable {
     public var identities: String?
     /// Whether TLS 1.2 is accepted: see ``TLSFiles/acceptsTLS12``.
     public var acceptsTLS12 = false
+    /// A separate listener for members; nil to accept them where clients connect.
+    public var peerListener: PeerListener?
     /// Limits for connections and messages.
     public var limits = TransportLimits()
     /// The initial members.

@@ -102,7 +102,7 @@ package struct NodeStart {
         for member in members.members {
             // Nobody dials a sole member, so its port may be 0.
             let fault =
-                MemberText.fault(ofAddress: member.address, anyPort: members.members.count == 1)
+                MemberAddress(member.address).fault(anyPort: members.members.count == 1)
                 ?? MemberText.fault(ofZone: member.zone)
             if let fault { throw RaftError(.invalidConfiguration, "initial member \(member.id): \(fault)") }
         }

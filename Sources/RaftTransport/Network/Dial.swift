@@ -42,6 +42,11 @@ final class Dial: @unchecked Sendable {
         eventLoop.execute { self.connect(timeout, expecting) }
     }
 
+    /// Fails the attempt. Called before it begins, nothing is dialled.
+    func refuse(_ reason: String) {
+        eventLoop.execute { self.fail(.unavailable, reason) }
+    }
+
     /// Cancels the attempt.
     func cancel() {
         eventLoop.execute { self.finish(.failure(.init(.cancelled, "the caller cancelled", wasSent: false))) }

@@ -51,16 +51,20 @@ package final class HostWire: Sendable {
     private static let light = Method(id: 4, name: "raft.host.v1.Host/Light", purpose: .peer, roles: [.peer])
     private static let bulk = Method(id: 5, name: "raft.host.v1.Host/Bulk", purpose: .peer, roles: [.peer])
 
-    private let server: RPCServer
-    private let tls: TLSContext
+    private let routes: PeerRoutes
+    private let admitted: Set<NodeID>?
     private let eventLoop: any EventLoop
     private let limits: TransportLimits
-    /// Never started.
-    private let prober: TLSTransport
+    /// Only probes, and starts the listeners.
+    private let transport: TLSTransport
 
-    package init(server: RPCServer, tls: TLSContext, loop: NIOLoop, limits: TransportLimits) {
-        (self.server, self.tls, self.limits, eventLoop) = (server, tls, limits, loop.eventLoop)
-        prober = TLSTransport(server: server, tls: tls, loop: loop, limits: limits)
+    /// - Parameter admitted: the only hosts that may call or be called; nil for all.
+    package init(
+        server: RPCServer, peerServer: RPCServer?, routes: PeerRoutes, admitted: Set<NodeID>?, loop: NIOLoop,
+        limits: TransportLimits
+    ) {
+        (self.routes, self.admitted, self.limits, eventLoop) = (routes, admitted, limits, loop.eventLoop)
+        transport = TLSTransport(server: server, peerServer: peerServer, routes: routes, loop: loop, limits: limits)
     }
 
     /// Starts the server.
@@ -71,7 +75,10 @@ package final class HostWire: Sendable {
         }
         table.add(
             Self.light,
-            .connectedStream { stream, connection in
+            .connectedStream { [admitted] stream, connection in
+                if let host = connection.principal.node, admitted?.contains(host) == false {
+                    return .failure(RPCStatus(.permissionDenied, Self.unlisted(host)))
+                }
                 guard connection.attachment == nil else { return .failure(Self.disorder) }
                 let line = Line()
                 (line.light, line.accepted, connection.attachment) = (stream, connection, line)
@@ -87,8 +94,12 @@ package final class HostWire: Sendable {
                 line.listener = accepting(host, line)
                 return .success(line)
             })
-        server.serve(.peer, table, on: eventLoop)
-        server.start()
+        for server in transport.memberServers { server.serve(.peer, table, on: eventLoop) }
+        transport.startServers()
+    }
+
+    private static func unlisted(_ host: NodeID) -> String {
+        "host \(host) is not listed, and acceptsUnlistedHosts is off; add it to the `hosts` of every host"
     }
 
     private static var disorder: RPCStatus {
@@ -96,7 +107,7 @@ package final class HostWire: Sendable {
     }
 
     package func dial(_ host: NodeID, at address: String, _ listener: any Listener) {
-        let dial = Dial(to: address, tls: tls, purpose: .peer, on: eventLoop, limits: limits) { result in
+        let dial = routes.dial(to: address, purpose: .peer, on: eventLoop, limits: limits) { result in
             switch result {
             case .failure(let status): listener.ended(status.message, isBroken: false)
             case .success(let connection):
@@ -107,6 +118,7 @@ package final class HostWire: Sendable {
                 listener.opened(line)
             }
         }
+        if admitted?.contains(host) == false { dial.refuse(Self.unlisted(host)) }
         dial.begin(timeout: limits.handshakeTimeout) { principal in
             principal.node == host
                 ? nil : "its certificate names \(principal), but host \(host) was dialled; correct the address"
@@ -114,7 +126,7 @@ package final class HostWire: Sendable {
     }
 
     package func probe(_ host: NodeID, at address: String, refused: @escaping @Sendable () -> Void) {
-        prober.probe(host, at: address, refused: refused)
+        transport.probe(host, at: address, refused: refused)
     }
 }
 

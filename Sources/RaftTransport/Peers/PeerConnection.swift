@@ -41,7 +41,7 @@ final class PeerConnection: @unchecked Sendable {
     private static let linger = TimeAmount.seconds(10)
 
     init(
-        to peer: NodeID, at address: String, tls: TLSContext, purpose: Purpose, on eventLoop: any EventLoop,
+        to peer: NodeID, at address: String, routes: PeerRoutes, purpose: Purpose, on eventLoop: any EventLoop,
         _ receiver: any PeerReceiver, limits: TransportLimits
     ) {
         self.peer = peer
@@ -49,7 +49,7 @@ final class PeerConnection: @unchecked Sendable {
         self.purpose = purpose
         self.eventLoop = eventLoop
         self.receiver = receiver
-        let dial = Dial(to: address, tls: tls, purpose: purpose, on: eventLoop, limits: limits) { [self] result in
+        let dial = routes.dial(to: address, purpose: purpose, on: eventLoop, limits: limits) { [self] result in
             dialled(result, timeout: limits.handshakeTimeout)
         }
         self.dial = dial

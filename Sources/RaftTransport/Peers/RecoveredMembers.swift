@@ -9,11 +9,11 @@ package enum RecoveredMembers {
 
     /// - Throws: if a member says so. Silence cannot count, because the members of a new cluster start one by one.
     package static func refuseBootstrap(
-        of members: ClusterConfiguration, tls: TLSContext, on eventLoop: any EventLoop, limits: TransportLimits
+        of members: ClusterConfiguration, routes: PeerRoutes, on eventLoop: any EventLoop, limits: TransportLimits
     ) async throws(RaftError) {
         let found = await withTaskGroup(of: NodeID?.self) { group in
-            for member in members.members where member.id != tls.principal.node {
-                group.addTask { await isRecovered(member, tls, eventLoop, limits) ? member.id : nil }
+            for member in members.members where member.id != routes.main.principal.node {
+                group.addTask { await isRecovered(member, routes, eventLoop, limits) ? member.id : nil }
             }
             var found: NodeID?
             for await id in group { found = found ?? id }
@@ -22,15 +22,16 @@ package enum RecoveredMembers {
         guard let found else { return }
         throw RaftError(
             .invalidConfiguration,
-            "node \(found) runs cluster \(tls.principal.cluster) after a restore or a recovery, and this node's empty directory would begin a second one. Start it with members: .join and add it, or restore the same backup for it"
+            "node \(found) runs cluster \(routes.main.principal.cluster) after a restore or a recovery, and this node's empty directory would begin a second one. Start it with members: .join and add it, or restore the same backup for it"
         )
     }
 
     private static func isRecovered(
-        _ member: ClusterConfiguration.Member, _ tls: TLSContext, _ eventLoop: any EventLoop, _ limits: TransportLimits
+        _ member: ClusterConfiguration.Member, _ routes: PeerRoutes, _ eventLoop: any EventLoop,
+        _ limits: TransportLimits
     ) async -> Bool {
         let connection: RPCConnection? = await withCheckedContinuation { waiting in
-            let dial = Dial(to: member.address, tls: tls, purpose: .peer, on: eventLoop, limits: limits) {
+            let dial = routes.dial(to: member.address, purpose: .peer, on: eventLoop, limits: limits) {
                 waiting.resume(returning: try? $0.get())
             }
             dial.begin(timeout: timeout) { $0.node == member.id ? nil : "it is not node \(member.id)" }

@@ -12,7 +12,11 @@ public import Raft
 public final class TLSTransport: Transport, @unchecked Sendable {
     // @unchecked: all properties are constant; for the mutable state inside `Ways`, see there.
     private let server: RPCServer
-    private let tls: TLSContext
+    private let peerServer: RPCServer?
+    private let routes: PeerRoutes
+    private var tls: TLSContext { routes.main }
+    /// The listeners that accept members.
+    var memberServers: [RPCServer] { [routes.isSeparate ? nil : server, peerServer].compactMap { $0 } }
     private let limits: TransportLimits
     private let connections: ConnectionSet
     private let bulkConnections: ConnectionSet
@@ -51,12 +55,21 @@ public final class TLSTransport: Transport, @unchecked Sendable {
     ///   - tls: the node's certificate for outgoing connections.
     ///   - loop: the node's loop.
     ///   - bulk: the event loop for snapshot connections; nil for the node's loop.
-    public init(
+    public convenience init(
         server: RPCServer, tls: TLSContext, loop: NIOLoop, bulk: (any EventLoop)? = nil,
         limits: TransportLimits = TransportLimits()
     ) {
+        self.init(server: server, peerServer: nil, routes: PeerRoutes(tls), loop: loop, bulk: bulk, limits: limits)
+    }
+
+    /// - Parameter peerServer: the separate listener for members, if there is one.
+    package init(
+        server: RPCServer, peerServer: RPCServer?, routes: PeerRoutes, loop: NIOLoop, bulk: (any EventLoop)? = nil,
+        limits: TransportLimits
+    ) {
         self.server = server
-        self.tls = tls
+        self.peerServer = peerServer
+        self.routes = routes
         self.limits = limits
         connections = ConnectionSet(.peer, loop.eventLoop)
         bulkConnections = ConnectionSet(.snapshot, bulk ?? loop.eventLoop)
@@ -78,9 +91,15 @@ public final class TLSTransport: Transport, @unchecked Sendable {
             let table = PeerService.table(receiver, connections.purpose) { [weak server] in
                 server?.passedOnEntry(named: $0)
             }
-            server.serve(connections.purpose, table, on: connections.eventLoop)
+            for listener in memberServers { listener.serve(connections.purpose, table, on: connections.eventLoop) }
         }
+        startServers()
+    }
+
+    func startServers() {
+        if routes.isSeparate { server.refuseMembers() }
         server.start()
+        peerServer?.start()
     }
 
     public func connect(to peer: NodeID, at address: String, observer: any PeerLinkObserver) -> any PeerLink {
@@ -129,7 +148,7 @@ public final class TLSTransport: Transport, @unchecked Sendable {
         }
         // Links to the peer's former address keep using the old connection as long as it lasts.
         let connection = PeerConnection(
-            to: peer, at: address, tls: tls, purpose: connections.purpose, on: connections.eventLoop, receiver,
+            to: peer, at: address, routes: routes, purpose: connections.purpose, on: connections.eventLoop, receiver,
             limits: limits)
         connections.peers[peer] = connection
         return connection
@@ -177,7 +196,7 @@ public final class TLSTransport: Transport, @unchecked Sendable {
     }
 
     public func probe(_ peer: NodeID, at address: String, refused: @escaping @Sendable () -> Void) {
-        guard let target = try? Endpoint(address) else { return }
+        guard let target = try? Endpoint(routes.endpoint(of: address)) else { return }
         if let address = target.address { return probe(target, [address], again: Self.probePauses[...], refused) }
         _ = HostNames.shared.look(up: target) { [weak self] answer in
             guard let self, case .success(let addresses) = answer else { return }
@@ -222,6 +241,7 @@ public final class TLSTransport: Transport, @unchecked Sendable {
 
     public func stop() {
         server.beginStop()
+        peerServer?.beginStop()
         connections.stop()
         bulkConnections.stop()
     }

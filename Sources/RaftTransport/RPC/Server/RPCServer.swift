@@ -35,6 +35,7 @@ public final class RPCServer: Sendable {
         var roles: [ApplicationProtocol: Set<CertificateRole>] = [:]
         var onRefusal: (@Sendable (_ address: String, _ reason: String) -> Void)?
         var listener: (any Channel)?
+        var refusesMembers = false
         var isStarted = false
         var isStopped = false
         var refusals = RefusalLog()
@@ -139,6 +140,15 @@ public final class RPCServer: Sendable {
     ) {
         offer(
             Service(open: open, roles: roles.adding(also), eventLoop: eventLoops), for: ApplicationProtocol(name: name))
+    }
+
+    /// Refuses the certificates of nodes for every purpose, because members have another listener.
+    func refuseMembers() {
+        state.withLock {
+            $0.refusesMembers = true
+            // The handshake then gets as far as the certificate, and the log can say who called.
+            ($0.roles[.peer], $0.roles[.snapshot]) = ([], [])
+        }
     }
 
     private func offer(_ service: Service, for name: ApplicationProtocol) {
@@ -290,6 +300,12 @@ public final class RPCServer: Sendable {
         guard principal.cluster == tls.principal.cluster else {
             return TLSRefusal(
                 .cluster, "certificate \(principal) is of another cluster than \(tls.principal.cluster)")
+        }
+        if principal.role == .peer, state.withLock({ $0.refusesMembers }) {
+            return TLSRefusal(
+                .role,
+                "\(principal) called the listener for clients; it needs a listener for members, and this node's address for members"
+            )
         }
         guard let roles = roles(chosen), roles.contains(principal.certificateRole) else {
             return TLSRefusal(

@@ -91,6 +91,8 @@ extension LeaderRules {
 
     private func refusal(of order: PendingMembershipChange, _ state: borrowing NodeState) -> RaftError? {
         if let refusal = order.request.refusalOfText(needsPorts: state.settings.needsPorts) { return refusal }
+        let version = state.membership.current?.policy.version ?? .first
+        if let refusal = order.request.refusalOfAddress(in: version, state.settings) { return refusal }
         if case .standby = order.request, state.settings.share != nil {
             return RaftError(.invalidConfiguration, "groups on hosts have no standbys; use `raft group replace-host`")
         }

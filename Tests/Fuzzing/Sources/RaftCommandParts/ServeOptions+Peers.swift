@@ -1,0 +1,1 @@
+../../../../Sources/RaftCommand/Serve/ServeOptions+Peers.swift
