@@ -28,6 +28,11 @@ struct CallerTests {
             }
             .filter { !$0.hasPrefix("Auth/") }
         }
+        let seen: Set<Substring> = ["MemberList", "Check", "Alarm", "Status"]
+        for (role, expected) in [CertificateRole.observer: seen, .backup: seen.union(["Snapshot"])] {
+            let allowed = methods.filter { $0.callers.contains(role) }.compactMap { $0.name.split(separator: "/").last }
+            #expect(Set(allowed) == expected)
+        }
         let common = [
             "Cluster/MemberList", "Health/Check", "Maintenance/Alarm", "Maintenance/Hash", "Maintenance/HashKV",
             "Maintenance/Status",

@@ -66,6 +66,10 @@ final class ServedCluster {
 
     /// Starts a node and returns once it listens.
     func start(_ id: Int, data: String, _ options: String..., openFiles: Int? = nil) async throws {
+        try await start(id, data: data, options: options, openFiles: openFiles)
+    }
+
+    func start(_ id: Int, data: String, options: [String], openFiles: Int? = nil) async throws {
         let program = try launch(id, data: data, options, openFiles: openFiles)
         programs[id] = program
         try await eventually("node \(id) listens") {

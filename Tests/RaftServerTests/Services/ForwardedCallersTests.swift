@@ -1,4 +1,6 @@
+import Raft
 import RaftClient
+import RaftKeyValue
 import RaftServer
 import RaftTransport
 import Testing
@@ -19,6 +21,34 @@ struct ForwardedCallersTests {
                 // The same rules as in `AuthorisationTests`.
                 #expect((refusal == nil) == AuthorisationTests.rules[method.name]?.contains(role))
             }
+        }
+    }
+
+    @Test("A forwarded command has no more rights than the caller that its member names")
+    func commands() {
+        let app = ForwardedCaller(identity: "raft://test/client/app", method: ClientMethods.put.name)
+        let admin = ForwardedCaller(identity: "raft://test/admin/app", method: ClientMethods.changeAccess.name)
+        let node = ForwardedCaller(identity: "its quota", method: "quota")
+        func accepted(_ command: KeyValueCommand, from standing: PeerStanding = .voter) -> [ForwardedCaller] {
+            [app, admin, node].filter { caller in
+                let request = ForwardRequest(
+                    sender: 2, id: 1, kind: .command, onlyInTerm: nil, timeout: nil, caller: caller, payload: [])
+                return ForwardedCallers.refusal(of: command, request, from: standing) == nil
+            }
+        }
+        let (put, off) = (KeyValueCommand.put(key: [1], value: []), KeyValueCommand(.changeAccess(.enforce(false))))
+        for command in [put, put.by(.unnamed), put.by(.user("app"))] {
+            #expect(accepted(command, from: .learner) == [app])
+        }
+        for command in [off, off.by(.member), off.by(.user("app"))] {
+            #expect(accepted(command) == [admin] && accepted(command, from: .learner).isEmpty)
+        }
+        #expect(accepted(.setting(MemberQuota(member: 2, byteCount: 1)).by(.member)) == [node])
+        for command in [
+            put.by(.member), put.by(.user("pp")), .setting(MemberQuota(member: 1, byteCount: 1)),
+            KeyValueCommand(.raiseRevision(9)),
+        ] {
+            #expect(accepted(command).isEmpty)
         }
     }
 

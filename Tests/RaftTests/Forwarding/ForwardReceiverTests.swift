@@ -38,14 +38,14 @@ struct ForwardReceiverTests {
 
         func receive(
             _ payload: [UInt8]? = nil, _ kind: ForwardRequest.Kind = .command, from sender: NodeID = 2,
-            timeout: Duration? = nil, identity: String = "app", isMember: Bool = true
+            timeout: Duration? = nil, identity: String = "app", from standing: PeerStanding = .voter
         ) {
             receiver.receive(
                 ForwardRequest(
                     sender: sender, id: 5, kind: kind, onlyInTerm: 4, timeout: timeout,
                     caller: ForwardedCaller(identity: identity, method: "put"),
                     payload: payload ?? Self.add(7)),
-                isMember: isMember, reply: way)
+                from: standing, reply: way)
         }
 
         static func add(_ amount: Int64) -> [UInt8] {
@@ -102,7 +102,7 @@ struct ForwardReceiverTests {
     @Test("A node that is not a member cannot forward, and no caller gains rights by going through a member")
     func refused() {
         let outsider = Stage()
-        outsider.receive(isMember: false)
+        outsider.receive(from: .stranger)
         // That is not the caller's fault, who may try another node.
         #expect(outsider.way.error?.code == .notLeader && outsider.takeProposal() == nil)
         let stranger = Stage()

@@ -7,7 +7,9 @@ import Testing
 @testable import RaftTransport
 
 /// Admits every peer and counts the requests.
-private final class Counter: PeerReceiver {
+private final class Counter: PeerReceiver, KnowsMembers {
+    let given = Locked(PeerStanding.voter)
+    func standing(of node: NodeID) -> PeerStanding { given.withLock { $0 } }
     let count = Locked(0)
     let hello = Hello(
         cluster: "test", node: 1, incarnation: Incarnation(rawValue: 1), bootstrap: nil, configuration: .zero)
@@ -50,6 +52,31 @@ struct PeerServiceTests {
             if case .ended(let code) = event { return code }
         }
         return nil
+    }
+
+    @Test("Voters forward calls for anybody but another node, learners not for administrators, and others not at all")
+    func forwarding() async throws {
+        let method = Method(id: 1, name: "Any", purpose: .admin, roles: [.admin, .client, .peer])
+        var table = ServiceTable()
+        table.registerForwardable(method) { $0.respond([]) }
+        server.serve(.admin, table)
+        let connection = try await connect()
+        _ = try await connection.call(PeerService.hello(.peer), hello(2), timeout: .seconds(20))
+        for (standing, count) in [PeerStanding.voter: 3, .learner: 2, .witness: 0, .stranger: 0] {
+            counter.given.withLock { $0 = standing }
+            for (place, name) in ["peer/2", "client/app", "admin/ops", "peer/3"].enumerated() {
+                let request = ForwardRequest(
+                    sender: 2, id: 0, kind: .command, onlyInTerm: nil, timeout: nil,
+                    caller: ForwardedCaller(identity: "raft://test/\(name)", method: method.name), payload: [])
+                let failure = await status {
+                    try await connection.call(
+                        PeerService.forwardToLeader, PeerCodec.encode(request), timeout: .seconds(20))
+                }
+                #expect((failure == nil) == (place < count), "\(standing) for \(name)")
+            }
+        }
+        await connection.close()
+        transport.stop()
     }
 
     @Test("No link opens before the hello message")

@@ -1,0 +1,33 @@
+import Testing
+
+@testable import Raft
+
+@Suite("Addresses with a part for members")
+struct MemberAddressTests {
+    @Test("Both parts are checked, and clients get only theirs")
+    func parts() {
+        let address = MemberAddress("a:1+[::1]:2")
+        #expect(address.client == "a:1" && address.peer == "[::1]:2" && address.fault() == nil)
+        #expect(LeaderHint(id: 1, address: "a:1+b:2").clientAddress == "a:1")
+        for text in ["a:1", "a:+1", "a+b"] { #expect(MemberAddress(text).client == text) }
+        for text in ["a:1+", "a:1+2", "a:1+:2", "a:1+b:0", "a:1+a:1", "a:1+b:2+c:3", "a:1+ b:2", "a:x+b:2"] {
+            #expect(MemberAddress(text).fault() != nil, "\(text)")
+        }
+    }
+
+    @Test("A leader records no address that it, or an earlier release, could not call")
+    func changes() {
+        var settings = Configuration(id: 1)
+        settings.needsPorts = true
+        func accepts(_ address: String, _ version: ClusterVersion) -> [Bool] {
+            let requests: [ConfigurationRequest] = [
+                .membership(.changeAddress(2, to: address)),
+                .add(2, address: address, promotedWhenReady: nil, zone: "z", isWitness: false),
+            ]
+            return requests.map { $0.refusalOfAddress(in: version, settings) == nil }
+        }
+        #expect(accepts("a:1", .bytes) == [true, true] && accepts("a:1+a:2", .bytes) == [false, false])
+        settings.needsPeerAddresses = true
+        #expect(accepts("a:1", .newest) == [false, false] && accepts("a:1+a:2", .newest) == [true, true])
+    }
+}
