@@ -1,10 +1,11 @@
 import Foundation
 import NIOPosix
-import RaftClient
 import RaftRuntime
 import RaftTransport
 import TestSupport
 import Testing
+
+@testable import RaftClient
 
 @Suite("Embedded nodes and hosts with a listener for members", .serialized, .timeLimit(.minutes(20)))
 struct PeerListenerTests {

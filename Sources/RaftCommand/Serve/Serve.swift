@@ -3,6 +3,7 @@ internal import FoundationEssentials
 internal import Logging
 internal import Raft
 internal import RaftServer
+internal import RaftTransport
 
 struct Serve: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -38,7 +38,7 @@ struct ForwardReceiverTests {
 
         func receive(
             _ payload: [UInt8]? = nil, _ kind: ForwardRequest.Kind = .command, from sender: NodeID = 2,
-            timeout: Duration? = nil, identity: String = "app", from standing: PeerStanding = .voter
+            timeout: Duration? = nil, identity: String = "app", standing: PeerStanding = .voter
         ) {
             receiver.receive(
                 ForwardRequest(
@@ -102,7 +102,7 @@ struct ForwardReceiverTests {
     @Test("A node that is not a member cannot forward, and no caller gains rights by going through a member")
     func refused() {
         let outsider = Stage()
-        outsider.receive(from: .stranger)
+        outsider.receive(standing: .stranger)
         // That is not the caller's fault, who may try another node.
         #expect(outsider.way.error?.code == .notLeader && outsider.takeProposal() == nil)
         let stranger = Stage()
