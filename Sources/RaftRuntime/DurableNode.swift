@@ -101,7 +101,7 @@ final class DurableNode<Machine: StateMachine>: Sendable {
         _ settings: NodeSettings, _ options: NodeOptions<Served>, _ configure: (inout Configuration) -> Void,
         machine: () -> sending Machine
     ) async throws(RaftError) -> NodeHost {
-        let tls = try TLSContext(settings.tls, ofNode: settings.id)
+        let tls = try TLSContext(settings.tls.beside(options.peerListener), ofNode: settings.id)
         var configuration = Configuration(id: settings.id, cluster: tls.principal.cluster)
         try configuration.change(
             by: {

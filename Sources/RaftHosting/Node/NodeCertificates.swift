@@ -51,6 +51,7 @@ final class NodeCertificates: Sendable {
         if other.notAfter < status.notAfter { (status.notBefore, status.notAfter) = (other.notBefore, other.notAfter) }
         status.authorityNotAfter = min(status.authorityNotAfter, other.authorityNotAfter)
         status.listNextUpdate = [status.listNextUpdate, other.listNextUpdate].compactMap { $0 }.min()
+        status.warnings += Set(other.warnings).subtracting(status.warnings).sorted().map { Self.prefix + $0 }
         status.revokedCount += other.revokedCount
         status.reloadCount += other.reloadCount
         status.failureCount += other.failureCount

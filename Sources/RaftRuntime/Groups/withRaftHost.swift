@@ -68,7 +68,7 @@ public func withRaftHost<Machine: StateMachine, Value: Sendable>(
     }
     try options.configuration.validate()
     try check(hosts, of: id)
-    let context = try TLSContext(tls, ofNode: id)
+    let context = try TLSContext(tls.beside(options.peerListener), ofNode: id)
     var template = Configuration(onHost: id, cluster: context.principal.cluster)
     try template.change(by: configure, for: context.principal)
     guard template.skippedEntries.isEmpty else {

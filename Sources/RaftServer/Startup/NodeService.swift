@@ -59,7 +59,7 @@ public final class NodeService: Sendable {
             crl: configuration.crl, revocation: configuration.revocation)
         files.acceptsTLS12 = configuration.acceptsTLS12
         files.identities = configuration.identities.map { IdentityFile($0, cluster: configuration.cluster) }
-        let tls = try TLSContext(files)
+        let tls = try TLSContext(files.beside(configuration.peerListener))
         if files.acceptsTLS12 {
             logger.warning(
                 "TLS 1.2 is accepted from clients and administrators: anyone who can read the network traffic can see their certificates"

@@ -24,6 +24,7 @@ public struct PeerListener: Hashable, Sendable {
         (files.ca, files.crl) = (ca ?? files.ca, crl ?? files.crl)
         guard files != main.files else { return main }
         files.acceptsTLS12 = false
+        if ca != nil { files.identities?.otherCA = main.files.ca }
         let tls = try TLSContext(files)
         guard tls.principal == main.principal else {
             throw RaftError(
@@ -32,5 +33,14 @@ public struct PeerListener: Hashable, Sendable {
             )
         }
         return tls
+    }
+}
+
+extension TLSFiles {
+    /// The same files, whose rules may also name the authorities of the listener for members.
+    package func beside(_ listener: PeerListener?) -> TLSFiles {
+        var files = self
+        files.identities?.otherCA = listener?.ca
+        return files
     }
 }

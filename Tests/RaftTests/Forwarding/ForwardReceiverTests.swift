@@ -105,6 +105,9 @@ struct ForwardReceiverTests {
         outsider.receive(standing: .stranger)
         // That is not the caller's fault, who may try another node.
         #expect(outsider.way.error?.code == .notLeader && outsider.takeProposal() == nil)
+        let witness = Stage()
+        witness.receive(standing: .witness)
+        #expect(witness.way.error?.code == .notLeader && witness.takeProposal() == nil)
         let stranger = Stage()
         stranger.receive(identity: "stranger")
         #expect(stranger.way.error?.code == .notAuthorized && stranger.way.error?.outcome == .nothingHappened)
