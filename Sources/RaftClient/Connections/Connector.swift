@@ -71,8 +71,10 @@ struct TLSConnector: Connector {
         to endpoint: String, purpose: Purpose, timeout: Duration
     ) async throws(RPCStatus) -> any Channel {
         if reloads { tls.reloadIfChanged() }
-        return try await RPCConnection.connectEagerly(
+        let connection = try await RPCConnection.connectEagerly(
             to: endpoint, tls: tls, purpose: purpose, on: group, timeout: timeout)
+        connection.moveBeforeExpiry(reloads: reloads)
+        return connection
     }
 }
 

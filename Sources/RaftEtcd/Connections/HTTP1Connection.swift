@@ -49,6 +49,8 @@ final class HTTP1Connection: ChannelInboundHandler, @unchecked Sendable {
     /// What the current request has asked for, and who takes the rest of its body if it is being answered already.
     private var current: (isHead: Bool, requiresLeader: Bool, feed: GatewayFeed?) = (false, false, nil)
     private var timer: RepeatedTask?
+    /// Whether the next response is the last. Closing an idle connection instead could lose a request on its way.
+    private var shouldMove = false
 
     /// The time limit for one request to arrive.
     private static let patience = TimeAmount.seconds(30)
@@ -143,6 +145,11 @@ final class HTTP1Connection: ChannelInboundHandler, @unchecked Sendable {
         phaseSince = .now()
     }
 
+    func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
+        if event is ConnectionShouldMoveEvent { shouldMove = true }
+        context.fireUserInboundEventTriggered(event)
+    }
+
     func errorCaught(context: ChannelHandlerContext, error: any Error) { context.close(promise: nil) }
 
     func channelWritabilityChanged(context: ChannelHandlerContext) {
@@ -211,7 +218,7 @@ final class HTTP1Connection: ChannelInboundHandler, @unchecked Sendable {
 
     private func answer(_ head: HTTPRequestHead, _ body: ByteBuffer) {
         guard body.readableBytes <= limits.maximumMessageBytes else {
-            enter(.answering(nil, hasBegun: false, isKeptAlive: head.isKeepAlive))
+            enter(.answering(nil, hasBegun: false, isKeptAlive: head.isKeepAlive && !shouldMove))
             return answers.post(.page(.tooLarge(limits.maximumMessageBytes)))
         }
         answer(request(head, body: Array(body.readableBytesView)), head)
@@ -228,9 +235,9 @@ final class HTTP1Connection: ChannelInboundHandler, @unchecked Sendable {
 
     private func answer(_ request: GatewayRequest, _ head: HTTPRequestHead) {
         current = (head.method == .HEAD, request.requiresLeader, request.feed)
-        enter(.answering(nil, hasBegun: false, isKeptAlive: head.isKeepAlive))
+        enter(.answering(nil, hasBegun: false, isKeptAlive: head.isKeepAlive && !shouldMove))
         let handler = gateway.begin(request, on: connection) { [answers] answer in answers.post(answer) }
-        phase = .answering(handler, hasBegun: false, isKeptAlive: head.isKeepAlive)
+        phase = .answering(handler, hasBegun: false, isKeptAlive: head.isKeepAlive && !shouldMove)
     }
 
     // MARK: Responses

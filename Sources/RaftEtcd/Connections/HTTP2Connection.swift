@@ -50,6 +50,7 @@ final class HTTP2Connection: ChannelInboundHandler, @unchecked Sendable {
     var unansweredCount = 0
     var answeredCount = 0
     private(set) var isQuiescing = false
+    private var hasAnnouncedEnd = false
 
     /// The bytes that the memory account has for what waits for the client.
     private var reportedBytes = 0
@@ -164,6 +165,11 @@ final class HTTP2Connection: ChannelInboundHandler, @unchecked Sendable {
 
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
         if event is ChannelShouldQuiesceEvent { quiesce() }
+        if event is ConnectionShouldMoveEvent, !hasAnnouncedEnd {
+            hasAnnouncedEnd = true
+            codec.announceEnd()
+            flush()
+        }
         context.fireUserInboundEventTriggered(event)
     }
 

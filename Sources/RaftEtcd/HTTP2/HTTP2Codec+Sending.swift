@@ -321,6 +321,14 @@ extension HTTP2Codec {
         output.writeInteger(fault.rawValue)
     }
 
+    /// Asks the client to open no more streams here. Those on their way are still served (RFC 9113 §6.8).
+    mutating func announceEnd() {
+        guard finalStream == nil else { return }
+        putHead(8, type: 7, flags: 0, 0)
+        output.writeInteger(Int32.max)
+        output.writeInteger(HTTP2Fault.none.rawValue)
+    }
+
     /// Lets the client send more, on the connection or on one stream.
     mutating func widen(_ id: StreamID = 0, by size: Int) {
         guard size > 0 else { return }

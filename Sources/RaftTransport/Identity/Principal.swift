@@ -9,6 +9,7 @@ public struct Principal: Hashable, Sendable, CustomStringConvertible {
     package let certificateRole: CertificateRole
     /// For a peer, the node's id in decimal; otherwise any name.
     public let name: String
+    package internal(set) var origin = CallerOrigin()
 
     /// The maximum length of cluster and name in bytes.
     public static let maximumNameBytes = 63

@@ -156,7 +156,9 @@ final class Dial: @unchecked Sendable {
         let ready = { [self] in
             // Releasing a second `RPCConnection` would close the connection.
             guard completion != nil else { return }
-            finish(.success(RPCConnection(outbox, channel: channel, server: established.principal)))
+            let socket = RPCConnection.Socket(
+                outbox, channel: channel, validUntil: min(established.validUntil, established.ownValidUntil))
+            finish(.success(RPCConnection(socket, server: established.principal, source: source)))
         }
         let isClient = [.client, .clientRead].contains(tls.principal.role)
         let advice = purpose == .client && !isClient ? "; use one of role client or client-read" : ""
@@ -171,6 +173,14 @@ final class Dial: @unchecked Sendable {
             side: side)
         try? context.pipeline.syncOperations.addHandler(connection, position: .after(after))
         if isEager { ready() }
+    }
+
+    private var source: ConnectionMover.Source {
+        .init(tls: tls, schedule: limits.moves) { [endpoint, tls, purpose, eventLoop, limits, names] done in
+            Dial(to: endpoint, tls: tls, purpose: purpose, on: eventLoop, limits: limits, names: names) {
+                done(try? $0.get())
+            }.begin(timeout: limits.handshakeTimeout) { _ in nil }
+        }
     }
 
     fileprivate func failed(_ error: any Error) {

@@ -10,46 +10,8 @@ package final class HostWire: Sendable {
         func ended(_ reason: String, isBroken: Bool)
     }
 
-    /// One connection.
-    package final class Line: RPCStreamHandler, @unchecked Sendable {
-        // @unchecked: belongs to the wire's loop.
-        fileprivate var listener: (any Listener)?
-        fileprivate var light, bulk: RPCStream?
-        fileprivate var dialled: RPCConnection?
-        fileprivate weak var accepted: Connection?
-
-        package func send(_ bytes: [UInt8], isBulk: Bool) {
-            guard let stream = isBulk ? bulk : light, !stream.send(bytes), !stream.isEnded else { return }
-            stream.end(
-                RPCStatus(.resourceExhausted, "\(bytes.count) bytes could not be sent: the host reads too slowly"))
-        }
-
-        /// The listener hears nothing more.
-        package func close(_ reason: String) {
-            listener = nil
-            // Also releases the connection, and drops what is not written yet.
-            (light ?? bulk)?.outbox.post(.close(reason))
-            (light, bulk, dialled) = (nil, nil, nil)
-        }
-
-        package func streamReceived(_ message: [UInt8], on stream: RPCStream) {
-            stream.consumed(message.count)
-            listener?.received(message, isBulk: stream.method.id == HostWire.bulk.id)
-        }
-
-        package func streamFinished(_ stream: RPCStream) { streamEnded(nil, on: stream) }
-
-        package func streamEnded(_ status: RPCStatus?, on stream: RPCStream) {
-            let (listener, isBroken) = (listener, accepted?.isBroken == true)
-            var reason = status?.message ?? "the host has ended the connection"
-            if status?.code == .unimplemented { reason = "it runs a single node, and no host of many groups" }
-            close(reason)
-            listener?.ended(reason, isBroken: isBroken)
-        }
-    }
-
-    private static let light = Method(id: 4, name: "raft.host.v1.Host/Light", purpose: .peer, roles: [.peer])
-    private static let bulk = Method(id: 5, name: "raft.host.v1.Host/Bulk", purpose: .peer, roles: [.peer])
+    static let light = Method(id: 4, name: "raft.host.v1.Host/Light", purpose: .peer, roles: [.peer])
+    static let bulk = Method(id: 5, name: "raft.host.v1.Host/Bulk", purpose: .peer, roles: [.peer])
 
     private let routes: PeerRoutes
     private let admitted: Set<NodeID>?
@@ -70,6 +32,7 @@ package final class HostWire: Sendable {
     /// Starts the server.
     package func start(accepting: @escaping @Sendable (NodeID, Line) -> any Listener) {
         var table = ServiceTable()
+        HostMoves.offer(&table)
         table.register(PeerService.hello(.peer)) {
             $0.fail(RPCStatus(.failedPrecondition, "this is a host of many groups, and takes no single nodes"))
         }
@@ -79,18 +42,24 @@ package final class HostWire: Sendable {
                 if let host = connection.principal.node, admitted?.contains(host) == false {
                     return .failure(RPCStatus(.permissionDenied, Self.unlisted(host)))
                 }
+                if let line = connection.attachment as? Line, line.successor === connection {
+                    return line.adopt(stream) ? .success(line) : .failure(Self.disorder)
+                }
                 guard connection.attachment == nil else { return .failure(Self.disorder) }
                 let line = Line()
-                (line.light, line.accepted, connection.attachment) = (stream, connection, line)
+                (line.light.stream, line.accepted, connection.attachment) = (stream, connection, line)
                 return .success(line)
             })
         table.add(
             Self.bulk,
             .connectedStream { stream, connection in
-                guard let line = connection.attachment as? Line, line.light != nil, line.bulk == nil,
+                if let line = connection.attachment as? Line, line.successor === connection {
+                    return line.adopt(stream) ? .success(line) : .failure(Self.disorder)
+                }
+                guard let line = connection.attachment as? Line, line.light.stream != nil, line.bulk.stream == nil,
                     let host = connection.principal.node
                 else { return .failure(Self.disorder) }
-                line.bulk = stream
+                line.bulk.stream = stream
                 line.listener = accepting(host, line)
                 return .success(line)
             })
@@ -113,8 +82,9 @@ package final class HostWire: Sendable {
             case .success(let connection):
                 let line = Line()
                 (line.listener, line.dialled) = (listener, connection)
-                line.light = connection.open(Self.light, line)
-                line.bulk = connection.open(Self.bulk, line)
+                line.light.stream = connection.open(Self.light, line)
+                line.bulk.stream = connection.open(Self.bulk, line)
+                HostMoves.enable(for: line, timeout: self.limits.handshakeTimeout)
                 listener.opened(line)
             }
         }

@@ -135,6 +135,7 @@ final class PeerConnection: @unchecked Sendable {
             connection.call(PeerService.hello(purpose), PeerCodec.encode(receiver.hello), timeout: timeout) {
                 [self] result in
                 greeted(result, connection)
+                moveBeforeExpiry(timeout: timeout)
             }
         }
     }
@@ -169,6 +170,24 @@ final class PeerConnection: @unchecked Sendable {
         let calls = earlyCalls
         earlyCalls = []
         for call in calls { make(call, on: connection) }
+    }
+
+    private func moveBeforeExpiry(timeout: Duration) {
+        guard case .open(let connection, let known) = phase else { return }
+        connection.moveBeforeExpiry { [weak self] next, done in
+            guard let self else { return done(false) }
+            next.call(PeerService.hello(purpose), PeerCodec.encode(receiver.hello), timeout: timeout) {
+                [receiver] result in
+                guard let hello = try? PeerCodec.decodeHello(result.get()) else { return done(false) }
+                // The links have told their observers which incarnation answers.
+                done(
+                    (hello.node, hello.incarnation) == (known.node, known.incarnation)
+                        && receiver.admit(hello) == .accepted)
+            }
+        } didMove: { [weak self] in
+            guard let self, case .open(let connection, _) = phase else { return }
+            for link in sortedLinks { link.moved(on: connection) }
+        }
     }
 
     private var sortedLinks: [TLSPeerLink] { links.sorted { $0.key < $1.key }.map(\.value) }

@@ -6,12 +6,30 @@ final class TLSPeerLink: PeerLink, RPCStreamHandler, Sendable {
     private struct State {
         /// The stream; nil until the link is open.
         var stream: RPCStream?
+        /// The number of unanswered forwarded writes on `stream`.
+        var forwardCount = 0
+        /// The streams from before the connection moved, on which replies may still arrive.
+        var former: [(stream: RPCStream, forwardCount: Int)] = []
         var isClosed = false
         /// Requests that were sent before the link was open.
         var early: [PeerRequest] = []
         /// Whether the peer can read compressed entries.
         var takesCompressed = false
         var gauge = CompressionGauge()
+
+        /// - Returns: the streams to end.
+        mutating func close() -> [RPCStream] {
+            defer { (isClosed, stream, former, early) = (true, nil, [], []) }
+            return former.map(\.stream) + (stream.map { [$0] } ?? [])
+        }
+
+        mutating func noteForwardReply(on stream: RPCStream) {
+            if let at = former.firstIndex(where: { $0.stream === stream }) {
+                former[at].forwardCount -= 1
+            } else {
+                forwardCount -= 1
+            }
+        }
     }
 
     /// How many requests may wait for the link to open; later ones are dropped. Forwarded writes do not count: their
@@ -47,7 +65,9 @@ final class TLSPeerLink: PeerLink, RPCStreamHandler, Sendable {
 
     private func sendNow(_ request: PeerRequest) {
         let stream = state.withLock { state -> RPCStream? in
-            let isKept = if case .forward = request { true } else { state.early.count < Self.maximumEarly }
+            let isForward = if case .forward = request { true } else { false }
+            if isForward { state.forwardCount += 1 }
+            let isKept = isForward || state.early.count < Self.maximumEarly
             if state.stream == nil, !state.isClosed, isKept { state.early.append(request) }
             return state.isClosed ? nil : state.stream
         }
@@ -90,13 +110,7 @@ final class TLSPeerLink: PeerLink, RPCStreamHandler, Sendable {
     }
 
     func close() {
-        let stream = state.withLock { state in
-            state.isClosed = true
-            state.early = []
-            defer { state.stream = nil }
-            return state.stream
-        }
-        stream?.end(RPCStatus(.cancelled, "the link was closed"))
+        end(state.withLock { $0.close() })
         onEnd(self)
     }
 
@@ -120,19 +134,29 @@ final class TLSPeerLink: PeerLink, RPCStreamHandler, Sendable {
             if early.isEmpty { break }
             for request in early { put(request, on: stream) }
         }
-        if isClosed { stream.end(RPCStatus(.cancelled, "the link was closed")) }
+        if isClosed { end([stream]) }
+    }
+
+    /// Continues on the connection's new socket. The observer does not notice it.
+    func moved(on connection: RPCConnection) {
+        let next = connection.open(PeerService.link(purpose), self)
+        let isUsed = state.withLock { state in
+            guard !state.isClosed, let stream = state.stream else { return false }
+            state.former.append((stream, state.forwardCount))
+            (state.stream, state.forwardCount) = (next, 0)
+            return true
+        }
+        if !isUsed { end([next]) }
+    }
+
+    private func end(_ streams: [RPCStream]) {
+        for stream in streams where !stream.isEnded { stream.end(RPCStatus(.cancelled, "the link was closed")) }
     }
 
     /// Ends the link because it could not be opened or has broken.
     func failed(_ reason: String, isRemoval: Bool = false) {
-        let wasClosed = state.withLock { state in
-            defer {
-                state.isClosed = true
-                state.stream = nil
-                state.early = []
-            }
-            return state.isClosed
-        }
+        let (wasClosed, streams) = state.withLock { ($0.isClosed, $0.close()) }
+        end(streams)
         guard !wasClosed else { return }
         observer.linkClosed(LinkFailure(reason, isRemoval: isRemoval))
         onEnd(self)
@@ -140,9 +164,13 @@ final class TLSPeerLink: PeerLink, RPCStreamHandler, Sendable {
 
     func streamReceived(_ message: [UInt8], on stream: RPCStream) {
         stream.consumed(message.count)
-        guard !isClosed else { return }
         do throws(RPCStatus) {
-            observer.linkReceived(try PeerCodec.decodeReply(message))
+            let reply = try PeerCodec.decodeReply(message)
+            let isClosed = state.withLock { state in
+                if case .forward = reply { state.noteForwardReply(on: stream) }
+                return state.isClosed
+            }
+            if !isClosed { observer.linkReceived(reply) }
         } catch {
             stream.end(RPCStatus(.invalidArgument, "node \(peer) sent an invalid reply: \(error.message)"))
         }
@@ -151,6 +179,11 @@ final class TLSPeerLink: PeerLink, RPCStreamHandler, Sendable {
     func streamFinished(_ stream: RPCStream) {}
 
     func streamEnded(_ status: RPCStatus?, on stream: RPCStream) {
+        let forwardCount = state.withLock { state in
+            state.former.firstIndex { $0.stream === stream }.map { state.former.remove(at: $0).forwardCount }
+        }
+        // Raft tolerates the loss of any other reply.
+        if status == ConnectionMover.moved, forwardCount == 0 { return }
         failed(status?.message ?? "node \(peer) ended the link")
     }
 }

@@ -14,12 +14,13 @@ enum Command: Sendable {
     case consumed(RPCStream, Int)
     /// Accept nothing new, let open calls finish, then close.
     case retire(String)
+    case endStreams(RPCStatus)
     case close(String)
 
     var isForStream: Bool {
         switch self {
         case .open, .send, .finish, .end, .consumed: true
-        case .call, .abandon, .answer, .retire, .close: false
+        case .call, .abandon, .answer, .retire, .endStreams, .close: false
         }
     }
 }

@@ -5,6 +5,8 @@ internal import NIOCore
 struct TLSEstablished: Sendable {
     let principal: Principal
     let applicationProtocol: ApplicationProtocol
+    /// The earliest expiry in the other side's certificate chain, and in this side's, in seconds since 1970.
+    let validUntil, ownValidUntil: Int64
 }
 
 /// The reason why a TLS connection failed.
@@ -90,7 +92,7 @@ final class TLSHandler: ChannelDuplexHandler {
     }
 
     private func announce(_ context: ChannelHandlerContext) {
-        guard let principal = session.principal, let chosen = session.applicationProtocol else { return }
+        guard var principal = session.principal, let chosen = session.applicationProtocol else { return }
         let bound = NIOLoopBound((self, context), eventLoop: context.eventLoop)
         let eventLoop = context.eventLoop
         let enrolment = session.enrol { expulsion in
@@ -101,9 +103,14 @@ final class TLSHandler: ChannelDuplexHandler {
         }
         switch enrolment {
         case .refused(let reason): return fail(context, TLSFailure(reason: reason, rule: .certificate))
-        case .standing(let withdraw): self.withdraw = withdraw
+        case .standing(let live, let withdraw):
+            self.withdraw = withdraw
+            principal.origin = CallerOrigin(live.leaf, at: context.remoteAddress)
+            context.fireUserInboundEventTriggered(
+                TLSEstablished(
+                    principal: principal, applicationProtocol: chosen, validUntil: live.validUntil,
+                    ownValidUntil: session.ownValidUntil))
         }
-        context.fireUserInboundEventTriggered(TLSEstablished(principal: principal, applicationProtocol: chosen))
         // Application data may have arrived with the last bytes of the handshake.
         if case .open = phase { readAll(context) }
     }

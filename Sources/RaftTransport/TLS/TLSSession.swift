@@ -222,11 +222,14 @@ final class TLSSession: @unchecked Sendable {
             context.live.remove(connection)
             return .refused(expulsion.reason)
         }
-        return .standing { [context] in context.live.remove(connection) }
+        return .standing(connection) { [context] in context.live.remove(connection) }
     }
 
+    /// The earliest expiry in the chain that this side has presented.
+    var ownValidUntil: Int64 { material.chain.map(\.notAfter).min() ?? material.certificate.notAfter }
+
     enum Enrolment {
-        case standing(() -> Void)
+        case standing(LiveConnection, () -> Void)
         case refused(String)
     }
 

@@ -81,6 +81,8 @@ final class ClientSide: ConnectionSide {
             goaway = goaway ?? reason
             connection.outbox.retire()
             closeIfDone(connection)
+        case .endStreams(let status):
+            for case (_, .stream(let stream)) in open.sorted { cancel(stream, status, connection) }
         case .close(let reason): connection.fail(reason)
         case .answer: break  // only sent by servers
         }

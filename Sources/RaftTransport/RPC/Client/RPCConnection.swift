@@ -1,20 +1,51 @@
 public import NIOCore
+internal import Raft
 internal import Synchronization
 
 /// A client's connection to a server. Any thread may use it. Releasing the last reference closes it.
 public final class RPCConnection: Sendable {
     /// The server's identity, from its certificate.
     public let server: Principal
-    private let outbox: Outbox
-    private let channel: any Channel
+    let source: ConnectionMover.Source
 
-    init(_ outbox: Outbox, channel: any Channel, server: Principal) {
-        self.outbox = outbox
-        self.channel = channel
-        self.server = server
+    /// One TLS session with the server.
+    final class Socket: Sendable {
+        let outbox: Outbox
+        let channel: any Channel
+        /// The earliest expiry in the certificate chains of both sides, in seconds since 1970.
+        let validUntil: Int64
+
+        init(_ outbox: Outbox, channel: any Channel, validUntil: Int64) {
+            (self.outbox, self.channel, self.validUntil) = (outbox, channel, validUntil)
+        }
+
+        deinit { outbox.post(.close("the connection was dropped")) }
+    }
+    private let first: Socket
+    /// The sockets after the first, the current one last.
+    private let later = Locked<(sockets: [Socket], isClosed: Bool)>(([], false))
+    /// Saves most connections a lock in every call.
+    private let hasMoved = Atomic<Bool>(false)
+
+    init(_ socket: Socket, server: Principal, source: ConnectionMover.Source) {
+        (first, self.server, self.source) = (socket, server, source)
     }
 
-    deinit { outbox.post(.close("the connection was dropped")) }
+    /// The socket for new calls.
+    var socket: Socket { hasMoved.load(ordering: .relaxed) ? later.withLock { $0.sockets.last } ?? first : first }
+    private var outbox: Outbox { hasMoved.load(ordering: .relaxed) ? socket.outbox : first.outbox }
+    private var channel: any Channel { socket.channel }
+
+    /// - Returns: the former socket; nil if either has closed, and nothing was replaced.
+    func replaceSocket(by next: Socket) -> Socket? {
+        later.withLock { later in
+            let former = later.sockets.last ?? first
+            guard !later.isClosed, former.outbox.isOpen, next.outbox.isOpen else { return nil }
+            later.sockets = later.sockets.filter(\.channel.isActive) + [next]
+            hasMoved.store(true, ordering: .relaxed)
+            return former
+        }
+    }
 
     /// Connects, and returns once the server has accepted this side's certificate and answered.
     ///
@@ -84,12 +115,12 @@ public final class RPCConnection: Sendable {
     ) {
         let call = ClientCall(method, request, deadline: .now() + timeout.timeAmount, endsInDoubt: endsInDoubt)
         call.onCompletion(completion)
-        begin(call)
+        begin(call, outbox)
     }
 
-    private func begin(_ call: ClientCall) {
+    private func begin(_ call: ClientCall, _ outbox: Outbox) {
         guard !outbox.post(.call(call)) else { return }
-        channel.eventLoop.execute { [outbox] in call.complete(.failure(outbox.failure)) }
+        channel.eventLoop.execute { call.complete(.failure(outbox.failure)) }
     }
 
     /// Makes a call. Cancelling the task cancels the call.
@@ -106,11 +137,12 @@ public final class RPCConnection: Sendable {
     ) async throws(RPCStatus) -> [UInt8] {
         guard !Task.isCancelled else { throw RPCStatus(.cancelled, "the caller cancelled", wasSent: false) }
         let call = ClientCall(method, request, deadline: .now() + timeout.timeAmount, endsInDoubt: endsInDoubt)
+        let outbox = outbox
         let result = await withTaskCancellationHandler {
             // An unchecked continuation saves one allocation per call. `ClientCall` completes each call exactly once.
             await withUnsafeContinuation { (continuation: UnsafeContinuation<Result<[UInt8], RPCStatus>, Never>) in
                 call.onCompletion { continuation.resume(returning: $0) }
-                begin(call)
+                begin(call, outbox)
             }
         } onCancel: {
             // The cancellation may overtake the call; the connection handles both orders.
@@ -122,10 +154,11 @@ public final class RPCConnection: Sendable {
     /// Opens a bidirectional stream. `handler` receives its messages on the connection's event loop. If the stream
     /// cannot be opened, `handler` is notified that it ended.
     public func open(_ method: Method, _ handler: any RPCStreamHandler) -> RPCStream {
+        let outbox = outbox
         let stream = RPCStream(outbox, method, principal: server)
         stream.handler = handler
         if !outbox.post(.open(stream)) {
-            channel.eventLoop.execute { [outbox] in stream.markEnded()?.streamEnded(outbox.failure, on: stream) }
+            channel.eventLoop.execute { stream.markEnded()?.streamEnded(outbox.failure, on: stream) }
         }
         return stream
     }
@@ -149,7 +182,11 @@ public final class RPCConnection: Sendable {
 
     /// Fails all open calls and streams, and closes the connection gracefully.
     public func close() async {
-        outbox.post(.close("the connection was closed"))
-        await channel.waitUntilClosed()
+        let sockets = later.withLock { later in
+            later.isClosed = true
+            return [first] + later.sockets
+        }
+        for socket in sockets { socket.outbox.post(.close("the connection was closed")) }
+        for socket in sockets { await socket.channel.waitUntilClosed() }
     }
 }

@@ -65,6 +65,8 @@ public struct TransportLimits: Sendable {
     public var stallTimeout: Duration = .seconds(15)
     /// After this long without a call, an accepted connection is closed gracefully.
     public var idleTimeout: Duration = .seconds(300)
+    var moves = MoveSchedule()
+
     public init() {}
 
     /// The upper limit for ``maximumMessageBytes``.

@@ -71,6 +71,10 @@ final class AcceptHandler: ChannelInboundHandler, RemovableChannelHandler {
             established.principal, limits: server.limits, quota: server.callShares.share(of: established.principal),
             memory: server.makeMemory(for: established.principal, on: context.channel), metrics: server.metrics,
             place: place)
+        // Such clients do not check the server's certificate again, so only their own one counts.
+        _ = MoveTimer(server.limits.moves, until: established.validUntil, on: context.channel) {
+            [pipeline = context.pipeline] in pipeline.fireUserInboundEventTriggered(ConnectionShouldMoveEvent())
+        }
         do { try open(connection, context.channel) } catch {
             server.noteFailure("cannot serve \(established.applicationProtocol.name): \(error)")
             context.close(promise: nil)

@@ -219,7 +219,7 @@ final class ServerSide: ConnectionSide {
             }
             closeIfDone(connection)
         case .close(let reason): connection.fail(reason)
-        case .call, .abandon, .open: break  // only sent by clients
+        case .call, .abandon, .open, .endStreams: break  // only sent by clients
         }
     }
 

@@ -1,0 +1,42 @@
+internal import Raft
+
+/// The calls by which two hosts agree that a new connection continues an open one.
+enum HostMoves {
+    private static let begin = Method(id: 6, name: "raft.host.v1.Host/BeginMove", purpose: .peer, roles: [.peer])
+    private static let resume = Method(id: 7, name: "raft.host.v1.Host/Resume", purpose: .peer, roles: [.peer])
+
+    static func offer(_ table: inout ServiceTable) {
+        let refusal = RPCStatus(.failedPrecondition, "there is no connection that can move now; try again later")
+        let begun = Locked<[Principal: (ticket: [UInt8], line: HostWire.Line)]>([:])
+        table.add(
+            begin,
+            .connected { call, connection in
+                guard let line = connection.attachment as? HostWire.Line else { return call.fail(refusal) }
+                let ticket = Wire.bytes(UInt64.random(in: 0 ... .max))
+                begun.withLock { $0[call.principal] = (ticket, line) }
+                call.respond(ticket)
+            })
+        table.add(
+            resume,
+            .connected { call, connection in
+                guard let (ticket, line) = begun.withLock({ $0.removeValue(forKey: call.principal) }),
+                    ticket == call.request, connection.attachment == nil, line.listener != nil, !line.isMoving
+                else { return call.fail(refusal) }
+                (line.successor, connection.attachment) = (connection, line)
+                call.respond([])
+            })
+    }
+
+    /// Lets a dialled line move. One to a host of an older release stays where it is.
+    static func enable(for line: HostWire.Line, timeout: Duration) {
+        line.dialled?.moveBeforeExpiry { [weak line] next, done in
+            guard let current = line?.dialled, line?.isMoving == false else { return done(false) }
+            current.call(begin, [], timeout: timeout) { result in
+                guard case .success(let ticket) = result else { return done(false) }
+                next.call(resume, ticket, timeout: timeout) { done($0.failure == nil) }
+            }
+        } didMove: { [weak line] in
+            line?.moved()
+        }
+    }
+}
