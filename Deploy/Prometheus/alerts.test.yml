@@ -234,6 +234,26 @@ tests:
           - { labels: 'ALERTS{alertname="RaftCertificateExpires",alertstate="firing",instance="a",job="raft",kind="node",severity="critical"}', value: 1 }
           - { labels: 'ALERTS{alertname="RaftCertificateReloadFails",alertstate="firing",instance="a",job="raft",severity="warning"}', value: 1 }
 
+  - name: Short-lived certificates and lists alert only at the end of their lifetime
+    interval: 1m
+    input_series:
+      - { series: 'raft_certificate_days_left{job="raft",instance="a",kind="node"}', values: "0x5" }
+      - { series: 'raft_certificate_lifetime_left_ratio{job="raft",instance="a",kind="node"}', values: "0.5x5" }
+      - { series: 'raft_certificate_days_left{job="raft",instance="a",kind="revocation-list"}', values: "0x5" }
+      - { series: 'raft_certificate_lifetime_left_ratio{job="raft",instance="a",kind="revocation-list"}', values: "0.3x5" }
+      - { series: 'raft_certificate_days_left{job="raft",instance="a",kind="authority"}', values: "300x5" }
+      - { series: 'raft_certificate_lifetime_left_ratio{job="raft",instance="a",kind="authority"}', values: "0.08x5" }
+      - { series: 'raft_certificate_days_left{job="raft",instance="b",kind="node"}', values: "0x5" }
+      - { series: 'raft_certificate_lifetime_left_ratio{job="raft",instance="b",kind="node"}', values: "0.1x5" }
+      - { series: 'raft_certificate_days_left{job="raft",instance="b",kind="intermediate"}', values: "1x5" }
+      - { series: 'raft_certificate_lifetime_left_ratio{job="raft",instance="b",kind="intermediate"}', values: "0.001x5" }
+    promql_expr_test:
+      - expr: ALERTS{alertname="RaftCertificateExpires"}
+        eval_time: 3m
+        exp_samples:
+          - { labels: 'ALERTS{alertname="RaftCertificateExpires",alertstate="firing",instance="b",job="raft",kind="node",severity="critical"}', value: 1 }
+          - { labels: 'ALERTS{alertname="RaftCertificateExpires",alertstate="firing",instance="b",job="raft",kind="intermediate",severity="critical"}', value: 1 }
+
   - name: One member's backups fail, and in another cluster nobody makes any
     interval: 4m
     input_series:

@@ -179,10 +179,12 @@ groups:
           description: "Share clients between threads instead of opening one for each, or raise --max-connections and the limit of open files."
 
       - alert: RaftCertificateExpires
-        expr: raft_certificate_days_left{kind!="revocation-list"} < 7 or raft_certificate_days_left{kind="revocation-list"} < 1
+        expr: >-
+          (raft_certificate_days_left{kind!="revocation-list"} < 7 or raft_certificate_days_left{kind="revocation-list"} < 1)
+          unless raft_certificate_lifetime_left_ratio > 0.125
         labels: { severity: critical }
         annotations:
-          summary: "The {{ $labels.kind }} certificate or list of {{ $labels.instance }} expires in {{ $value }} days"
+          summary: "The {{ $labels.kind }} certificate or list of {{ $labels.instance }} was not renewed, and has {{ $value }} whole days left"
           description: "Then no other member or client accepts the node. Renew it as described in docs/operations/security.md; the node reads the new files without a restart."
 
       - alert: RaftCertificateReloadFails

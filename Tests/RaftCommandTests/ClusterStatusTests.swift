@@ -244,6 +244,8 @@ struct ClusterStatusTests {
         #expect(status.table.text(color: false).contains(" 6d\n"))
         #expect(status.notes.contains("node 1: its certificate expires in 6 days"))
         #expect(status.json.text.contains(#""certificateDaysLeft":6"#))
+        node.certificates?.daysLeft = 0
+        #expect([-7300, -2500, -9, 1].map { node.certificates?.timeLeft(now: $0) } == ["2h", "41m", "9s", "0d"])
         node.certificates?.daysLeft = -1
         let late = ClusterStatus(cluster: "dev", answers: [("h:1", .success(node))])
         #expect(late.table.text(color: false).contains(" -1d\n"))

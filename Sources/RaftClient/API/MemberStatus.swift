@@ -83,6 +83,7 @@ public struct MemberStatus: Hashable, Sendable {
     public struct Certificates: Hashable, Sendable {
         /// The identity in the node's certificate.
         public var identity: String
+        /// When the certificate, or one above it, expires.
         public var notAfter: Int64
         /// Whole days until ``notAfter``, by the node's clock; negative after it has passed.
         public var daysLeft: Int

@@ -191,7 +191,7 @@ struct ClusterStatus: Hashable {
                 .init("\(status.term)"), .init("\(status.last.index)"), .init("\(status.commit)"),
                 .init("\(status.applied)"),
                 .init(
-                    status.certificates.map { "\($0.daysLeft)d" } ?? "?",
+                    status.certificates?.timeLeft() ?? "?",
                     status.certificates?.problem == nil ? .plain : .red),
             ]
             table.add(cells)

@@ -29,6 +29,7 @@ struct TopRow: Hashable {
     /// The used share of the disk with the data, from 0 to 1.
     var diskUse: Double?
     var certificateDays: Int?
+    var certificateTimeLeft: String?
     var hasCertificateProblem = false
 
     /// - Parameter earlier: earlier answers, to compare with.
@@ -55,6 +56,7 @@ struct TopRow: Hashable {
         roundTrip = member?.roundTrip
         lag = commit.rawValue - min(commit, status.applied).rawValue
         certificateDays = status.certificates?.daysLeft
+        certificateTimeLeft = status.certificates?.timeLeft()
         hasCertificateProblem = status.certificates?.problem != nil
         guard let activity = status.activity else { return }
         if activity.diskBytes > 0 { diskUse = 1 - Double(activity.freeDiskBytes) / Double(activity.diskBytes) }

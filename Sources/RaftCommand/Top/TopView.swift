@@ -90,7 +90,7 @@ struct TopView {
             return .init("\(Int((use * 100).rounded()))%", use > 0.9 ? .red : .plain)
         },
         Column(title: "CERT", rank: 7) { row in
-            .init(row.certificateDays.map { "\($0)d" } ?? "-", row.hasCertificateProblem ? .red : .plain)
+            .init(row.certificateTimeLeft ?? "-", row.hasCertificateProblem ? .red : .plain)
         },
     ]
 

@@ -65,6 +65,7 @@ enum MetricHelp {
         "raft_voters_absent": "With a witness: the voters with data that are silent or store nothing.",
         "raft_voters_catching_up": "With a witness: the voters that answer but lack acknowledged writes.",
         "raft_certificate_days_left": "The days until a certificate or a revocation list expires.",
+        "raft_certificate_lifetime_left_ratio": "The share of a certificate's or a list's lifetime that is left.",
         "raft_certificate_not_after_seconds": "When a certificate or a revocation list expires, since 1970.",
         "raft_certificate_reloads": "How often the certificate files were loaded again.",
         "raft_certificate_reload_failures": "How often loading the certificate files has failed.",

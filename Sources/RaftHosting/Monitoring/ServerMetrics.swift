@@ -14,11 +14,7 @@ final class ServerMetrics: Sendable {
     private let backupInterval, backupAge, backupCount, backupFails: Meter
     private let requestMemory, answerMemory, memoryLimit: Meter
     private let start: Int64
-    private let certificate: [(end: Meter, days: Meter)]
-
-    /// The things that expire: the node's certificate, the authority that expires first, and the revocation list that
-    /// does.
-    private static let kinds = ["node", "authority", "revocation-list"]
+    private let certificate: [(end: Meter, days: Meter, share: Meter)]
 
     /// - Parameter now: the wall clock, in seconds since 1970-01-01 UTC.
     init(ofNode: Bool = true, now: Int64 = TLSContext.now) {
@@ -44,10 +40,11 @@ final class ServerMetrics: Sendable {
         reloads = meter("certificate_reloads")
         failedReloads = meter("certificate_reload_failures")
         dropped = meter("certificate_dropped_connections")
-        certificate = Self.kinds.map { kind in
+        certificate = Validity.Kind.allCases.map(\.rawValue).map { kind in
             (
                 meter("certificate_not_after_seconds", [("kind", kind)]),
-                meter("certificate_days_left", [("kind", kind)])
+                meter("certificate_days_left", [("kind", kind)]),
+                meter("certificate_lifetime_left_ratio", [("kind", kind)])
             )
         }
     }
@@ -110,7 +107,9 @@ final class ServerMetrics: Sendable {
         reloads.set(tls.reloadCount)
         failedReloads.set(tls.failureCount)
         dropped.set(tls.droppedCount)
-        for (meters, end) in zip(certificate, [tls.notAfter, tls.authorityNotAfter, tls.listNextUpdate]) {
+        for (meters, kind) in zip(certificate, Validity.Kind.allCases) {
+            let end = tls.end(of: kind)
+            meters.share.set(tls.shareLeft(of: kind, now: now) ?? .nan)
             meters.end.set(end.map(Double.init) ?? .nan)
             meters.days.set(end.map { Double(TLSStatus.days(until: $0, from: now)) } ?? .nan)
         }

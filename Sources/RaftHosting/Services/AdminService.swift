@@ -204,8 +204,9 @@ extension MemberStatus.Certificates {
     init(_ status: TLSStatus) {
         let now = TLSContext.now
         self.init(
-            identity: status.principal.uri, notAfter: status.notAfter,
-            daysLeft: TLSStatus.days(until: status.notAfter, from: now), authorityNotAfter: status.authorityNotAfter,
+            identity: status.principal.uri, notAfter: status.chainNotAfter,
+            daysLeft: TLSStatus.days(until: status.chainNotAfter, from: now),
+            authorityNotAfter: status.authorityNotAfter,
             listNextUpdate: status.listNextUpdate, revokedCount: UInt64(status.revokedCount),
             reloadCount: UInt64(status.reloadCount), failureCount: UInt64(status.failureCount),
             droppedCount: UInt64(status.droppedCount), problem: status.problem(now: now))

@@ -10,9 +10,7 @@ public final class CertificateWatcher: Sendable {
     private struct State {
         var rules: ReloadRules
         var isStopped = false
-        var certificate = ExpiryRules(levels: ExpiryRules.certificateLevels)
-        var authority = ExpiryRules(levels: ExpiryRules.certificateLevels)
-        var list = ExpiryRules(levels: ExpiryRules.listLevels)
+        var expiry = ExpiryRules()
         var lastFailure: String?
         var loggedWarnings: [String] = []
         /// Called after each reload, with the result and whether the new files are in use.
@@ -112,33 +110,11 @@ public final class CertificateWatcher: Sendable {
     }
 
     private func warn() {
-        let status = tls.status
-        let now = UTC.now
-        let (certificate, authority, list) = state.withLock { state in
-            (
-                state.certificate.check(from: status.notBefore, until: status.notAfter, now: now),
-                status.authorityNotAfter == 0
-                    ? nil : state.authority.check(from: 0, until: status.authorityNotAfter, now: now),
-                status.listNextUpdate.flatMap { state.list.check(from: 0, until: $0, now: now) }
-            )
-        }
-        func say(_ what: String, _ days: Int, _ end: Int64, _ advice: String) {
+        let (all, now) = (tls.status.validities, UTC.now)
+        for validity in state.withLock({ $0.expiry.check(all, now: now) }) {
             logger.log(
-                level: days < 1 ? .error : .warning,
-                "\(what) \(end > now ? "expires" : "expired") at \(UTC.text(end)), \(days) days from now; \(advice)")
-        }
-        if let certificate {
-            say(
-                "this node's certificate", certificate, status.notAfter,
-                "create a new one with `raft cert rotate`; it is loaded without a restart")
-        }
-        if let authority {
-            say(
-                "an authority in the CA file", authority, status.authorityNotAfter,
-                "add its successor to the CA file of every node, then issue certificates with the successor")
-        }
-        if let list, let end = status.listNextUpdate {
-            say("a revocation list", list, end, "renew it with `raft cert revoke`")
+                level: validity.level(now: now) >= 3 ? .error : .warning,
+                "\(validity.text(of: "this node's", now: now)); \(validity.advice)")
         }
     }
 }

@@ -41,38 +41,3 @@ struct ReloadRules {
         failedLooks = isGood ? nil : 0
     }
 }
-
-/// Decides when to warn about an approaching expiry: once for each warning level.
-struct ExpiryRules {
-    static let certificateLevels = [30, 7, 1, 0]
-    /// Lists are renewed often, so one that expires within a day was probably forgotten.
-    static let listLevels = [1, 0]
-
-    /// The warning levels in remaining days, highest first.
-    let levels: [Int]
-    private var lastLevel: Int?
-    /// The expiry time that `told` refers to.
-    private var end: Int64 = 0
-
-    init(levels: [Int]) { self.levels = levels }
-
-    /// - Parameters: times in seconds since 1970. `begin` and `end` limit the validity; warning levels that are longer
-    ///   than the whole validity are ignored.
-    /// - Returns: the remaining days, if a new warning level has been reached.
-    mutating func check(from begin: Int64, until end: Int64, now: Int64) -> Int? {
-        if end != self.end {
-            // The expiry time has changed, so the file was renewed.
-            self.end = end
-            lastLevel = nil
-        }
-        let left = end - now
-        let reached = levels.last { level in left <= Int64(level) * 86_400 && Int64(level) * 86_400 < end - begin }
-        guard let reached else {
-            lastLevel = nil
-            return nil
-        }
-        guard lastLevel.map({ reached < $0 }) ?? true else { return nil }
-        lastLevel = reached
-        return TLSStatus.days(until: end, from: now)
-    }
-}

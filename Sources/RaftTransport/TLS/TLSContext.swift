@@ -64,7 +64,8 @@ public final class TLSContext: Sendable {
             revokedCount: trust.lists.map { $0.reduce(0) { $0 + $1.count } } ?? 0,
             reloadCount: state.reloadCount, failureCount: state.failureCount, lastFailure: state.lastFailure,
             droppedCount: state.droppedCount, ownRevocation: state.material.ownRevocation,
-            warnings: state.material.identities.warnings)
+            warnings: state.material.identities.warnings,
+            validities: Validity.relevant(state.material.validities, now: UTC.now))
     }
 
     /// Reloads the files. Uses the valid ones for every new connection, then checks every open
@@ -155,27 +156,18 @@ public struct TLSStatus: Hashable, Sendable {
     public var ownRevocation: String?
     /// Settings that work, but trust more or less than the operator may think.
     package var warnings: [String] = []
+    /// Everything whose expiry matters: this side's chain, the authorities and the lists.
+    package var validities: [Validity] = []
 
     /// Problems that need an operator's attention; nil when there are none.
     public func problem(now: Int64) -> String? {
         var problems = [
             ownRevocation.map { "its own \($0)" }, lastFailure.map { "it kept its old certificates: \($0)" },
         ]
-        func soon(_ what: String, from begin: Int64, until end: Int64, _ levels: [Int]) -> String? {
-            var rules = ExpiryRules(levels: levels)
-            guard let days = rules.check(from: begin, until: end, now: now) else { return nil }
-            return days < 0
-                ? "\(what) expired at \(UTC.text(end))" : "\(what) expires in \(days) days, at \(UTC.text(end))"
+        for validity in validities.filter({ $0.level(now: now) > 0 }).prefix(8) {
+            problems.append(validity.text(of: "its", now: now))
         }
-        problems.append(soon("its certificate", from: notBefore, until: notAfter, ExpiryRules.certificateLevels))
-        if authorityNotAfter == 0 {
-            problems.append("every authority in its CA file has expired")
-        } else {
-            problems.append(
-                soon("an authority in its CA file", from: 0, until: authorityNotAfter, ExpiryRules.certificateLevels))
-        }
-        problems.append(
-            listNextUpdate.flatMap { soon("a revocation list", from: 0, until: $0, ExpiryRules.listLevels) })
+        if authorityNotAfter == 0 { problems.append("every authority in its CA file has expired") }
         let told = problems.compactMap { $0 } + warnings
         return told.isEmpty ? nil : told.joined(separator: "; ")
     }
