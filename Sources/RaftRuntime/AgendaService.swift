@@ -57,15 +57,13 @@ struct AgendaService<Machine: Application>: ApplicationAdministration {
         _ call: ServerCall, _ action: String, on loop: any Loop,
         _ body: @escaping @Sendable (AgendaView<Machine>, @escaping Answer) -> Void
     ) {
-        let answer: Answer = { result in
-            let failure: RaftError? = if case .failure(let error) = result { error } else { nil }
-            audit.record(.application, by: call.principal, action, failure: failure)
-            call.answer(result) { $0 }
-        }
-        node.viewAgenda(timeout: call.timeout) { result in
-            switch result {
-            case .success(let view): loop.post(Block { body(view, answer) })
-            case .failure(let error): answer(.failure(error))
+        audit.serve(call, .application, action) { call in
+            let answer: Answer = { result in call.answer(result) { $0 } }
+            node.viewAgenda(timeout: call.timeout) { result in
+                switch result {
+                case .success(let view): loop.post(Block { body(view, answer) })
+                case .failure(let error): answer(.failure(error))
+                }
             }
         }
     }

@@ -284,7 +284,7 @@ extension ServeOptions {
         var trace: String?
         @Option(
             help: ArgumentHelp(
-                "Record changes of members and permissions, backups and refusals in this file, as JSON lines. Default: in the node's log.  [RAFT_AUDIT]",
+                "Record administrative actions and refusals in this file, as JSON lines. Default: in the node's log.  [RAFT_AUDIT]",
                 valueName: "file"))
         var audit: String?
         @Option(

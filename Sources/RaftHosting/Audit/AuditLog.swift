@@ -2,72 +2,128 @@ internal import Logging
 package import Raft
 package import RaftTransport
 
-/// Records who has changed members and permissions or has taken a backup, and who was refused.
+/// Records every administrative action, and who was refused.
 ///
-/// The records go to a file as JSON lines, written on a thread of its own; without a file, to the node's log.
+/// An action is recorded before it begins, so a crash can lose only its result. The records go to a file as JSON lines,
+/// written on a thread of its own; without a file, to the node's log.
 package final class AuditLog: Sendable {
-    package enum Event: String {
-        case members, permissions, backup, refusal, application
+    package enum Event: String, Sendable {
+        case members, permissions, backup, refusal, application, leadership, certificates, maintenance
+    }
+    enum Outcome: String {
+        case begun, done, failed, unknown, redirected, refused
     }
     static let contents = "audit records"
     /// The interval at which ``check()`` must be called.
     static let tick = Duration.seconds(5)
     /// The caller in a connection that was refused during its handshake.
     private static let stranger = "unknown"
+    /// How long an action waits for its record. A disk that hangs must not keep operators from repairing the cluster.
+    static let patience = Duration.seconds(2)
+
+    private struct Record {
+        let line: String
+        let needsSync: Bool
+        let written: @Sendable (_ isInFile: Bool) -> Void
+    }
 
     private let node: NodeID
     private let logger: Logger
-    private let output: (file: LineFile, loop: ThreadLoop)?
-    private let now: @Sendable () -> Duration
+    let output: (file: LineFile, loop: ThreadLoop)?
+    private let timers: any Loop
     private let budget = Locked(RefusalBudget())
+    private let waiting = Locked<[Record]>([])
+    private let recentActions = Locked<[String]>([])
 
     /// - Throws: ``RaftError/Code/invalidConfiguration`` if the file cannot be written.
-    init(_ path: String?, node: NodeID, logger: Logger, now: @escaping @Sendable () -> Duration) throws(RaftError) {
-        self.node = node
-        self.logger = logger
-        self.now = now
+    init(_ path: String?, node: NodeID, logger: Logger, timers: any Loop) throws(RaftError) {
+        (self.node, self.logger, self.timers) = (node, logger, timers)
         output = try path.map { path throws(RaftError) in
-            (try LineFile(path, of: Self.contents, logger: logger), ThreadLoop(name: "raft-audit", isBackground: true))
+            (try LineFile(path, of: Self.contents, logger: logger), ThreadLoop(name: "raft-audit"))
         }
     }
 
-    /// Records a request with its result. One that a node has sent on to the leader is recorded there.
-    package func record(_ event: Event, by principal: Principal, _ action: String, failure: RaftError? = nil) {
-        guard failure?.code != .notLeader else { return }
-        let result = failure.map { $0.outcome == .unknown ? "unknown" : "failed" } ?? "done"
-        write(event, principal.uri, action + (failure.map { ": \($0.message)" } ?? ""), result)
+    /// Records that an action begins. Once that is durable, `body` is called on any thread to perform it.
+    package func begin(
+        _ event: Event, by principal: Principal, _ action: String, _ body: @escaping @Sendable (AuditedAction) -> Void
+    ) {
+        let id = String(UInt64.random(in: 1 << 60 ... .max), radix: 16)
+        let begun = AuditedAction(log: self, event: event, principal: principal, text: action, id: id)
+        write(event, principal.uri, action, .begun, begun.fields) { body(begun) }
     }
 
-    package func recordRefusal(of principal: Principal, _ reason: String) { recordRefusal(principal.uri, reason) }
+    /// Records something that has happened already. Prefer ``begin(_:by:_:_:)``.
+    package func record(_ event: Event, by principal: Principal, _ action: String, failure: RaftError? = nil) {
+        guard failure?.code != .notLeader else { return }
+        AuditedAction(log: self, event: event, principal: principal, text: action, id: nil).end(failure: failure)
+    }
+
+    /// Returns whether an action of many calls is new on the caller's connection.
+    func isNew(_ action: String, by principal: Principal) -> Bool {
+        let key = "\(principal) \(principal.origin.address ?? "") \(action)"
+        return recentActions.withLock { recent in
+            guard !recent.contains(key) else { return false }
+            recent = recent.suffix(63) + [key]
+            return true
+        }
+    }
+
+    package func recordRefusal(of principal: Principal, _ reason: String) {
+        if admitsRefusal(of: principal.uri) {
+            write(.refusal, principal.uri, reason, .refused, principal.origin.fields)
+        }
+    }
 
     /// The node's log has these already.
     func recordRefusal(ofConnectionFrom address: String, _ reason: String) {
-        if output != nil { recordRefusal(Self.stranger, "a connection from \(address): \(reason)") }
+        guard output != nil, admitsRefusal(of: Self.stranger) else { return }
+        write(.refusal, Self.stranger, "a connection from \(address): \(reason)", .refused, [("address", address)])
     }
 
-    private func recordRefusal(_ caller: String, _ reason: String) {
-        if budget.withLock({ $0.admit(caller, at: now()) }) { write(.refusal, caller, reason, "refused") }
-    }
+    private func admitsRefusal(of caller: String) -> Bool { budget.withLock { $0.admit(caller, at: timers.now) } }
 
     /// Records how many refusals were left out.
     func check() {
-        for (caller, count) in budget.withLock({ $0.takeSkipped(at: now()) }) {
-            write(.refusal, caller, "\(count) more refusals", "refused")
+        for (caller, count) in budget.withLock({ $0.takeSkipped(at: timers.now) }) {
+            write(.refusal, caller, "\(count) more refusals", .refused, [])
         }
     }
 
-    private func write(_ event: Event, _ identity: String, _ action: String, _ result: String) {
-        let log = { @Sendable [logger] in logger.notice("audit: \(identity): \(action) (\(result))") }
-        guard let (file, loop) = output else { return log() }
-        let fields = [("identity", identity), ("event", event.rawValue), ("action", action), ("result", result)]
+    /// - Parameter next: called once the record is in the file, or else in the node's log.
+    func write(
+        _ event: Event, _ identity: String, _ action: String, _ result: Outcome, _ details: [(String, String)],
+        then next: (@Sendable () -> Void)? = nil
+    ) {
+        let once = Locked<(@Sendable () -> Void)?>(next ?? { @Sendable in })
+        let written = { @Sendable [logger] (isInFile: Bool) in
+            guard let next = once.withLock({ $0.take() }) else { return }
+            if !isInFile {
+                let rest = details.map { " \($0)=\(JSONText.quoted($1))" }.joined()
+                logger.notice("audit: \(identity): \(action) (\(result))\(rest)")
+            }
+            next()
+        }
+        guard let (file, loop) = output else { return written(false) }
+        let fields = [
+            ("identity", identity), ("event", event.rawValue), ("action", action), ("result", result.rawValue),
+        ]
         let line =
             "{\"time\":\"\(UTC.text(UTC.now))\",\"node\":\(node)"
-            + fields.map { ",\"\($0)\":\(JSONText.quoted($1))" }.joined() + "}\n"
-        loop.post(
-            Block {
-                guard file.write(Array(line.utf8)) else { return log() }
-                if event != .refusal { file.sync() }
-            })
+            + (fields + details).map { ",\"\($0)\":\(JSONText.quoted($1))" }.joined() + "}\n"
+        waiting.withLock { $0.append(Record(line: line, needsSync: event != .refusal, written: written)) }
+        if next != nil { timers.after(Self.patience, Block { written(false) }) }
+        loop.post(Block { self.flush(to: file) })
+    }
+
+    private func flush(to file: LineFile) {
+        let records = waiting.withLock { waiting in
+            defer { waiting = [] }
+            return waiting
+        }
+        guard !records.isEmpty else { return }
+        let isInFile =
+            file.write(records.flatMap(\.line.utf8)) && (!records.contains(where: \.needsSync) || file.sync())
+        for record in records { record.written(isInFile) }
     }
 
     /// Continues in the file that has the path now, or in a new one.

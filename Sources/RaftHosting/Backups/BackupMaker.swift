@@ -1,6 +1,7 @@
 internal import Logging
 internal import Raft
 internal import RaftClient
+internal import RaftTransport
 
 /// Makes this member's regular backups, whenever the leader gives it the turn.
 ///
@@ -27,6 +28,7 @@ final class BackupMaker: Sendable {
         var folderProblem, writeProblem, turnProblem: String?
         var failure: Instant?
         var isStopped = false
+        var audit: (log: AuditLog, node: Principal)?
     }
 
     private let settings: BackupSettings
@@ -78,6 +80,8 @@ final class BackupMaker: Sendable {
                 report()
             })
     }
+
+    func record(in audit: AuditLog, as node: Principal) { state.withLock { $0.audit = (audit, node) } }
 
     /// Ends a backup in progress soon.
     func stop() { state.withLock { $0.isStopped = true } }
@@ -174,10 +178,21 @@ final class BackupMaker: Sendable {
 
     private func make(_ through: LogIndex) {
         guard begin(writing: true) else { return }
+        guard let (audit, node) = state.withLock({ $0.audit }) else { return make(through, nil) }
+        audit.begin(.backup, by: node, "make a regular backup in \(settings.directory)") { self.make(through, $0) }
+    }
+
+    private func make(_ through: LogIndex, _ audited: AuditedAction?) {
         buildSnapshot(through) { [self] result in
             loop.post(
                 Block { [self] in
-                    do throws(RaftError) { try write(try result.get()) } catch { fail(error) }
+                    do throws(RaftError) {
+                        try write(try result.get())
+                        audited?.end(failure: nil)
+                    } catch {
+                        audited?.end(failure: error)
+                        fail(error)
+                    }
                     end()
                 })
         }

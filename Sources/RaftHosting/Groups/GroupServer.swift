@@ -74,7 +74,7 @@ package final class GroupServer<Machine: StateMachine>: Sendable {
                     "made a new data directory \(directory.path). If host \(template.id) had replicas, `raft group list` shows them as missing; bring them back with `raft group replace-host \(template.id) \(template.id)`"
                 )
             }
-            let audit = try AuditLog(settings.audit, node: template.id, logger: logger) { loop.now }
+            let audit = try AuditLog(settings.audit, node: template.id, logger: logger, timers: loop)
             resources.keep { $0.audit = audit }
             listeners.onRefusal(audit.recordRefusal(ofConnectionFrom:_:))
             template.applyMarks = ApplyMarks.open(in: directory.path, hasGroups: true, logger: logger)
@@ -112,7 +112,7 @@ package final class GroupServer<Machine: StateMachine>: Sendable {
             audit.check()
         }
         auditCheck.withLock { $0 = task }
-        certificates.start()
+        certificates.start { [audit, own = tls.principal] in audit.recordReload(by: own, $0, isUsed: $1) }
         await withCheckedContinuation { started in host.start { started.resume() } }
         let started = Scrubbing(host.makeScrubber(), disk: threads.disk, logger: logger)
         scrubbing.withLock { $0 = started }

@@ -38,7 +38,7 @@ final class GroupService<Machine: StateMachine>: Sendable {
             let request = try ListGroupsRequest(decoding: call.request)
             worker.post(Block { [self] in call.respond(list(after: request.after).encoded()) })
         }
-        table.registerReload(of: certificates)
+        table.registerReload(of: certificates, audit)
         for method in [
             ClientMethods.status, ClientMethods.changeMembership, ClientMethods.triggerSnapshot,
             ClientMethods.pushSnapshot,
@@ -115,12 +115,13 @@ final class GroupService<Machine: StateMachine>: Sendable {
             case .forget(let host): "forget host \(host)"
             case .recover(let name): "recover group \(name) from this host's replica"
             }
-        let made = HostCall { [audit] result in
-            audit.record(.members, by: call.principal, action, failure: result.failure)
-            if let error = result.failure { call.fail(RPCStatus(error)) } else { call.respond([]) }
+        audit.serve(call, .members, action) { [host] call in
+            let made = HostCall { result in
+                if let error = result.failure { call.fail(RPCStatus(error)) } else { call.respond([]) }
+            }
+            // Before the caller gives up, so that it hears what the change waits for.
+            host.make(change, within: (call.timeout ?? .seconds(60)) * 0.9, made)
         }
-        // Before the caller gives up, so that it hears what the change waits for.
-        host.make(change, within: (call.timeout ?? .seconds(60)) * 0.9, made)
     }
 
     private func list(after: String) -> GroupList {

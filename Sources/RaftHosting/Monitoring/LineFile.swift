@@ -12,6 +12,9 @@ package final class LineFile: @unchecked Sendable {
     private var file: CInt
     package private(set) var byteCount: Int
     private var hasFailed = false
+    /// Whether a crash or a full disk has cut the last line short.
+    private var isMidLine = false
+    private var isNameDurable = false
 
     /// - Throws: ``RaftError/Code/invalidConfiguration`` if the file cannot be written.
     package init(_ path: String, of contents: String, logger: Logger) throws(RaftError) {
@@ -20,6 +23,15 @@ package final class LineFile: @unchecked Sendable {
         self.logger = logger
         file = try Self.open(path, of: contents)
         byteCount = Int(lseek(file, 0, SEEK_END))
+        isMidLine = endsMidLine()
+    }
+
+    private func endsMidLine() -> Bool {
+        let reader = byteCount > 0 ? Glibc.open(path, O_RDONLY | O_CLOEXEC) : -1
+        guard reader >= 0 else { return false }
+        defer { Glibc.close(reader) }
+        var last: UInt8 = 0
+        return pread(reader, &last, 1, byteCount - 1) == 1 && last != UInt8(ascii: "\n")
     }
 
     private static func open(_ path: String, of contents: String) throws(RaftError) -> CInt {
@@ -39,8 +51,10 @@ package final class LineFile: @unchecked Sendable {
     /// - Returns: whether all bytes were written.
     @discardableResult
     package func write(_ bytes: [UInt8]) -> Bool {
+        let bytes = isMidLine ? [UInt8(ascii: "\n")] + bytes : bytes
         let count = bytes.withUnsafeBytes { Glibc.write(file, $0.baseAddress, $0.count) }
         byteCount += max(count, 0)
+        if count > 0 { isMidLine = count < bytes.count && bytes[count - 1] != UInt8(ascii: "\n") }
         if count < bytes.count, !hasFailed {
             let reason = count < 0 ? String(cString: strerror(errno)) : "the disk is full"
             logger.warning(
@@ -50,7 +64,16 @@ package final class LineFile: @unchecked Sendable {
         return !hasFailed
     }
 
-    func sync() { fdatasync(file) }
+    /// - Returns: whether the lines are durable, or have gone to a pipe or terminal.
+    func sync() -> Bool {
+        if !isNameDurable {
+            let name = path.lastIndex(of: "/").map { String(path[...$0]) } ?? "."
+            let folder = Glibc.open(name, O_RDONLY | O_CLOEXEC)
+            isNameDurable = folder >= 0 && fsync(folder) == 0
+            if folder >= 0 { Glibc.close(folder) }
+        }
+        return fdatasync(file) == 0 || errno == EINVAL
+    }
 
     /// Renames the file to `….1`, which replaces the previous one, and continues in a new one.
     package func rotate() {
@@ -67,6 +90,7 @@ package final class LineFile: @unchecked Sendable {
         let new = try Self.open(path, of: contents)
         Glibc.close(file)
         (file, byteCount) = (new, Int(lseek(new, 0, SEEK_END)))
+        (isMidLine, isNameDurable) = (endsMidLine(), false)
     }
 
     package func close() {

@@ -89,7 +89,7 @@ package final class NodeHost: Sendable {
                 settings.directory, cluster: start.settings.cluster, node: start.settings.id, mode: mode,
                 fileSystem: measured, using: &generator)
             resources.keep { $0.directory = directory }
-            let audit = try AuditLog(settings.audit, node: start.settings.id, logger: logger) { loop.now }
+            let audit = try AuditLog(settings.audit, node: start.settings.id, logger: logger, timers: loop)
             resources.keep { $0.audit = audit }
             listeners.onRefusal(audit.recordRefusal(ofConnectionFrom:_:))
             let log = try SegmentedLog(
@@ -195,6 +195,7 @@ package final class NodeHost: Sendable {
         let backups = (isWitness ? nil : backup).map {
             RegularBackups($0, directory, node, snapshots, transport, turns, loop: loop, logger: logger)
         }
+        backups?.maker.record(in: audit, as: tls.principal)
         running.withLock { $0.backups = backups }
         leaveMark.withLock { [marks = ServingMarks(in: directory.path)] in
             $0 = Block {
@@ -221,7 +222,10 @@ package final class NodeHost: Sendable {
             rejoiner.forgetMembers()
         }
         every(AuditLog.tick) { [audit] in audit.check() }
-        certificates.start { [weak node] in node?.announceCertificates($0, isUsed: $1) }
+        certificates.start { [weak node, audit, own = tls.principal] in
+            audit.recordReload(by: own, $0, isUsed: $1)
+            node?.announceCertificates($0, isUsed: $1)
+        }
         let gauges = scrub(node)?.adding(to: gauges) ?? gauges
         let status: @Sendable () -> NodeStatus? = { node.status }
         listeners.metrics?.open(status, server, certificates, directory, backups?.maker) {

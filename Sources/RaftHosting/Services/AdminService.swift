@@ -56,15 +56,15 @@ struct AdminService<Machine: StateMachine>: Sendable {
                 let change = try ChangeMembershipRequest(decoding: call.request)
                 let request = Self.recordable(change.request, in: node.status.configuration)
                 let recordsPlace = if case .add = request { true } else { false }
-                node.membership.perform(
-                    request, blocking: change.waiting, forced: change.forced, ifUnchangedSince: change.seen,
-                    timeout: call.timeout
-                ) { result in
-                    let action = scope + request.action + (change.forced ? ", by force" : "")
-                    audit.record(.members, by: call.principal, action, failure: result.failure)
-                    switch result {
-                    case .success: call.respond(ChangeMembershipResponse(hasRecordedPlace: recordsPlace).encoded())
-                    case .failure(let error): call.fail(RPCStatus(error))
+                audit.serve(call, .members, scope + request.action + (change.forced ? ", by force" : "")) { call in
+                    node.membership.perform(
+                        request, blocking: change.waiting, forced: change.forced, ifUnchangedSince: change.seen,
+                        timeout: call.timeout
+                    ) { result in
+                        switch result {
+                        case .success: call.respond(ChangeMembershipResponse(hasRecordedPlace: recordsPlace).encoded())
+                        case .failure(let error): call.fail(RPCStatus(error))
+                        }
                     }
                 }
             } catch {
@@ -74,7 +74,9 @@ struct AdminService<Machine: StateMachine>: Sendable {
         table.register(ClientMethods.triggerSnapshot) { call in
             do throws(RPCStatus) {
                 _ = try TriggerSnapshotRequest(decoding: call.request)
-                node.triggerSnapshot { Self.answer(call, $0) }
+                audit.serve(call, .maintenance, scope + "make a snapshot") { call in
+                    node.triggerSnapshot { Self.answer(call, $0) }
+                }
             } catch {
                 call.fail(error)
             }
@@ -82,7 +84,10 @@ struct AdminService<Machine: StateMachine>: Sendable {
         table.register(ClientMethods.pushSnapshot) { call in
             do throws(RPCStatus) {
                 let request = try PushSnapshotRequest(decoding: call.request)
-                node.pushSnapshot(to: request.peer) { Self.answer(call, $0) }
+                let target = request.peer.map { "member \($0)" } ?? "all members"
+                audit.serve(call, .maintenance, scope + "send a snapshot to \(target)") { call in
+                    node.pushSnapshot(to: request.peer) { Self.answer(call, $0) }
+                }
             } catch {
                 call.fail(error)
             }
@@ -96,24 +101,14 @@ struct AdminService<Machine: StateMachine>: Sendable {
                             .snapshotFailed,
                             "node \(node.status.id) is a witness and holds no data; save from another member"))
                 }
-                if request.offset == 0 {
-                    audit.record(.backup, by: call.principal, scope + "read snapshot \(request.id)")
-                }
-                snapshots.read(request.id, at: request.offset) { result in
-                    switch result {
-                    case .success(let piece): call.respond(piece.encoded())
-                    case .failure(let error): call.fail(RPCStatus(error))
-                    case nil:
-                        call.fail(
-                            RPCStatus(
-                                .notFound, "node \(node.status.id) has no snapshot \(request.id); save a newer one"))
-                    }
-                }
+                let action = scope + "read snapshot \(request.id)"
+                guard audit.isNew(action, by: call.principal) || request.offset == 0 else { return read(request, call) }
+                audit.serve(call, .backup, action) { read(request, $0) }
             } catch {
                 call.fail(error)
             }
         }
-        table.registerReload(of: certificates)
+        table.registerReload(of: certificates, audit)
         table.register(ClientMethods.listSessions) { call in
             do throws(RPCStatus) {
                 _ = try ListSessionsRequest(decoding: call.request)
@@ -144,10 +139,13 @@ struct AdminService<Machine: StateMachine>: Sendable {
         table.register(ClientMethods.transferLeadership) { call in
             do throws(RPCStatus) {
                 let request = try TransferLeadershipRequest(decoding: call.request)
-                node.leadership.transfer(to: request.target) { result in
-                    switch result {
-                    case .success: call.respond(TransferLeadershipResponse().encoded())
-                    case .failure(let error): call.fail(RPCStatus(error))
+                let target = request.target.map { "member \($0)" } ?? "any member"
+                audit.serve(call, .leadership, scope + "transfer the leadership to \(target)") { call in
+                    node.leadership.transfer(to: request.target) { result in
+                        switch result {
+                        case .success: call.respond(TransferLeadershipResponse().encoded())
+                        case .failure(let error): call.fail(RPCStatus(error))
+                        }
                     }
                 }
             } catch {
@@ -160,18 +158,20 @@ struct AdminService<Machine: StateMachine>: Sendable {
 }
 
 extension ServiceTable {
-    mutating func registerReload(of certificates: NodeCertificates) {
+    mutating func registerReload(of certificates: NodeCertificates, _ audit: AuditLog) {
         register(ClientMethods.reloadCertificates) { call in
             do throws(RPCStatus) {
                 _ = try ReloadCertificatesRequest(decoding: call.request)
-                certificates.reload("requested by \(call.principal)") { result in
-                    switch result {
-                    case .success(let dropped):
-                        let response = ReloadCertificatesResponse(
-                            certificates: .init(certificates.status), droppedCount: UInt64(dropped.count))
-                        call.respond(response.encoded())
-                    case .failure(let error):
-                        call.fail(RPCStatus(refusing: "kept the certificates in use: \(error.message)"))
+                audit.serve(call, .certificates, "reload the certificates, lists and rules") { call in
+                    certificates.reload("requested by \(call.principal)") { result in
+                        switch result {
+                        case .success(let dropped):
+                            let response = ReloadCertificatesResponse(
+                                certificates: .init(certificates.status), droppedCount: UInt64(dropped.count))
+                            call.respond(response.encoded())
+                        case .failure(let error):
+                            call.fail(RPCStatus(refusing: "kept the certificates in use: \(error.message)"))
+                        }
                     }
                 }
             } catch {
@@ -188,6 +188,19 @@ extension AdminService {
     ) -> ConfigurationRequest {
         guard let configuration, configuration.policy.version < .places else { return request }
         return request.membership.map { .membership($0) } ?? request
+    }
+
+    private func read(_ request: ReadSnapshotRequest, _ call: ServerCall) {
+        snapshots.read(request.id, at: request.offset) { result in
+            switch result {
+            case .success(let piece): call.respond(piece.encoded())
+            case .failure(let error): call.fail(RPCStatus(error))
+            case nil:
+                call.fail(
+                    RPCStatus(
+                        .notFound, "node \(node.status.id) has no snapshot \(request.id); save a newer one"))
+            }
+        }
     }
 
     private static func answer(_ call: ServerCall, _ result: Result<SnapshotManifest, RaftError>) {

@@ -48,15 +48,17 @@ extension EtcdStore {
         _ answer: @escaping Answer<Void>
     ) {
         let timeout = caller.timeout ?? Self.longestCall
-        node.membership.perform(request, timeout: wait?.rest(of: timeout) ?? timeout) { [self] result in
-            front.audit?.record(.members, by: caller.principal, request.action, failure: result.failure)
-            guard case .failure(let error) = result else { return answer(.success(())) }
-            if error.code == .notLeader, let leader = error.leader, leader.id != node.withStatus({ $0.id }) {
-                return changeMembers(request, caller, at: leader, answer)
-            }
-            let isLeaderless = error.code == .notLeader || error.code == .notCommittedInTerm
-            fail(RPCStatus(etcd: error), isLeaderless: isLeaderless, after: wait, caller, answer) { [self] wait in
-                changeMembers(request, caller, after: wait, answer)
+        front.audit.begin(.members, by: caller.principal, request.action) { [self] audited in
+            node.membership.perform(request, timeout: wait?.rest(of: timeout) ?? timeout) { [self] result in
+                audited?.end(failure: result.failure)
+                guard case .failure(let error) = result else { return answer(.success(())) }
+                if error.code == .notLeader, let leader = error.leader, leader.id != node.withStatus({ $0.id }) {
+                    return changeMembers(request, caller, at: leader, answer)
+                }
+                let isLeaderless = error.code == .notLeader || error.code == .notCommittedInTerm
+                fail(RPCStatus(etcd: error), isLeaderless: isLeaderless, after: wait, caller, answer) { [self] wait in
+                    changeMembers(request, caller, after: wait, answer)
+                }
             }
         }
     }
@@ -166,20 +168,30 @@ extension EtcdStore {
 
     func defragment(for caller: EtcdCaller, answer: @escaping Answer<Void>) {
         // The state gives its space back by itself. This only does the first step at once.
-        look(.local, caller, answer) { _ = try $0.clean() }
+        front.audit.begin(.maintenance, by: caller.principal, "defragment") { [self] audited in
+            let recorded: Answer<Void> = { result in
+                audited?.end(status: result.failure)
+                answer(result)
+            }
+            look(.local, caller, recorded) { _ = try $0.clean() }
+        }
     }
 
     func moveLeader(to member: UInt64, for caller: EtcdCaller, answer: @escaping Answer<Void>) {
-        node.leadership.transfer(to: NodeID(member)) { result in
-            answer(
-                result.mapError { error in
-                    switch error.code {
-                    case .notLeader: EtcdError.notLeader
-                    case .transferTimedOut: EtcdError.timedOut
-                    case .stopped: EtcdError.stopped
-                    default: EtcdError.badTransferee
-                    }
-                })
+        front.audit.begin(.leadership, by: caller.principal, "transfer the leadership to member \(member)") {
+            [self] audited in
+            node.leadership.transfer(to: NodeID(member)) { result in
+                audited?.end(failure: result.failure)
+                answer(
+                    result.mapError { error in
+                        switch error.code {
+                        case .notLeader: EtcdError.notLeader
+                        case .transferTimedOut: EtcdError.timedOut
+                        case .stopped: EtcdError.stopped
+                        default: EtcdError.badTransferee
+                        }
+                    })
+            }
         }
     }
 }

@@ -83,8 +83,15 @@ extension EtcdStore {
         let through = max(0, request.revision) - 1
         let check: Answer<Void> = { [self] result in
             if let error = result.failure { return answer(.failure(error)) }
-            propose(.compact(through: UInt64(through)), ClientMethods.compact, caller, answer) { applied in
-                if case .compacted = applied.output { applied.revision } else { nil }
+            let action = "delete the history through revision \(through)"
+            front.audit.changeHistory(action, by: caller.principal, front.published) { [self] end in
+                let recorded: Answer<Int64> = { result in
+                    end(result.failure)
+                    answer(result)
+                }
+                propose(.compact(through: UInt64(through)), ClientMethods.compact, caller, recorded) { applied in
+                    if case .compacted = applied.output { applied.revision } else { nil }
+                }
             }
         }
         look(.linearizable, caller, check) { [self] machine in

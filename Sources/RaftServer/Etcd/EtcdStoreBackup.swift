@@ -39,13 +39,15 @@ final class EtcdStoreBackup: EtcdBackup {
     }
 
     private func begin(_ answer: @escaping Answer) {
-        store.node.triggerSnapshot { [self] result in
-            store.front.audit?.record(.backup, by: caller.principal, "read a snapshot", failure: result.failure)
-            do throws(RaftError) {
-                let writer = try SavedSnapshot.write { [output] bytes in output.withLock { $0 += bytes } }
-                read(try result.get().id, at: 0, writer, answer)
-            } catch {
-                answer(.failure(RPCStatus(etcd: error)))
+        store.front.audit.begin(.backup, by: caller.principal, "read a snapshot") { [self] audited in
+            store.node.triggerSnapshot { [self] result in
+                audited?.end(failure: result.failure)
+                do throws(RaftError) {
+                    let writer = try SavedSnapshot.write { [output] bytes in output.withLock { $0 += bytes } }
+                    read(try result.get().id, at: 0, writer, answer)
+                } catch {
+                    answer(.failure(RPCStatus(etcd: error)))
+                }
             }
         }
     }

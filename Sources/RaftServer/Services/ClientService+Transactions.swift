@@ -31,20 +31,27 @@ extension ClientService {
     func compact(_ call: ServerCall) {
         answering(call) { () throws(RPCStatus) in
             let request = try CompactRequest(decoding: call.request)
-            propose(.compact(through: request.revision), WriteContext(call, request.session, request.forwards)) {
-                output in
-                guard case .compacted(let revision) = output else { return nil }
-                return CompactResponse(revision: revision).encoded()
+            let action = "delete the history through revision \(request.revision)"
+            audit.changeHistory(action, by: call.principal, published) { end in
+                let call = ServerCall(call, telling: end)
+                propose(.compact(through: request.revision), WriteContext(call, request.session, request.forwards)) {
+                    output in
+                    guard case .compacted(let revision) = output else { return nil }
+                    return CompactResponse(revision: revision).encoded()
+                }
             }
         }
     }
 
     func raiseRevision(_ call: ServerCall) {
         answering(call) { () throws(RPCStatus) in
-            let command = KeyValueCommand(.raiseRevision(try CompactRequest(decoding: call.request).revision))
-            propose(command, WriteContext(call, nil)) { output in
-                guard case .compacted(let revision) = output else { return nil }
-                return CompactResponse(revision: revision).encoded()
+            let wanted = try CompactRequest(decoding: call.request).revision
+            audit.changeHistory("raise the revision to \(wanted)", by: call.principal, published) { end in
+                let call = ServerCall(call, telling: end)
+                propose(KeyValueCommand(.raiseRevision(wanted)), WriteContext(call, nil)) { output in
+                    guard case .compacted(let revision) = output else { return nil }
+                    return CompactResponse(revision: revision).encoded()
+                }
             }
         }
     }

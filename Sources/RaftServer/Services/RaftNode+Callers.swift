@@ -22,15 +22,17 @@ extension RaftNode<KeyValueMachine> {
         _ change: AccessChange, by principal: Principal, options: ProposalOptions, _ audit: AuditLog?,
         completion: @escaping @Sendable (Result<UInt64, RaftError>) -> Void
     ) {
-        propose(KeyValueCommand(.changeAccess(change)).by(.member), options: options) { result in
-            let result = result.flatMap { output -> Result<UInt64, RaftError> in
-                guard case .refused(let reason)? = output.reply?.output else {
-                    return .success(output.reply?.entry ?? 0)
+        audit.begin(.permissions, by: principal, "\(change)") { [self] audited in
+            propose(KeyValueCommand(.changeAccess(change)).by(.member), options: options) { result in
+                let result = result.flatMap { output -> Result<UInt64, RaftError> in
+                    guard case .refused(let reason)? = output.reply?.output else {
+                        return .success(output.reply?.entry ?? 0)
+                    }
+                    return .failure(RaftError(.invalidConfiguration, reason))
                 }
-                return .failure(RaftError(.invalidConfiguration, reason))
+                audited?.end(failure: result.failure)
+                completion(result)
             }
-            audit?.record(.permissions, by: principal, "\(change)", failure: result.failure)
-            completion(result)
         }
     }
 }

@@ -86,7 +86,7 @@ enum PeerService {
         guard let entry = find(caller.method), case .unary(let handler) = entry.service else {
             throw RPCStatus(.unimplemented, "calls of \"\(caller.method)\" cannot be forwarded")
         }
-        let principal: Principal
+        var principal: Principal
         do throws(RaftError) { principal = try Principal(uri: caller.identity) } catch {
             throw RPCStatus(.permissionDenied, error.message)
         }
@@ -99,6 +99,7 @@ enum PeerService {
         if let reason = standing.refusal(of: request.sender, forAdministrator: principal.role == .admin) {
             throw RPCStatus(.failedPrecondition, reason)
         }
+        principal.origin = CallerOrigin(via: call.principal)
         handler(ServerCall(entry.method, principal: principal, request: request.payload, forwardedBy: call))
     }
 

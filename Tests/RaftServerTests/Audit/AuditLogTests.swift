@@ -1,4 +1,5 @@
 import Foundation
+import Logging
 import Raft
 import RaftClient
 import RaftKeyValueModel
@@ -11,7 +12,7 @@ import Testing
 
 @Suite("The audit log", .live, .timeLimit(.minutes(20)))
 struct AuditLogTests {
-    @Test("Changes of members and permissions, backups and refusals are recorded with their identity")
+    @Test("Administrative actions and refusals are recorded with their caller, address and certificate")
     func records() async throws {
         let lab = try ServiceLab()
         var configuration = try lab.configuration()
@@ -22,27 +23,76 @@ struct AuditLogTests {
             try await admin.changeMembership(.add(2, address: "127.0.0.1:9\(service.port % 1000)"))
             try await admin.changeAccess(.setPrefix(user: "c", Array("c/".utf8), .read))
             await #expect(throws: RaftClientError.self) { try await admin.changeAccess(.deleteUser("x")) }
+            _ = try await client.compact(through: 1)
             try await admin.changeAccess(.enforce(true))
             let error = await #expect(throws: RaftClientError.self) { _ = try await client.put("c/\n", "1") }
             #expect(error?.code == .notAuthorized)
             await #expect(throws: RaftClientError.self) { _ = try await client.get("d") }
-            _ = try await admin.readSnapshot(try await admin.triggerSnapshot(of: endpoint).id, at: 0, of: endpoint)
+            _ = try await admin.readSnapshot(try await admin.triggerSnapshot(of: endpoint).id, at: 1, of: endpoint)
+            await #expect(throws: RaftClientError.self) { _ = try await client.compact(through: 2) }
+            await #expect(throws: RaftClientError.self) { try await admin.transferLeadership(to: 2) }
+            _ = try await admin.reloadCertificates(of: endpoint)
             await admin.close()
         }
         let lines = try String(contentsOfFile: lab.directory.file("audit.jsonl"), encoding: .utf8).split(
             separator: "\n")
-        let records = try lines.map {
+        let all = try lines.map {
             try #require(try JSONSerialization.jsonObject(with: Data($0.utf8)) as? [String: Any])
         }
         let (admin, client) = ("raft://test/admin/a", "raft://test/client/c")
+        // A call is repeated while the node is not ready for it.
+        let results = all.filter { !["begun", "redirected"].contains($0["result"] as? String) }
+        let records = results.drop { $0["result"] as? String == "failed" }
         #expect(
             records.map { record in ["identity", "event", "result"].map { record[$0] as? String } } == [
                 [admin, "members", "done"], [admin, "permissions", "done"], [admin, "permissions", "failed"],
-                [admin, "permissions", "done"], [client, "refusal", "refused"], [client, "refusal", "refused"],
-                [admin, "backup", "done"],
+                [client, "maintenance", "done"], [admin, "permissions", "done"], [client, "refusal", "refused"],
+                [client, "refusal", "refused"], [admin, "maintenance", "done"], [admin, "backup", "done"],
+                [client, "refusal", "refused"], [admin, "leadership", "failed"],
+                ["raft://test/peer/1", "certificates", "done"], [admin, "certificates", "done"],
             ])
         #expect(
-            records.dropFirst(4).first?["action"] as? String == #"permission denied: c may not write the key "c/\x0a""#)
+            records.dropFirst(5).first?["action"] as? String == #"permission denied: c may not write the key "c/\x0a""#)
+        for record in records.map({ $0.compactMapValues { $0 as? String } }) {
+            guard let identity = record["identity"], [admin, client].contains(identity) else { continue }
+            #expect(record["address"]?.hasPrefix("127.0.0.1:") == true && record["serial"]?.isEmpty == false)
+            #expect(record["certificate"]?.contains(identity) == true)
+            guard record["event"] != "refusal" else { continue }
+            #expect(all.first { $0["id"] as? String == record["id"] }?["result"] as? String == "begun")
+        }
+    }
+
+    @Test("An action starts only when its record is in the file, on a line of its own after a torn one")
+    func beforehand() async throws {
+        let directory = try TemporaryDirectory()
+        let path = directory.file("audit")
+        try #"{"time":"20"#.write(toFile: path, atomically: false, encoding: .utf8)
+        let log = try AuditLog(path, node: 1, logger: Logger(label: "test"), timers: ManualLoop())
+        let admin = try Principal(uri: "raft://test/admin/a")
+        let text: String? = await withCheckedContinuation { seen in
+            log.begin(.permissions, by: admin, "grant") { _ in
+                seen.resume(returning: try? String(contentsOfFile: path, encoding: .utf8))
+            }
+        }
+        #expect(text?.split(separator: "\n").map { $0.contains(#""grant","result":"begun""#) } == [false, true])
+        await log.close()
+        withExtendedLifetime(directory) {}
+    }
+
+    @Test("If the file hangs, the action waits for a while, and then starts once")
+    func hanging() async throws {
+        let (directory, timers) = (try TemporaryDirectory(), ManualLoop())
+        let log = try AuditLog(directory.file("audit"), node: 1, logger: Logger(label: "test"), timers: timers)
+        let (disk, count) = (DispatchSemaphore(value: 0), Locked(0))
+        log.output?.loop.post(Block { disk.wait() })
+        log.begin(.members, by: try Principal(uri: "raft://test/admin/a"), "remove") { _ in count.withLock { $0 += 1 } }
+        timers.advance(AuditLog.patience / 2)
+        #expect(count.withLock { $0 } == 0)
+        timers.advance(AuditLog.patience)
+        #expect(count.withLock { $0 } == 1)
+        disk.signal()
+        await log.close()
+        #expect(count.withLock { $0 } == 1)
     }
 
     @Test("A flood of refusals is counted, and hides no other caller")

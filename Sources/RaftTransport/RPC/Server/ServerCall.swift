@@ -79,6 +79,19 @@ public final class ServerCall: Sendable {
         deadline = call.deadline
     }
 
+    /// Creates a form of a call that tells `observer` of its answer: nil for success.
+    package init(_ call: ServerCall, telling observer: @escaping @Sendable (RPCStatus?) -> Void) {
+        (share, original, span, isForwarded) = (nil, nil, nil, call.isForwarded)
+        (method, principal, request, stream) = (call.method, call.principal, call.request, call.stream)
+        (timeout, deadline) = (call.timeout, call.deadline)
+        outbox = Outbox { command in
+            guard case .answer(_, let answer) = command else { return false }
+            observer(answer.failure)
+            call.answer(answer)
+            return true
+        }
+    }
+
     deinit { releaseSlot() }
 
     private func releaseSlot() {
