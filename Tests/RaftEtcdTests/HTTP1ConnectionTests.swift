@@ -49,6 +49,15 @@ struct HTTP1ConnectionTests {
         #expect(puts.answeredCount == 1 && puts.latencies.count == 1)
     }
 
+    @Test("A connection that should move serves one more request, and says that it is the last")
+    func moving() throws {
+        let lab = try Lab()
+        lab.channel.pipeline.fireUserInboundEventTriggered(ConnectionShouldMoveEvent())
+        let put = try lab.post("/v3/kv/put", #"{"key":"YQ==","value":"Yg=="}"#)
+        #expect(put.hasPrefix("HTTP/1.1 200 OK\r\n") && put.contains("Connection: close\r\n"))
+        #expect(!lab.channel.isActive)
+    }
+
     @Test("A large response waits for a full socket, and is dropped if the client reads none of it")
     func stalled() throws {
         let lab = try Lab()

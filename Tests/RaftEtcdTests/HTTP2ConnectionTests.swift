@@ -128,6 +128,18 @@ struct HTTP2ConnectionTests {
         #expect(lab.connection.metrics.summary { _ in true }.failureCount == 0)
     }
 
+    @Test("A connection that should move says so once, and serves its streams and the calls on their way")
+    func moving() throws {
+        let lab = try HTTP2Lab()
+        let watch = try lab.call("/etcdserverpb.Watch/Watch", Self.watch, isLast: false)
+        let created = lab.body(watch).count
+        for _ in 0..<2 { lab.server.pipeline.fireUserInboundEventTriggered(ConnectionShouldMoveEvent()) }
+        let put = try lab.call("/etcdserverpb.KV/Put", Self.put)
+        #expect(lab.headers(put)["grpc-status"] == "0" && lab.body(watch).count > created)
+        let count = lab.frames.count { if case .goAway(.maxID, .noError, _) = $0.payload { true } else { false } }
+        #expect(count == 1 && lab.server.isActive)
+    }
+
     @Test("A connection that must end says so, ends its streams, and closes")
     func quiescing() throws {
         let lab = try HTTP2Lab()
