@@ -149,8 +149,8 @@ struct MovingConnectionsTests {
             if let stream = (isBulk ? line?.bulk : line?.light)?.stream {
                 streams.withLock { if $0[lane].last !== stream { $0[lane].append(stream) } }
             }
-            // Quiet between the moves, however long the test waits for a processor.
-            if sent[lane] != 0 || line?.isMoving == true { return send(lane) }
+            // Pauses keep the test cheap, however long a move takes.
+            if sent[lane] % 32 != 0 || line?.isMoving == true { return send(lane) }
             MultiThreadedEventLoopGroup.currentEventLoop?.scheduleTask(in: .milliseconds(50)) { self.send(lane) }
         }
 
