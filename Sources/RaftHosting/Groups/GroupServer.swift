@@ -112,7 +112,7 @@ package final class GroupServer<Machine: StateMachine>: Sendable {
             audit.check()
         }
         auditCheck.withLock { $0 = task }
-        certificates.start { [audit, own = tls.principal] in audit.recordReload(by: own, $0, isUsed: $1) }
+        certificates.start { [audit, own = certificates.principal] in audit.recordReload(by: own, $0, isUsed: $1) }
         await withCheckedContinuation { started in host.start { started.resume() } }
         let started = Scrubbing(host.makeScrubber(), disk: threads.disk, logger: logger)
         scrubbing.withLock { $0 = started }

@@ -20,6 +20,8 @@ final class NodeCertificates: Sendable {
         }
     }
 
+    var principal: Principal { tls.principal }
+
     func start(telling listener: (@Sendable (_ text: String, _ isUsed: Bool) -> Void)? = nil) {
         main.start(telling: listener)
         peers?.watcher.start { listener?(Self.prefix + $0, $1) }
@@ -52,6 +54,10 @@ final class NodeCertificates: Sendable {
         status.authorityNotAfter = min(status.authorityNotAfter, other.authorityNotAfter)
         status.listNextUpdate = [status.listNextUpdate, other.listNextUpdate].compactMap { $0 }.min()
         status.warnings += Set(other.warnings).subtracting(status.warnings).sorted().map { Self.prefix + $0 }
+        for var validity in other.validities where !status.validities.contains(validity) {
+            validity.note = " (listener for members)"
+            status.validities.append(validity)
+        }
         status.revokedCount += other.revokedCount
         status.reloadCount += other.reloadCount
         status.failureCount += other.failureCount

@@ -195,7 +195,7 @@ package final class NodeHost: Sendable {
         let backups = (isWitness ? nil : backup).map {
             RegularBackups($0, directory, node, snapshots, transport, turns, loop: loop, logger: logger)
         }
-        backups?.maker.record(in: audit, as: tls.principal)
+        backups?.maker.record(in: audit, as: certificates.principal)
         running.withLock { $0.backups = backups }
         leaveMark.withLock { [marks = ServingMarks(in: directory.path)] in
             $0 = Block {
@@ -222,7 +222,7 @@ package final class NodeHost: Sendable {
             rejoiner.forgetMembers()
         }
         every(AuditLog.tick) { [audit] in audit.check() }
-        certificates.start { [weak node, audit, own = tls.principal] in
+        certificates.start { [weak node, audit, own = certificates.principal] in
             audit.recordReload(by: own, $0, isUsed: $1)
             node?.announceCertificates($0, isUsed: $1)
         }

@@ -12,6 +12,8 @@ package struct Validity: Hashable, Sendable {
     package let end: Int64
     /// Whether this side's own certificate ends with it.
     var isInChain = false
+    /// Ends the text, if a node has several sets of files.
+    package var note = ""
 
     private var lifetime: Int64 { max(end - begin, 1) }
 
@@ -35,9 +37,9 @@ package struct Validity: Hashable, Sendable {
             case .authority: "an authority in \(owner) CA file, \(name),"
             case .list: "a revocation list of \(name)"
             }
-        guard end > now else { return "\(what) expired at \(UTC.text(end))" }
+        guard end > now else { return "\(what) expired at \(UTC.text(end))\(note)" }
         let (count, unit) = Self.rounded(seconds: end - now)
-        return "\(what) expires in \(count) \(unit)\(count == 1 ? "" : "s"), at \(UTC.text(end))"
+        return "\(what) expires in \(count) \(unit)\(count == 1 ? "" : "s"), at \(UTC.text(end))\(note)"
     }
 
     var advice: String {

@@ -162,7 +162,10 @@ struct MovingConnectionsTests {
         let (caller, called) = (Host(), Host())
         let contexts = try ["1", "2"].map { try authority.context(.peer, $0) }
         let servers = try contexts.map(server)
-        let wires = zip(servers, contexts).map { HostWire(server: $0, tls: $1, loop: loop, limits: Self.limits) }
+        let wires = zip(servers, contexts).map {
+            HostWire(
+                server: $0, peerServer: nil, routes: PeerRoutes($1), admitted: nil, loop: loop, limits: Self.limits)
+        }
         wires[1].start { _, line in
             called.line = line
             return called
