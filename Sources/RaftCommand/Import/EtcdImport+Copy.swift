@@ -68,7 +68,7 @@ extension EtcdImport {
                 let page = try await pages.read(from: start, connection, timeout: settings.pageTimeout)
                 // A proxy may keep the connection while etcd behind it changes.
                 if start == settings.range.from {
-                    _ = try await newestRevision(connection)
+                    try await checkGeneration(connection)
                     try await raiseRevision(above: pages.revision)
                 }
                 state.withLock { $0.history.note(page.entries, at: pages.revision) }

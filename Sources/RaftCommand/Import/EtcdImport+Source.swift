@@ -71,7 +71,8 @@ extension EtcdImport {
     }
 
     private func checkNotTarget(_ connection: EtcdConnection) async throws {
-        guard try await probe(connection).clusterID == settings.ownClusterID else { return }
+        guard let own = settings.ownClusterID, EtcdHeader.haveSameName(try await probe(connection).clusterID, own)
+        else { return }
         // Two clusters may have the same name, but hardly the same revision, too.
         let query = KeyQuery(settings.range, limit: 0)
         let before = try await target.read(query).current

@@ -64,6 +64,8 @@ final class EtcdImport: Sendable {
         var toldRevision: Int64 = 0
         var dividedCount = 0
         var history = SourceHistory()
+        /// That of the last comparison.
+        var position: SourcePosition?
     }
 
     let source: EtcdClient
@@ -174,10 +176,10 @@ final class EtcdImport: Sendable {
     }
 
     /// A cheap read with a quorum, for its header.
-    func probe(_ connection: EtcdConnection) async throws(RPCStatus) -> EtcdRangeResponse {
+    func probe(_ connection: EtcdConnection, at revision: Int64 = 0) async throws(RPCStatus) -> EtcdRangeResponse {
         // A user may be allowed to read nothing but the range.
         let first = settings.range.from.isEmpty ? [0] : settings.range.from
-        return try await connection.range(.single(first), keysOnly: true, timeout: settings.timeout)
+        return try await connection.range(.single(first), revision: revision, keysOnly: true, timeout: settings.timeout)
     }
 }
 

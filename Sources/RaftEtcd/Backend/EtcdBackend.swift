@@ -146,6 +146,16 @@ package struct EtcdHeader: Hashable, Sendable {
         name.utf8.reduce(0xCBF2_9CE4_8422_2325) { ($0 ^ UInt64($1)) &* 0x100_0000_01B3 }
     }
 
+    /// The id after a restore or a recovery. Its upper half stays that of the name.
+    ///
+    /// - Parameter start: the first index of the generation.
+    package static func clusterID(_ named: UInt64, start: UInt64) -> UInt64 {
+        named ^ max(1, (start &* 0x9E37_79B9_7F4A_7C15) >> 32)
+    }
+
+    /// Whether two ids can be those of one cluster, in any of its generations.
+    package static func haveSameName(_ one: UInt64, _ other: UInt64) -> Bool { one >> 32 == other >> 32 }
+
     package init(clusterID: UInt64, memberID: UInt64, revision: Int64, term: UInt64) {
         self.clusterID = clusterID
         self.memberID = memberID

@@ -49,6 +49,16 @@ extension EtcdConnection {
         return response
     }
 
+    /// Returns the index of the last entry that the member knows to be committed.
+    package func commitIndex(timeout: Duration) async throws(RPCStatus) -> UInt64 {
+        let bytes = try await call("Maintenance/Status", [], timeout: timeout)
+        var index: UInt64 = 0
+        try Self.forEachField(of: bytes[...]) { number, value in
+            if number == 5, case .varint(let found) = value { index = found }
+        }
+        return index
+    }
+
     /// Returns how many seconds a lease lasts, and how many of them are left; nil if it has ended.
     package func timeToLive(
         of lease: Int64, timeout: Duration

@@ -235,6 +235,30 @@ struct EtcdImportTests {
         }
     }
 
+    @Test(
+        "An etcd that is restored with a higher revision ends the import, which removes nothing",
+        arguments: [(10, 3), (1000, 20), (1_000_000_000_000, nil)] as [(Int64, UInt64?)])
+    func bumped(by bump: Int64, commitIndex: UInt64?) async throws {
+        try await withLab { lab in
+            lab.etcd.commit(["old": "1"])
+            lab.etcd.commit(["newer": "1"])
+            let job = try lab.job()
+            let failure = await #expect(throws: Failure.self) {
+                async let summary = job.run()
+                try await lab.untilReported("every change of etcd is copied")
+                lab.etcd.state.withLock { state in
+                    state.events.removeLast()
+                    state.revision += bump
+                    (state.compactedRevision, state.commitIndex, state.watches) = (state.revision - 1, commitIndex, [])
+                }
+                lab.etcd.dropConnections()
+                _ = try await summary
+            }
+            #expect(failure?.message.contains("restored from a backup") == true)
+            #expect(lab.target.keys == ["old": "1", "newer": "1"])
+        }
+    }
+
     @Test("An import from the cluster itself is refused")
     func itself() async throws {
         try await withLab { lab in

@@ -25,12 +25,15 @@ final class ScriptedEtcd: Sendable {
         /// Called before the answer to each of them, with its number.
         var beforeLaterPage: (@Sendable (_ number: Int, inout State) -> Void)?
         var refusesConnections = false
+        /// Nil if the status is refused.
+        var commitIndex: UInt64? = 4
 
         var header: EtcdHeader { EtcdHeader(clusterID: 1, memberID: 1, revision: revision, term: 1) }
 
         /// Makes several changes in one revision; nil deletes a key.
         mutating func commit(_ changes: KeyValuePairs<String, String?>, lease: Int64 = 0) {
             revision += 1
+            commitIndex? += 1
             let new = changes.map { key, value in
                 EtcdEvent(
                     isDeletion: value == nil,
@@ -116,6 +119,11 @@ final class ScriptedEtcd: Sendable {
                     EtcdRangeResponse(
                         revision: state.revision, entries: entries, hasMore: entries.count < all.count,
                         count: Int64(all.count)))
+            }
+        case "/etcdserverpb.Maintenance/Status":
+            return try state.withLock { state in
+                guard let index = state.commitIndex else { throw EtcdError.permissionDenied }
+                return state.header.response { writer in writer.put(5, index) }
             }
         case "/etcdserverpb.Lease/LeaseTimeToLive":
             var lease: Int64 = 0
