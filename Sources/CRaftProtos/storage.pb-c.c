@@ -52,7 +52,7 @@ void   raft__storage__v1__key_value_command__free_unpacked
   assert(message->base.descriptor == &raft__storage__v1__key_value_command__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
-static const ProtobufCEnumValue raft__storage__v1__key_value_command__kind__enum_values_by_number[12] =
+static const ProtobufCEnumValue raft__storage__v1__key_value_command__kind__enum_values_by_number[13] =
 {
   { "KIND_UNSPECIFIED", "RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_UNSPECIFIED", 0 },
   { "KIND_PUT", "RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_PUT", 1 },
@@ -66,13 +66,15 @@ static const ProtobufCEnumValue raft__storage__v1__key_value_command__kind__enum
   { "KIND_REQUEST", "RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_REQUEST", 9 },
   { "KIND_CHANGE_ACCESS", "RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_CHANGE_ACCESS", 10 },
   { "KIND_RAISE_REVISION", "RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_RAISE_REVISION", 11 },
+  { "KIND_CHECKPOINT_LEASES", "RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_CHECKPOINT_LEASES", 12 },
 };
 static const ProtobufCIntRange raft__storage__v1__key_value_command__kind__value_ranges[] = {
-{0, 0},{0, 12}
+{0, 0},{0, 13}
 };
-static const ProtobufCEnumValueIndex raft__storage__v1__key_value_command__kind__enum_values_by_name[12] =
+static const ProtobufCEnumValueIndex raft__storage__v1__key_value_command__kind__enum_values_by_name[13] =
 {
   { "KIND_CHANGE_ACCESS", 10 },
+  { "KIND_CHECKPOINT_LEASES", 12 },
   { "KIND_COMPACT", 5 },
   { "KIND_COMPARE_AND_SWAP", 3 },
   { "KIND_DELETE", 2 },
@@ -92,9 +94,9 @@ const ProtobufCEnumDescriptor raft__storage__v1__key_value_command__kind__descri
   "Kind",
   "Raft__Storage__V1__KeyValueCommand__Kind",
   "raft.storage.v1",
-  12,
+  13,
   raft__storage__v1__key_value_command__kind__enum_values_by_number,
-  12,
+  13,
   raft__storage__v1__key_value_command__kind__enum_values_by_name,
   1,
   raft__storage__v1__key_value_command__kind__value_ranges,

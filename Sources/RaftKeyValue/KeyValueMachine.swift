@@ -251,7 +251,9 @@ public final class KeyValueMachine: StateMachine {
             do {
                 let result = try environment.write { writer in
                     writer.head.applied = id
-                    return try body(writer, refusals)
+                    let result = try body(writer, refusals)
+                    if !changes.checkpoints.isEmpty { try writer.storeCheckpoints(renewals) }
+                    return result
                 }
                 applied(through: id, environment.head)
                 return result
@@ -269,7 +271,7 @@ public final class KeyValueMachine: StateMachine {
         compacted = head.compacted
         published.update(head)
         if hasOlderState { removeOlderState() }
-        if !changes.leases.isEmpty { renewals.note(changes.leases, through: id.term) }
+        if !changes.leases.isEmpty { renewals.note(changes.leases, through: id) }
         let replacedCount = changes.previous.count + changes.spilledPreviousCount
         unindexedCount = unindexedCount > .max - replacedCount ? .max : unindexedCount + replacedCount
         if let observer, let event = changes.event(through: head.current) { observer(event) }

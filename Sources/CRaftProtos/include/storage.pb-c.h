@@ -31,7 +31,7 @@ typedef enum _Raft__Storage__V1__KeyValueCommand__Kind {
   RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_REVOKE = 7,
   RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_QUOTA = 8,
   /*
-   * The next three have their fields in the order of their numbers, and no others: see ServerCommand.swift.
+   * The next four have their fields in the order of their numbers, and no others: see ServerCommand.swift.
    * Another command in `value`, with its caller in `key`.
    */
   RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_REQUEST = 9,
@@ -42,7 +42,11 @@ typedef enum _Raft__Storage__V1__KeyValueCommand__Kind {
   /*
    * The revision with which to continue, in `compact_through`.
    */
-  RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_RAISE_REVISION = 11
+  RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_RAISE_REVISION = 11,
+  /*
+   * For how long leases have not been kept alive, in `value`: see LeaseCheckpoint.swift.
+   */
+  RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_CHECKPOINT_LEASES = 12
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND)
 } Raft__Storage__V1__KeyValueCommand__Kind;
 

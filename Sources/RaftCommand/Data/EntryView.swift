@@ -54,6 +54,7 @@ struct EntryView {
         case .request(.user(let name), let inner): return "\(text(inner)) (user \(name))"
         case .request(_, let inner): return text(inner)
         case .changeAccess(let change): return "\(change)"
+        case .checkpointLeases(let checkpoint): return "idle times of \(checkpoint.idleMilliseconds.count) leases"
         case .raiseRevision(let revision): return "continue with revision \(revision)"
         case nil: break
         }
@@ -108,6 +109,9 @@ struct EntryView {
         case .request(_, let inner): return fields(inner)
         case .changeAccess(let change):
             return [.init("operation", .string("auth")), .init("text", .string("\(change)"))]
+        case .checkpointLeases(let checkpoint):
+            let count = UInt64(checkpoint.idleMilliseconds.count)
+            return [.init("operation", .string("checkpoint")), .init("leases", .number(count))]
         case .raiseRevision(let revision):
             return [.init("operation", .string("raise")), .init("revision", .number(revision))]
         case nil: break

@@ -18,6 +18,7 @@ final class ChangeBuffer {
     /// A lease that was granted or renewed, or has ended.
     typealias LeaseEvent = (id: UInt64, isEnd: Bool)
     @exclusivity(unchecked) var leases: [LeaseEvent] = []
+    @exclusivity(unchecked) var checkpoints: [LeaseCheckpoint] = []
 
     /// The most that is kept in memory. Changes get more, because without them every watch must read the history.
     static let maximumPreviousBytes = 8 << 20
@@ -59,6 +60,7 @@ final class ChangeBuffer {
         spilledPreviousCount = 0
         hasSpilledChanges = false
         if !leases.isEmpty { leases = [] }
+        if !checkpoints.isEmpty { checkpoints = [] }
     }
 
     /// Moves what exceeds the limits to the history, so that a change of any size needs little memory.

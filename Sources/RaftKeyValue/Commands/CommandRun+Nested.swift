@@ -31,6 +31,7 @@ extension CommandRun {
     mutating func apply(_ transaction: NestedTransaction) throws -> KeyValueOutput {
         if let lease = transaction.renewedLease, try writer.leaseTime(lease) != nil {
             changes.leases.append((lease, false))
+            try writer.setIdleTime(of: lease, milliseconds: 0)
         }
         let chosen = try ChosenTransaction(transaction, writer.reader)
         if let reason = try refusal(chosen) { return .refused(reason) }

@@ -88,6 +88,9 @@ extension CommandRun {
                 return .refused(refusal.rawValue)
             }
             return .unchanged(current: nil)
+        case .checkpointLeases(let checkpoint):
+            changes.checkpoints.append(checkpoint)
+            return .transaction(TransactionResult(succeeded: true, revision: nil, results: []))
         case .raiseRevision(let wanted):
             guard wanted <= ServerCommand.maximumRevision else {
                 return .refused("revision \(wanted) is above the limit of \(ServerCommand.maximumRevision)")

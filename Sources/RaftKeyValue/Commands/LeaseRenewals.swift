@@ -1,18 +1,19 @@
 package import Raft
 internal import RaftKeyValueModel
 
-/// In which term each lease was last granted or renewed in the log, at the latest. It is kept in memory only.
+/// In which entry each lease was last granted or renewed in the log, at the latest. It is kept in memory only.
 package struct LeaseRenewals {
-    /// The term of the last entry when this record began.
-    private let floor: Term
-    private var terms: [UInt64: Term] = [:]
+    /// The last entry when this record began.
+    private let floor: LogID
+    private var entries: [UInt64: LogID] = [:]
 
-    init(after last: LogID?) { floor = last?.term ?? 0 }
+    init(after last: LogID?) { floor = last ?? .zero }
 
-    package func term(of lease: UInt64) -> Term { terms[lease] ?? floor }
+    package func term(of lease: UInt64) -> Term { entry(of: lease).term }
+    func entry(of lease: UInt64) -> LogID { entries[lease] ?? floor }
 
-    mutating func note(_ events: [ChangeBuffer.LeaseEvent], through term: Term) {
-        for event in events { terms[event.id] = event.isEnd ? nil : term }
+    mutating func note(_ events: [ChangeBuffer.LeaseEvent], through last: LogID) {
+        for event in events { entries[event.id] = event.isEnd ? nil : last }
     }
 }
 

@@ -8,6 +8,7 @@ package enum ServerCommand: Hashable, Sendable {
     case changeAccess(AccessChange)
     /// Continues with this revision unless the state is there already, and deletes the history before it.
     case raiseRevision(UInt64)
+    case checkpointLeases(LeaseCheckpoint)
 
     /// The first version of the commands that has these.
     package static let version: UInt32 = 3
@@ -91,7 +92,7 @@ extension ServerCommand {
     /// The kinds in Protos/storage.proto.
     private enum Kind: UInt64 {
         case request = 9
-        case changeAccess, raiseRevision
+        case changeAccess, raiseRevision, checkpointLeases
     }
 
     func encode(into bytes: inout [UInt8]) {
@@ -106,6 +107,9 @@ extension ServerCommand {
         case .changeAccess(let change):
             bytes.put(plain: 1, Kind.changeAccess.rawValue)
             bytes.put(plain: 3, change.encoded())
+        case .checkpointLeases(let checkpoint):
+            bytes.put(plain: 1, Kind.checkpointLeases.rawValue)
+            bytes.put(plain: 3, checkpoint.encoded())
         case .raiseRevision(let revision):
             bytes.put(plain: 1, Kind.raiseRevision.rawValue)
             bytes.put(plain: 8, revision)
@@ -129,6 +133,8 @@ extension ServerCommand {
         case (.changeAccess, .unnamed, let count, 0)?:
             self = .changeAccess(try AccessChange(decoding: bytes.suffix(count)))
         case (.raiseRevision, .unnamed, 0, let revision)?: self = .raiseRevision(revision)
+        case (.checkpointLeases, .unnamed, let count, 0)?:
+            self = .checkpointLeases(try LeaseCheckpoint(decoding: bytes.suffix(count)))
         default: return nil
         }
     }

@@ -109,9 +109,26 @@ package struct StateReader {
         }
     }
 
-    /// Returns the ids and times of the leases from an id on, sorted by id.
-    package func leaseTimes(from first: UInt64 = 0, limit: Int = .max) throws -> [(id: UInt64, milliseconds: UInt64)] {
-        try leaseReader.all(from: first, limit: limit)
+    /// Returns the ids and times of all leases, sorted by id.
+    package func leaseTimes() throws -> [(id: UInt64, milliseconds: UInt64)] {
+        try leasePage(from: 0, limit: .max).times
+    }
+
+    /// A part of ``leaseTimes()``, with the milliseconds of each one's ``LeaseCheckpoint``.
+    package func leasePage(
+        from first: UInt64, limit: Int
+    ) throws -> (times: [(id: UInt64, milliseconds: UInt64)], idle: [UInt64]) {
+        var page: (times: [(id: UInt64, milliseconds: UInt64)], idle: [UInt64]) = ([], [])
+        try leaseReader.scan(from: first) { lease in
+            page.times.append((lease.id, lease.milliseconds))
+            page.idle.append(lease.idleMilliseconds)
+            return page.idle.count < limit
+        }
+        return page
+    }
+
+    package func leaseIdleMilliseconds(_ id: UInt64) throws -> UInt64 {
+        try leaseReader.lease(id)?.idleMilliseconds ?? 0
     }
 
     package func leaseMilliseconds(_ id: UInt64) throws -> UInt64? { try leaseReader.time(id) }

@@ -18,11 +18,23 @@ extension StateWriter {
     ///   - isChosen: whether a client has chosen the id, so that it is not a revision.
     ///   - owner: the user who has asked for it; nil unless permissions are enforced.
     func grant(_ id: UInt64, milliseconds: UInt64, isChosen: Bool = false, owner: String? = nil) throws {
-        var value: [UInt8] = [isChosen ? 1 : 0]
+        try putLease(id, milliseconds: milliseconds, idle: 0, isChosen: isChosen, owner: owner)
+        head.sum += StateSum(lease: id)
+    }
+
+    /// Records for how long a lease has not been kept alive, if it exists.
+    func setIdleTime(of id: UInt64, milliseconds idle: UInt64) throws {
+        guard let lease = try leaseReader.lease(id), lease.idleMilliseconds != idle else { return }
+        try putLease(id, milliseconds: lease.milliseconds, idle: idle, isChosen: lease.isChosen, owner: lease.owner)
+    }
+
+    /// `u8 flags (1 chosen, 2 idle) · u64 milliseconds · u64 idle milliseconds, if any · owner`
+    private func putLease(_ id: UInt64, milliseconds: UInt64, idle: UInt64, isChosen: Bool, owner: String?) throws {
+        var value: [UInt8] = [(isChosen ? 1 : 0) | (idle > 0 ? 2 : 0)]
         value.put(milliseconds)
+        if idle > 0 { value.put(idle) }
         if let owner { value += owner.utf8 }
         try transaction.table(transaction.databases.leases).put(id.bigEndianBytes, value)
-        head.sum += StateSum(lease: id)
     }
 
     /// Removes an existing lease. The caller deletes its keys.
@@ -93,12 +105,17 @@ struct LeaseReader {
         let isChosen: Bool
         /// The user who has asked for it; nil if permissions were not enforced then.
         let owner: String?
+        /// See ``LeaseCheckpoint``.
+        let idleMilliseconds: UInt64
 
         fileprivate init(_ id: UInt64, _ value: Bytes) {
             self.id = id
-            isChosen = value[0] != 0
+            isChosen = value[0] & 1 != 0
             milliseconds = value.number(at: 1)
-            owner = value.count > 9 ? String(decoding: value[9...], as: UTF8.self) : nil
+            let isIdle = value[0] & 2 != 0 && value.count >= 17
+            idleMilliseconds = isIdle ? value.number(at: 9) : 0
+            let end = isIdle ? 17 : 9
+            owner = value.count > end ? String(decoding: value[end...], as: UTF8.self) : nil
         }
     }
 
@@ -117,7 +134,7 @@ struct LeaseReader {
 
     func time(_ id: UInt64) throws -> UInt64? { try lease(id)?.milliseconds }
 
-    private func lease(_ id: UInt64) throws -> Lease? {
+    func lease(_ id: UInt64) throws -> Lease? {
         try withUnsafeBytes(of: id.bigEndian) { try table.get($0) }.map { Lease(id, $0) }
     }
 
@@ -217,13 +234,4 @@ struct LeaseReader {
         }
     }
 
-    /// Returns the leases from an id on, sorted by id.
-    func all(from first: UInt64 = 0, limit: Int = .max) throws -> [(id: UInt64, milliseconds: UInt64)] {
-        var found: [(UInt64, UInt64)] = []
-        try scan(from: first) { lease in
-            if found.count < limit { found.append((lease.id, lease.milliseconds)) }
-            return found.count < limit
-        }
-        return found
-    }
 }

@@ -5,7 +5,8 @@ internal import RaftKeyValue
 ///
 /// A lease never expires earlier than its time after it was granted or last kept alive, if the clock runs too fast by
 /// at most the configured drift. A new leader does not know when leases were last kept alive, so it restarts the time
-/// of every lease, less what ``LeadershipClock`` knows to have passed. A lease that the leader sees for the first time also
+/// of every lease, less what ``LeadershipClock`` or a ``LeaseCheckpoint`` knows to have passed.
+/// A lease that the leader sees for the first time also
 /// starts then, which is later than it was granted, so it never expires too early.
 struct LeaseExpiryRules {
     private struct Course {
@@ -27,6 +28,9 @@ struct LeaseExpiryRules {
     private var unreached: ArraySlice<UInt64> = []
     private var seen: [UInt64] = []
     private var unseen: [UInt64] = []
+    private var pace = CheckpointPace()
+    /// Whether this pass writes checkpoints.
+    private var isCheckpointing = false
     /// If the lease still exists after this time, its end is proposed again.
     static let retryInterval = Duration.seconds(5)
 
@@ -37,9 +41,14 @@ struct LeaseExpiryRules {
         return .microseconds(bounded * 1000 + bounded * Int64(maximumClockDrift) / 1000)
     }
 
+    private func inherited(_ milliseconds: UInt64, now: Duration, renewed: UInt64, idle: UInt64) -> Course {
+        Course(deadline: now + stretched(milliseconds) - max(clock.idleTime(after: renewed), .milliseconds(idle)))
+    }
+
     /// Sets the term in which this node leads, or nil. A change discards all deadlines.
     mutating func lead(_ term: UInt64?) {
         guard term != self.term else { return }
+        pace = CheckpointPace()
         (nextID, unreached, seen, unseen) = (0, [], [], [])
         self.term = term
         courses = [:]
@@ -49,15 +58,17 @@ struct LeaseExpiryRules {
     ///   - leases: the existing leases from ``nextID`` on, sorted by id.
     ///   - hasMore: whether others may follow the last one.
     ///   - renewed: returns the term of the last entry for the lease at a position.
+    ///   - idle: returns the milliseconds of its last checkpoint.
     /// - Returns: the leases whose end must be proposed, in the given order.
     mutating func ending(
         _ leases: [(id: UInt64, milliseconds: UInt64)], hasMore: Bool = false, now: Duration,
-        renewed: (Int) -> UInt64 = { _ in .max }
+        renewed: (Int) -> UInt64 = { _ in .max }, idle: (Int) -> UInt64 = { _ in 0 }
     ) -> [UInt64] {
         guard term != nil else { return [] }
         if nextID == 0 {
             unreached = (unseen.isEmpty ? seen : (seen + unseen).sorted())[...]
             (seen, unseen) = ([], [])
+            isCheckpointing = pace.isDue(now: now, leaseCount: courses.count)
         }
         var ending: [UInt64] = []
         for (position, (id, milliseconds)) in leases.enumerated() {
@@ -67,7 +78,7 @@ struct LeaseExpiryRules {
             }
             var course =
                 courses[id]
-                ?? Course(deadline: now + stretched(milliseconds) - clock.idleTime(after: renewed(position)))
+                ?? inherited(milliseconds, now: now, renewed: renewed(position), idle: idle(position))
             if course.deadline <= now, course.endsSince.map({ now - $0 >= Self.retryInterval }) ?? true {
                 course.endsSince = now
                 ending.append(id)
@@ -79,6 +90,20 @@ struct LeaseExpiryRules {
         nextID = hasMore ? (leases.last?.id ?? .max) &+ 1 : 0
         if nextID == 0 { for id in unreached { courses[id] = nil } }
         return ending
+    }
+
+    /// Returns the idle milliseconds to write for the page that was just checked. A lease with an entry in this term gets
+    /// none: its next keep-alive writes no entry that would take them back.
+    func checkpoint(
+        _ leases: [(id: UInt64, milliseconds: UInt64)], now: Duration, renewed: (Int) -> UInt64
+    ) -> [UInt64: UInt64] {
+        guard let term, isCheckpointing else { return [:] }
+        var times: [UInt64: UInt64] = [:]
+        for (position, (id, milliseconds)) in leases.enumerated() where renewed(position) < term {
+            guard let course = courses[id], course.endsSince == nil else { continue }
+            times[id] = UInt64(max(.zero, stretched(milliseconds) - (course.deadline - now)) / .milliseconds(1))
+        }
+        return times
     }
 
     /// Restarts the time of a lease, unless the node no longer leads in `term` or the end of the lease has been
@@ -105,12 +130,13 @@ struct LeaseExpiryRules {
     /// - Parameters:
     ///   - term: as in ``keepAlive(_:milliseconds:in:now:)``.
     ///   - renewed: the term of the last entry for the lease.
+    ///   - idle: the milliseconds of its last checkpoint.
     mutating func left(
-        _ id: UInt64, milliseconds: UInt64, in term: UInt64, now: Duration, renewed: UInt64 = .max
+        _ id: UInt64, milliseconds: UInt64, in term: UInt64, now: Duration, renewed: UInt64 = .max, idle: UInt64 = 0
     ) -> UInt64? {
         guard term == self.term else { return nil }
         // If the leader has not seen the lease yet, its time begins now.
-        let course = courses[id] ?? Course(deadline: now + stretched(milliseconds) - clock.idleTime(after: renewed))
+        let course = courses[id] ?? inherited(milliseconds, now: now, renewed: renewed, idle: idle)
         if courses.updateValue(course, forKey: id) == nil { unseen.append(id) }
         guard course.endsSince == nil, course.deadline > now else { return 0 }
         // The deadline includes the drift of the clock.
@@ -177,15 +203,23 @@ final class LeaseExpirer: Sendable {
     private func checkPage(in term: Term) {
         let first = rules.withLock { $0.nextID }
         node.read(.local) { machine in
-            let leases = try machine.reader().leaseTimes(from: first, limit: Self.pageCount)
-            return (leases, leases.map { machine.renewals.term(of: $0.id).rawValue })
+            let (leases, idle) = try machine.reader().leasePage(from: first, limit: Self.pageCount)
+            return (
+                leases, leases.map { machine.renewals.term(of: $0.id).rawValue }, idle, machine.lastApplied?.index ?? 0
+            )
         } completion: { [self] result in
-            guard case .success(.success(let (leases, terms))) = result, self.term == term else { return }
-            let (ending, continues) = rules.withLock { rules -> ([UInt64], Bool) in
+            guard case .success(.success(let (leases, terms, idle, index))) = result, self.term == term else { return }
+            let (ending, times, continues) = rules.withLock { rules -> ([UInt64], [UInt64: UInt64], Bool) in
                 // A pass that takes longer than a tick is continued by only one of the two.
-                guard rules.nextID == first else { return ([], false) }
-                let ending = rules.ending(leases, hasMore: leases.count == Self.pageCount, now: now()) { terms[$0] }
-                return (ending, rules.nextID != 0)
+                guard rules.nextID == first else { return ([], [:], false) }
+                let ending = rules.ending(
+                    leases, hasMore: leases.count == Self.pageCount, now: now(), renewed: { terms[$0] },
+                    idle: { idle[$0] })
+                return (ending, rules.checkpoint(leases, now: now()) { terms[$0] }, rules.nextID != 0)
+            }
+            if !times.isEmpty, node.status.applicationVersion >= LeaseCheckpoint.version {
+                let command = KeyValueCommand(.checkpointLeases(LeaseCheckpoint(at: index, idleMilliseconds: times)))
+                node.proposeOwn(command, published, options: ProposalOptions(term: term))
             }
             // Only in this term: a new leader restarts the time of all leases.
             for id in ending {
@@ -252,10 +286,15 @@ final class LeaseExpirer: Sendable {
         asLeader(within: timeout, completion) { machine in
             let state = try machine.reader()
             try state.check(lease: id, state.policy.rights(of: user), writes: false)
-            return try state.leaseMilliseconds(id).map { ($0, machine.renewals.term(of: id).rawValue) }
+            return try state.leaseMilliseconds(id).map {
+                ($0, machine.renewals.term(of: id).rawValue, try state.leaseIdleMilliseconds(id))
+            }
         } _: { [now] rules, found, term in
-            let (milliseconds, renewed) = found
-            guard let left = rules.left(id, milliseconds: milliseconds, in: term, now: now(), renewed: renewed) else {
+            let (milliseconds, renewed, idle) = found
+            guard
+                let left = rules.left(
+                    id, milliseconds: milliseconds, in: term, now: now(), renewed: renewed, idle: idle)
+            else {
                 return .failure(Self.stoppedLeading(in: term))
             }
             return .success(LeaseStatus(id: id, milliseconds: milliseconds, leftMilliseconds: left, keys: []))

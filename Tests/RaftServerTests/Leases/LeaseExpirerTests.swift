@@ -35,6 +35,31 @@ struct LeaseRulesTests {
         #expect(ends == [1: 16, 2: 32])
     }
 
+    @Test("A lease ends although each leader is a new process, and never early", arguments: [2, 10, 30])
+    func restartingLeaders(termSeconds: Int) throws {
+        let leases: [(id: UInt64, milliseconds: UInt64)] = [(1, 40_000), (2, 40_000)]
+        var stored: [UInt64: UInt64] = [:]
+        var rules = LeaseExpiryRules(maximumClockDrift: 0)
+        let end = (0..<200).first { second in
+            let (term, now) = (UInt64(second / termSeconds + 2), Duration.seconds(second))
+            if second % termSeconds == 0 { rules = LeaseExpiryRules(maximumClockDrift: 0) }
+            rules.lead(term)
+            // Lease 2 is renewed in every term.
+            let renewed = { (position: Int) in position == 0 ? 1 : term }
+            let ending = rules.ending(leases, now: now, renewed: renewed, idle: { stored[leases[$0].id] ?? 0 })
+            stored.merge(rules.checkpoint(leases, now: now, renewed: renewed)) { $1 }
+            return ending == [1]
+        }
+        #expect((40...80).contains(try #require(end)) && stored[2] == nil)
+    }
+
+    @Test("Checkpoints become rare in a long term, and with many leases")
+    func pace() {
+        var (few, many) = (CheckpointPace(), CheckpointPace())
+        #expect((0..<3600).count { few.isDue(now: .seconds($0), leaseCount: 1) } < 40)
+        #expect((0..<250).filter { many.isDue(now: .seconds($0), leaseCount: 100_000) } == [100, 200])
+    }
+
     @Test("Time without a leader does not count against a lease")
     func withoutLeader() {
         var clock = LeadershipClock()
