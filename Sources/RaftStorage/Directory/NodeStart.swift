@@ -119,6 +119,7 @@ package struct NodeStart {
         let (addresses, areOld) = try newAddresses(log.configurations, snapshot: snapshot)
         try checkWitness(incarnation, in: newest)
         try checkData(incarnation, in: newest, snapshot: snapshot)
+        if settings.isWitness { notes += try dropRestoredState(directory) }
         settings.addresses.merge(addresses) { own, _ in own }
         settings.addressesAreOld = areOld
         settings.skippedEntries.formUnion(try directory.skippedEntries())
@@ -143,6 +144,14 @@ package struct NodeStart {
                 "\(name) has new addresses that differ from the log: \(list). This node also tries to reach members there. Once they answer, the leader writes the new addresses to the log, and \(name) is no longer needed"
             )
         ]
+    }
+
+    private mutating func dropRestoredState(_ directory: DataDirectory) throws(RaftError) -> [Note] {
+        do { guard try SnapshotDirectory(directory: directory).dropRestoredState() else { return [] } } catch {
+            throw RaftError(error, or: .storage)
+        }
+        snapshot = try SnapshotDirectory.inspect(path, verifies: false).lazy.compactMap { try? $0.manifest.get() }.first
+        return [.notice("removed the restored state from \(path), because a witness holds no data")]
     }
 
     /// Leaves the mark, and says what a new directory means.
