@@ -253,7 +253,7 @@ public struct ClusterConfiguration: Hashable, Sendable {
         contents = Contents(
             voterSets: sets, members: sorted, leaving: going,
             // The history id is encoded in the place of one removed member: see `encoded`.
-            removed: historyID == nil ? removed : Array(removed.suffix(Self.maximumRemovedCount - 1)),
+            removed: historyID == nil ? removed : removed.limited(to: Self.maximumRemovedCount - 1),
             leaseWindow: leaseWindow.map { Duration.nanoseconds($0.wholeNanoseconds) }, historyID: historyID,
             policy: policy)
     }

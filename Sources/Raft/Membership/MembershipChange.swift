@@ -321,7 +321,7 @@ enum MembershipChange {
                         return member
                     },
                     leaving: leaving,
-                    removed: Array(removed.suffix(ClusterConfiguration.maximumRemovedCount)),
+                    removed: removed.limited(to: ClusterConfiguration.maximumRemovedCount),
                     leaseWindow: leaseWindow ?? configuration.leaseWindow,
                     policy: policy ?? configuration.policy))
         } catch {

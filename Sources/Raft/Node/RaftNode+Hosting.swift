@@ -34,6 +34,13 @@ extension RaftNode {
     /// See ``Hello/bootstrap``.
     package var clusterGenerationID: UInt64? { handle.hello.bootstrap }
 
+    /// Makes the node stop when it meets a member of a generation that has superseded its own.
+    ///
+    /// - Parameter reason: Returns the error with which it stops. Called on any thread, perhaps more than once.
+    package func stopsForSuccessor(_ reason: @escaping @Sendable (NodeID) -> RaftError) {
+        handle.successors.set { [mailbox] peer in mailbox.post(.applyFailed(reason(peer))) }
+    }
+
     /// Begins an election at once, if the cluster has never had one.
     package func campaignFirst() { mailbox.post(.campaign) }
 

@@ -16,6 +16,8 @@ package final class ServingGate: Sendable {
     private let id: NodeID
     private let applied = Atomic<UInt64>(0)
     private let floor = Atomic<UInt64>(.max)
+    /// The floor that the rules have set, and why the host keeps the gate closed all the same.
+    private let wanted = Locked<(floor: UInt64, hold: String?)>((.max, nil))
     private let isWrong = Atomic(false)
     private let isFounding = Atomic(false)
     private let verdicts = LockedFunction<Bool>()
@@ -28,7 +30,7 @@ package final class ServingGate: Sendable {
 
     /// The answer to every call of a client; nil if calls are accepted. An initial member accepts them from its first start,
     /// so that they can wait for the first election. It refuses only reads that ask no leader.
-    package var refusal: RaftError? { isOpen || isFounding.load(ordering: .acquiring) ? nil : error }
+    package var refusal: RaftError? { isOpen || (isFounding.load(ordering: .acquiring) && !isHeld) ? nil : error }
 
     /// The answer to a read; nil if it may begin. A read that asks the leader waits for an entry above the floor anyway.
     package func refusal(of consistency: ReadConsistency) -> RaftError? {
@@ -44,6 +46,7 @@ package final class ServingGate: Sendable {
 
     private var obstacle: String {
         if isOutvoted { return "its state differs from that of most members, and it waits for the leader's snapshot" }
+        if let hold = wanted.withLock({ $0.hold }) { return hold }
         let floor = floor.load(ordering: .acquiring)
         guard floor != .max else { return "it has not caught up with a leader since it started" }
         return "it has applied entry \(lastApplied), and must catch up through entry \(floor)"
@@ -56,6 +59,18 @@ package final class ServingGate: Sendable {
     /// Sets who is told when the state is outvoted, and when it has been replaced. Runs on the node's loop.
     package func onVerdict(_ body: @escaping @Sendable (_ isOutvoted: Bool) -> Void) { verdicts.set(body) }
 
+    package var isHeld: Bool { wanted.withLock { $0.hold != nil } }
+
+    /// Keeps the gate closed for a reason of the host, until this is called with nil.
+    package func hold(because reason: String?) { change { $0.hold = reason } }
+
+    private func change(_ body: (inout (floor: UInt64, hold: String?)) -> Void) {
+        wanted.withLock { wanted in
+            body(&wanted)
+            floor.store(wanted.hold == nil ? wanted.floor : .max, ordering: .releasing)
+        }
+    }
+
     func noteApplied(_ index: LogIndex) { applied.store(index.rawValue, ordering: .releasing) }
 
     func begin(_ past: StateFloor.Past) {
@@ -65,10 +80,10 @@ package final class ServingGate: Sendable {
 
     func set(_ setting: Setting) {
         switch setting {
-        case .floor(let index): floor.store(index.rawValue, ordering: .releasing)
+        case .floor(let index): change { $0.floor = index.rawValue }
         case .outvoted:
             begin(.outvoted)
-            floor.store(.max, ordering: .releasing)
+            change { $0.floor = .max }
             verdicts(true)
         case .repaired:
             verdicts(false)

@@ -45,9 +45,11 @@ public struct RecoveryPlan: Hashable, Sendable {
     ///   - parent: The generation id of the old cluster, if the new one is to record it.
     ///   - canStart: Whether the survivor could still serve in the old cluster.
     ///   - damaged: Those of `others` that could not.
+    ///   - succession: For a single cluster, instead of `parent`.
     package init(
         of survivor: Survivor, comparing others: [Survivor] = [], address: String? = nil, incarnation: Incarnation,
-        mark: UInt64, gap: UInt64?, parent: UInt64? = nil, canStart: Bool = true, damaged: Set<NodeID> = []
+        mark: UInt64, gap: UInt64?, parent: UInt64? = nil, canStart: Bool = true, damaged: Set<NodeID> = [],
+        succession: Succession? = nil
     ) throws(RaftError) {
         func refuse(_ reason: String) -> RaftError { RaftError(.invalidConfiguration, "recovery refused: \(reason)") }
         let me = survivor.node
@@ -97,7 +99,9 @@ public struct RecoveryPlan: Hashable, Sendable {
             throw refuse("the new incarnation of node \(me) must not be 0 or \(survivor.incarnation), the old one")
         }
         let term = max(survivor.hardState.currentTerm, survivor.last.term)
-        guard let id = IndexGap.entry(behind: survivor.last, term: term, gap: gap ?? IndexGap.length(mark)) else {
+        let usual = gap ?? IndexGap.length(mark)
+        let gap = succession?.widening(usual, after: survivor.last) ?? usual
+        guard let id = IndexGap.entry(behind: survivor.last, term: term, gap: gap) else {
             throw refuse("there is no term above \(term), or no index after \(survivor.last)")
         }
         self.survivor = survivor
@@ -105,10 +109,15 @@ public struct RecoveryPlan: Hashable, Sendable {
         self.incarnation = incarnation
         self.mark = mark
         self.id = id
+        var removed = Self.removed(survivor, others, parent)
+        if let succession {
+            removed = removed.filter { !$0.isOfGeneration } + succession.ancestors(after: old, of: survivor.generation)
+        }
         configuration = try ClusterConfiguration(
             voterSets: [[me]],
             members: [.init(id: me, address: address, incarnation: incarnation, zone: old.zone(of: me))],
-            removed: Self.removed(survivor, others, parent), leaseWindow: old.leaseWindow, policy: old.policy.versions
+            removed: removed.limited(to: ClusterConfiguration.maximumRemovedCount), leaseWindow: old.leaseWindow,
+            policy: old.policy.versions
         ).continuing(nil)
     }
 
@@ -132,8 +141,7 @@ public struct RecoveryPlan: Hashable, Sendable {
         if let parent {
             gone.append(.init(id: ClusterConfiguration.ancestorMark, incarnation: Incarnation(rawValue: parent)))
         }
-        let all = old.removed.filter { !gone.contains($0) } + gone
-        return Array(all.suffix(ClusterConfiguration.maximumRemovedCount))
+        return old.removed.filter { !gone.contains($0) } + gone
     }
 
     /// The old members that are left behind. Their data must never be started again.
@@ -166,7 +174,7 @@ extension ClusterConfiguration {
     /// Earlier generations are recorded as removed members with this id, which every release keeps and passes on.
     package static let ancestorMark = NodeID(.max - 1)
 
-    /// The generations from which this one was recovered, newest first.
+    /// The generations that this one has superseded, newest first.
     package var ancestors: [UInt64] {
         removed.reversed().filter { $0.id == Self.ancestorMark }.compactMap { $0.incarnation?.rawValue }
     }

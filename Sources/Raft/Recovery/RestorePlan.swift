@@ -38,6 +38,15 @@ public struct RestorePlan: Hashable, Sendable {
         of source: SnapshotManifest, cluster: String, node: NodeID, members: ClusterConfiguration,
         incarnation: Incarnation, attempt: UInt64 = 1
     ) throws(RaftError) {
+        try self.init(
+            of: source, cluster: cluster, node: node, members: members, incarnation: incarnation, attempt: attempt,
+            Succession(supersedesSource: false))
+    }
+
+    package init(
+        of source: SnapshotManifest, cluster: String, node: NodeID, members: ClusterConfiguration,
+        incarnation: Incarnation, attempt: UInt64, _ succession: Succession
+    ) throws(RaftError) {
         func refuse(_ reason: String) -> RaftError { RaftError(.invalidConfiguration, "restore refused: \(reason)") }
         if let reason = source.unfitnessAsBackup { throw refuse(reason) }
         let plain = try ClusterConfiguration(
@@ -52,8 +61,8 @@ public struct RestorePlan: Hashable, Sendable {
         // The zero separates the name from the members: a name has no zero byte, and a manifest contains its own
         // length.
         var origin = source.encoded + Array(cluster.utf8) + [0] + members.encoded
-        origin.put(attempt)
-        let gap = IndexGap.length(ClusterConfiguration.generationID(of: origin))
+        let usual = IndexGap.length(ClusterConfiguration.generationID(of: origin), attempt: attempt)
+        let gap = succession.widening(usual, after: source.last)
         guard let id = IndexGap.entry(behind: source.last, term: source.last.term, gap: gap) else {
             throw refuse("no entry can follow entry \(source.last) of the snapshot")
         }
@@ -63,10 +72,12 @@ public struct RestorePlan: Hashable, Sendable {
         self.incarnation = incarnation
         // What the state holds may need them.
         configuration = try ClusterConfiguration(
-            voterSets: members.voterSets, members: members.members, policy: source.configuration.policy.versions)
+            voterSets: members.voterSets, members: members.members,
+            removed: succession.ancestors(after: source.configuration, of: source.bootstrap),
+            policy: source.configuration.policy.versions)
         self.id = id
         // Include the entry, so that a release which chooses another one creates a different cluster.
-        origin.put(id.index.rawValue)
+        for number in [id.index.rawValue, succession.revisionFloor] + configuration.ancestors { origin.put(number) }
         mark = ClusterConfiguration.generationID(of: origin)
     }
 

@@ -15,6 +15,8 @@ public struct Survivor: Hashable, Sendable {
     public var configurationBefore: ClusterConfiguration?
     /// The first incarnation that this member accepted of each other member.
     public var met: [NodeID: Incarnation]
+    /// See ``Hello/bootstrap``; nil if it is not known.
+    package var generation: UInt64?
 
     public init(
         cluster: String, node: NodeID, incarnation: Incarnation, hardState: HardState, last: LogID, snapshot: LogID?,
@@ -54,6 +56,7 @@ public struct Survivor: Hashable, Sendable {
             cluster: cluster, node: node, incarnation: recovered.incarnation, hardState: recovered.hardState,
             last: recovery.log.last, snapshot: recovery.snapshots.first?.last, configuration: configuration,
             configurationID: recovery.membership.currentID, configurationBefore: recovery.membership.before)
+        generation = recovery.membership.clusterGenerationID
         for id in knownMembers.map(\.id) where id != node {
             if let incarnation = met(id) { self.met[id] = incarnation }
         }

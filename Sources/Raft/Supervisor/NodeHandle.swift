@@ -25,6 +25,8 @@ final class NodeHandle: PeerReceiver, KnowsMembers, Sendable {
     private let forwards: ForwardReceiver?
     private let ownElectionTimeout: Duration
     let watchers = Watchers()
+    /// Who is told of a member that runs a successor of this cluster.
+    let successors = LockedFunction<NodeID>()
 
     /// - Parameter forwards: Handles writes that other members forward; nil if nothing does.
     init(
@@ -203,7 +205,7 @@ final class NodeHandle: PeerReceiver, KnowsMembers, Sendable {
         }
         if let theirs = hello.bootstrap, let ours = mine.bootstrap, theirs != ours {
             return .refused(
-                "node \(hello.node) belongs to another cluster of the name \(mine.cluster): one of the two was bootstrapped with other members, restored from another snapshot, or recovered; to join this one, a node needs an empty data directory"
+                "node \(hello.node) belongs to another cluster of the name \(mine.cluster): one of the two was bootstrapped with other members, restored from another snapshot, or recovered; to join this one, a node needs an empty data directory (its generation is \(String(theirs, radix: 16)), here \(String(ours, radix: 16)))"
             )
         }
         if let theirs = hello.history, let ours = mine.history, theirs.isCommitted, ours.isCommitted,
@@ -348,5 +350,18 @@ final class NodeHandle: PeerReceiver, KnowsMembers, Sendable {
         // If the mailbox is full or closed, the request is lost, which Raft tolerates. Callers reach their limit first:
         // many callers must not make peers look dead.
         _ = mailbox.offer(.request(request, reply: reply), headroom: Self.peerHeadroom)
+    }
+}
+
+extension NodeHandle: SuccessionReceiver {
+    var supersededGenerations: [UInt64] { published.withLock { $0.configuration }?.ancestors ?? [] }
+
+    /// Only a member counts: a removed one may still have a valid certificate.
+    func meet(_ peer: NodeID, superseding generations: [UInt64]) {
+        let isSuperseded = published.withLock { published in
+            guard !published.hasEnded, let own = published.hello.bootstrap else { return false }
+            return generations.contains(own) && published.configuration?.contains(peer) == true
+        }
+        if isSuperseded { successors(peer) }
     }
 }

@@ -1,0 +1,38 @@
+/// How the result of a restore or a recovery relates to earlier generations of its cluster.
+package struct Succession: Hashable, Sendable {
+    /// The most generations that a node names to a peer.
+    package static let maximumNamedCount = 128
+
+    /// Whether the generation of the data stops when it meets the new one, and so do those that it has superseded.
+    package var supersedesSource: Bool
+    /// Further generations that stop, of which the data knows nothing.
+    package var others: [UInt64] = []
+    /// The new log begins above this index.
+    package var indexFloor: UInt64 = 0
+    /// The new revisions of a key-value store are above this one.
+    package var revisionFloor: UInt64 = 0
+
+    package init(supersedesSource: Bool) { self.supersedesSource = supersedesSource }
+
+    /// The records of the generations that stop, oldest first.
+    func ancestors(after old: ClusterConfiguration, of generation: UInt64?) -> [ClusterConfiguration.Removed] {
+        let inherited: [UInt64] = supersedesSource ? old.ancestors.reversed() + [generation ?? 0] : []
+        var seen: Set<UInt64> = [0]
+        return (inherited + others.sorted()).filter { seen.insert($0).inserted }.suffix(Self.maximumNamedCount).map {
+            .init(id: ClusterConfiguration.ancestorMark, incarnation: Incarnation(rawValue: $0))
+        }
+    }
+
+    /// Widens a gap after `last`, so that it counts from the floor.
+    func widening(_ gap: UInt64, after last: LogID) -> UInt64 {
+        let (sum, overflows) = gap.addingReportingOverflow(indexFloor - min(indexFloor, last.index.rawValue))
+        return overflows ? .max : sum
+    }
+}
+
+/// A node that tells peers which generations its cluster has superseded, and learns the same of theirs.
+package protocol SuccessionReceiver: PeerReceiver {
+    var supersededGenerations: [UInt64] { get }
+    /// Called on any thread, for a peer whose certificate names this cluster and `peer`.
+    func meet(_ peer: NodeID, superseding generations: [UInt64])
+}

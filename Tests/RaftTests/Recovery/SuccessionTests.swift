@@ -1,0 +1,74 @@
+import Testing
+
+@testable import Raft
+
+@Suite("Which generations a new one supersedes")
+struct SuccessionTests {
+    private let members: ClusterConfiguration
+    /// That of generation 5, which has superseded generation 4.
+    private let old: ClusterConfiguration
+    private let last = LogID(term: 3, index: 20)
+
+    init() throws {
+        members = try ClusterConfiguration(voters: [.init(id: 1, address: "a:1"), .init(id: 2, address: "b:1")])
+        old = try ClusterConfiguration(
+            voterSets: members.voterSets, members: members.members,
+            removed: [.init(id: ClusterConfiguration.ancestorMark, incarnation: Incarnation(rawValue: 4))]
+        ).recording(GenerationStart(index: 9, isRestore: true), applicationVersion: 3)
+    }
+
+    private func restore(_ succession: Succession, attempt: UInt64 = 1) throws -> RestorePlan {
+        let source = SnapshotManifest(
+            id: SnapshotID(builder: Incarnation(rawValue: 1), number: 8), last: last, configuration: old,
+            configurationID: last, bootstrap: 5, byteCount: 10, checksum: 6, sessionBytes: 0)
+        return try RestorePlan(
+            of: source, cluster: "test", node: 1, members: members, incarnation: Incarnation(rawValue: 2),
+            attempt: attempt, succession)
+    }
+
+    private func recover(_ succession: Succession) throws -> RecoveryPlan {
+        var survivor = Survivor(
+            cluster: "test", node: 1, incarnation: Incarnation(rawValue: 1), hardState: HardState(), last: last,
+            snapshot: nil, configuration: old, configurationID: last)
+        survivor.generation = 5
+        return try RecoveryPlan(
+            of: survivor, incarnation: Incarnation(rawValue: 2), mark: 6, gap: nil, succession: succession)
+    }
+
+    @Test("A successor inherits the list of its source, and a drill inherits nothing", arguments: [false, true])
+    func ancestors(isDrill: Bool) throws {
+        var succession = Succession(supersedesSource: !isDrill)
+        if !isDrill { succession.others = [7, 4] }
+        for new in [try restore(succession).configuration, try recover(succession).configuration] {
+            #expect(new.ancestors == (isDrill ? [] : [7, 5, 4]) && new.generationStart == nil)
+        }
+    }
+
+    @Test("Members that are restored with different options are different clusters")
+    func marks() throws {
+        var all = [Succession](repeating: Succession(supersedesSource: false), count: 5)
+        all[1].supersedesSource = true
+        all[2].others = [7]
+        all[3].revisionFloor = 100
+        all[4].indexFloor = 100
+        #expect(Set(try all.map { try restore($0).mark }).count == 5)
+    }
+
+    @Test("A log begins above the earlier attempts, and above its floor")
+    func indexes() throws {
+        var succession = Succession(supersedesSource: false)
+        let starts = try (1...100).map { try restore(succession, attempt: $0).id.index.rawValue }
+        #expect(zip(starts, starts.dropFirst()).allSatisfy { $0 + IndexGap.minimum <= $1 })
+        #expect(try restore(succession, attempt: .max).id.index.rawValue < 1 << 43)
+        succession.indexFloor = 1 << 50
+        #expect(try min(restore(succession).id.index, recover(succession).id.index).rawValue > 1 << 50)
+        succession.indexFloor = .max
+        #expect(throws: RaftError.self) { try restore(succession) }
+    }
+
+    @Test("Removed members do not displace the records of the generation")
+    func kept() {
+        let gone = (10..<20).map { ClusterConfiguration.Removed(id: NodeID($0), incarnation: nil) }
+        #expect((old.removed + gone).limited(to: 4) == old.removed + gone.suffix(2))
+    }
+}
