@@ -817,7 +817,7 @@ void   raft__peer__v1__peer_reply__free_unpacked
   assert(message->base.descriptor == &raft__peer__v1__peer_reply__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
-static const ProtobufCFieldDescriptor raft__peer__v1__hello__field_descriptors[14] =
+static const ProtobufCFieldDescriptor raft__peer__v1__hello__field_descriptors[15] =
 {
   {
     "cluster",
@@ -987,6 +987,18 @@ static const ProtobufCFieldDescriptor raft__peer__v1__hello__field_descriptors[1
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "superseded",
+    125,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BYTES,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__Hello, superseded),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__peer__v1__hello__field_indices_by_name[] = {
   11,   /* field[11] = application_version */
@@ -1001,14 +1013,16 @@ static const unsigned raft__peer__v1__hello__field_indices_by_name[] = {
   13,   /* field[13] = is_rejoining */
   12,   /* field[12] = is_witness */
   1,   /* field[1] = node */
+  14,   /* field[14] = superseded */
   9,   /* field[9] = takes_compressed */
   10,   /* field[10] = version */
 };
-static const ProtobufCIntRange raft__peer__v1__hello__number_ranges[2 + 1] =
+static const ProtobufCIntRange raft__peer__v1__hello__number_ranges[3 + 1] =
 {
   { 1, 0 },
   { 65, 13 },
-  { 0, 14 }
+  { 125, 14 },
+  { 0, 15 }
 };
 const ProtobufCMessageDescriptor raft__peer__v1__hello__descriptor =
 {
@@ -1018,10 +1032,10 @@ const ProtobufCMessageDescriptor raft__peer__v1__hello__descriptor =
   "Raft__Peer__V1__Hello",
   "raft.peer.v1",
   sizeof(Raft__Peer__V1__Hello),
-  14,
+  15,
   raft__peer__v1__hello__field_descriptors,
   raft__peer__v1__hello__field_indices_by_name,
-  2,  raft__peer__v1__hello__number_ranges,
+  3,  raft__peer__v1__hello__number_ranges,
   (ProtobufCMessageInit) raft__peer__v1__hello__init,
   NULL,NULL,NULL    /* reserved[123] */
 };

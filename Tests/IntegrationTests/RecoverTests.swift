@@ -6,7 +6,7 @@ import Testing
 @Suite("Recovery of a cluster of processes", .long, .processes, .serialized, .timeLimit(.minutes(20)))
 struct RecoverTests {
     @Test(
-        "59: after losing two of three members a cluster recovers from the third, grows again and refuses the old ones"
+        "59: after losing two of three members a cluster recovers from the third, grows again and stops the old ones"
     )
     func recovers() async throws {
         let cluster = try await ServedCluster(3)
@@ -76,12 +76,10 @@ struct RecoverTests {
         try await cluster.putUntilDone("c", "3")
 
         try await cluster.stop(3)
-        try await cluster.start(3, data: "found-3")
-        try await eventually("the old node 3 is refused") {
-            (1...3).contains { cluster.log(of: $0).contains("belongs to another cluster of the name test") }
-        }
+        let returned = try await cluster.failure(3, data: "found-3")
+        #expect(returned.code == 1 && returned.errors.contains("was superseded"), "\(returned.errors)")
+        try await cluster.require("log", "verify", "--data", "found-3")
         try await cluster.putUntilDone("d", "4")
-        try await cluster.stop(3)
         try await cluster.start(3, data: "again-3")
         // The others have no majority without it.
         try await cluster.stop(2)

@@ -112,10 +112,14 @@ struct  Raft__Peer__V1__Hello
    * Whether the node has set the data of an earlier incarnation aside, and asks for its place.
    */
   protobuf_c_boolean is_rejoining;
+  /*
+   * The generations that the caller's cluster has superseded: see SupersededList.swift.
+   */
+  ProtobufCBinaryData superseded;
 };
 #define RAFT__PEER__V1__HELLO__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__peer__v1__hello__descriptor) \
-    , (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0 }
+    , (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, {0,NULL} }
 
 
 struct  Raft__Peer__V1__VoteRequest

@@ -30,6 +30,21 @@ struct RecoverOptions: ParsableArguments {
     @Flag(help: "Without --compare, recover what is intact even if the end of the log is damaged.")
     var acceptLoss = false
 
+    @Flag(help: "Recover a copy for practice or to read it: the old cluster does not stop when it meets the result.")
+    var drill = false
+
+    @OptionGroup var generation: SuccessionOptions
+
+    var succession: Succession {
+        generation.succession(supersedesSource: !drill, isKeyValue: OwnData.isKeyValue(directory: data))
+    }
+
+    func validate() throws {
+        if drill, !generation.supersedeGeneration.isEmpty {
+            throw ValidationError("--drill stops no generation; leave out --supersede-generation or --drill")
+        }
+    }
+
     static func absolute(_ path: String) -> String { URL(fileURLWithPath: path).standardizedFileURL.path }
 
     func load() throws(Failure) -> OfflineRecovery {
@@ -40,7 +55,8 @@ struct RecoverOptions: ParsableArguments {
         var generator = SystemRandomNumberGenerator()
         do throws(RaftError) {
             return try OfflineRecovery(
-                data: data, comparing: compare, address: address, acceptsLoss: acceptLoss, using: &generator)
+                data: data, comparing: compare, address: address, acceptsLoss: acceptLoss, succession: succession,
+                using: &generator)
         } catch {
             throw Failure(error)
         }
@@ -131,6 +147,7 @@ struct RecoverApply: ParsableCommand {
         let listen = MembersArgument.listenOptions(plan.configuration.address(of: plan.survivor.node))
         try Console.out(
             """
+            cluster generation id \(String(plan.mark, radix: 16))
             done. Start this node first, alone: raft serve --id \(plan.survivor.node) --cluster \(plan.survivor.cluster) --data \(into) \(listen) …
             Then start each other node with --join and an empty data directory, and add it: raft member add ID HOST:PORT --promote
 
@@ -138,9 +155,10 @@ struct RecoverApply: ParsableCommand {
     }
 
     private func order(for node: NodeID, copies: [String]) throws {
-        let order = RecoveryOrder(
+        var order = RecoveryOrder(
             from: RecoverOptions.absolute(options.data), into: RecoverOptions.absolute(into), address: options.address,
             copies: copies.map(RecoverOptions.absolute), acceptsLoss: options.acceptLoss)
+        order.succession = options.generation.succession(supersedesSource: !options.drill, isKeyValue: false)
         do throws(RaftError) { try order.write() } catch { throw Failure(error) }
         try Console.out(
             """

@@ -33,6 +33,7 @@ struct RecoverView {
                 "new incarnation",
                 "\(plan.incarnation) of node \(survivor.node); the result is a new cluster with the same name"
             ),
+            ("supersedes", plan.configuration.successionText),
             ("may be lost", "acknowledged writes after \(survivor.last) that only the lost members hold"),
         ]
         if uncertainCount > 0 {
@@ -71,6 +72,7 @@ struct RecoverView {
             .init("committed", survivor.snapshot.map(id) ?? .null), .init("uncertain", .number(uncertainCount)),
             .init("members", members(survivor.configuration)), .init("entry", id(survivor.configurationID)),
             .init("newMembers", members(plan.configuration)), .init("newEntry", id(plan.id)),
+            .init("supersedes", .array(plan.configuration.ancestors.map { .string(String($0, radix: 16)) })),
             .init("damage", .array(damage.map { .string($0) })),
             .init(
                 "lost",

@@ -8,7 +8,7 @@ struct SnapshotRestore: ParsableCommand {
         commandName: "restore",
         abstract: "Create a new cluster from a saved snapshot, one member at a time.",
         discussion: """
-            Run this once for each member, with the same file, cluster name and members. Then start each member with `raft \
+            Run this once for each member, with the same file, name, members and options. Then start each member with `raft \
             serve`, without --bootstrap and --join, or with the program whose state it is. The new cluster has the state and client sessions of the file, the \
             members of the list, and its own cluster generation id. Members with another generation id refuse each other: \
             those restored from another file or list, and those of the original cluster. If the original cluster is still \
@@ -47,6 +47,11 @@ struct SnapshotRestore: ParsableCommand {
             valueName: "n"))
     var attempt: UInt64 = 1
 
+    @Flag(help: "Make the members of the original cluster stop when they meet the new one. Never use it for a drill.")
+    var supersede = false
+
+    @OptionGroup var generation: SuccessionOptions
+
     func validate() throws {
         if id == 0 { throw ValidationError("--id 0; ids begin at 1") }
         if attempt == 0 { throw ValidationError("--attempt 0; attempts begin at 1") }
@@ -64,10 +69,12 @@ struct SnapshotRestore: ParsableCommand {
         let plan: RestorePlan
         let isKeyValue: Bool
         do throws(RaftError) {
-            let restore = try OfflineRestore(
-                path, cluster: cluster, node: NodeID(id), members: members, attempt: attempt, using: &generator)
-            plan = restore.plan
             isKeyValue = try OwnData.isKeyValue(SavedSnapshot(path).reader)
+            let restore = try OfflineRestore(
+                path, cluster: cluster, node: NodeID(id), members: members, attempt: attempt,
+                succession: generation.succession(supersedesSource: supersede, isKeyValue: isKeyValue),
+                using: &generator)
+            plan = restore.plan
             let show = { @Sendable (step: OfflineRestore.Progress) in
                 switch step {
                 case .checking(let count, let all): progress.show("checked \(count) of \(all) bytes")
@@ -94,6 +101,7 @@ struct SnapshotRestore: ParsableCommand {
             """
             node \(id) of cluster \(cluster) is restored in \(data), through entry \(plan.source.last) (\(plan.source.byteCount) bytes)
             cluster generation id \(mark), which must be the same on each member: \(members)
+            it supersedes \(plan.configuration.successionText)
             When all members are restored, start this one: \(start)
 
             """, orExitWith: .unwritten)

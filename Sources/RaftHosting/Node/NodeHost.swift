@@ -61,6 +61,7 @@ package final class NodeHost: Sendable {
     /// First checks everything that can be checked without creating anything. After an error nothing is left open.
     package init(_ settings: HostSettings, logger: Logger) async throws(RaftError) {
         var start = settings.start
+        try SupersededMark(in: settings.directory).check()
         rejoiner = try Rejoiner(settings, logger: logger)
         try rejoiner.prepare(&start)
         let mode = try start.directoryMode()
@@ -174,6 +175,7 @@ package final class NodeHost: Sendable {
             configuration: configuration, machine: machine, store: OpenedLog(log, recovered), transport: transport,
             loops: loops, bootstrap: recovered.last == .zero ? members : nil, snapshots: snapshots, peers: peers,
             refusesForwarded: refusesForwarded, logger: logger)
+        node.stopsForSuccessor { [mark = SupersededMark(in: directory.path)] in mark.leave(successor: $0) }
         node.gate.onVerdict { [logger] isOutvoted in
             do { try marks.set(isOutvoted: isOutvoted) } catch {
                 logger.warning("cannot record for the next start whether the state is outvoted: \(error)")

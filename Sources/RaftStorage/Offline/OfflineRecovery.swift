@@ -7,6 +7,7 @@ public import Raft
 /// After a crash at any point, one of the two is complete, and the same call finishes the recovery.
 public final class OfflineRecovery: Sendable {
     public let plan: RecoveryPlan
+    package let succession: Succession?
     private let sources: RecoverySources
 
     /// What is damaged, and which member fills each gap. If there is any, the recovery needs the compared directories.
@@ -26,17 +27,19 @@ public final class OfflineRecovery: Sendable {
         fileSystem: any FileSystem = POSIXFileSystem(), using generator: inout some RandomNumberGenerator
     ) throws(RaftError) {
         try self.init(
-            .open(data, comparing: others, fileSystem: fileSystem), address: address, gap: nil, using: &generator)
+            .open(data, comparing: others, fileSystem: fileSystem), address: address, gap: nil,
+            Succession(supersedesSource: true), using: &generator)
     }
 
     /// - Parameter acceptsLoss: whether a damaged directory is used although no other is compared.
     package convenience init(
         data: String, comparing others: [String], address: String?, acceptsLoss: Bool,
+        succession: Succession = Succession(supersedesSource: true),
         fileSystem: any FileSystem = POSIXFileSystem(), using generator: inout some RandomNumberGenerator
     ) throws(RaftError) {
         try self.init(
             .open(data, comparing: others, acceptsLoss: acceptsLoss, fileSystem: fileSystem), address: address,
-            gap: nil, using: &generator)
+            gap: nil, succession, using: &generator)
     }
 
     /// - Parameter gap: how many indices the new log skips after the end of the old one.
@@ -44,18 +47,21 @@ public final class OfflineRecovery: Sendable {
         data: String, comparing others: [String] = [], gap: UInt64, fileSystem: any FileSystem,
         using generator: inout some RandomNumberGenerator
     ) throws(RaftError) {
-        try self.init(.open(data, comparing: others, fileSystem: fileSystem), address: nil, gap: gap, using: &generator)
+        try self.init(
+            .open(data, comparing: others, fileSystem: fileSystem), address: nil, gap: gap, nil, using: &generator)
     }
 
     private init(
-        _ sources: RecoverySources, address: String?, gap: UInt64?, using generator: inout some RandomNumberGenerator
+        _ sources: RecoverySources, address: String?, gap: UInt64?, _ succession: Succession?,
+        using generator: inout some RandomNumberGenerator
     ) throws(RaftError) {
         let survivor = sources.source.survivor
         plan = try RecoveryPlan(
             of: survivor, comparing: sources.others, address: address,
             incarnation: Incarnation(rawValue: .random(in: 1...UInt64.max, using: &generator)),
             mark: .random(in: 1...UInt64.max, using: &generator), gap: gap,
-            canStart: !sources.damaged.contains(survivor.node), damaged: sources.damaged)
+            canStart: !sources.damaged.contains(survivor.node), damaged: sources.damaged, succession: succession)
+        self.succession = succession
         self.sources = sources
     }
 
@@ -72,6 +78,14 @@ public final class OfflineRecovery: Sendable {
     public func apply<Machine: StateMachine>(
         into path: String, settings: Configuration, machine: () throws -> sending Machine,
         progress: @escaping @Sendable (Progress) -> Void = { _ in }
+    ) throws(RaftError) {
+        try apply(into: path, as: plan.configuration, settings: settings, machine: machine, progress: progress)
+    }
+
+    /// - Parameter configuration: that of the plan, with what the state machine needs in it.
+    package func apply<Machine: StateMachine>(
+        into path: String, as configuration: ClusterConfiguration, settings: Configuration,
+        machine: () throws -> sending Machine, progress: @escaping @Sendable (Progress) -> Void
     ) throws(RaftError) {
         let path = withoutTrailingSlashes(path)
         let (plan, source) = (plan, sources.source)
@@ -91,7 +105,11 @@ public final class OfflineRecovery: Sendable {
                 recovered: source.recovered, manifests: source.manifests,
                 to: RecoveryStore(
                     source.manifests, read: source.reader, into: snapshots,
-                    rewrite: { state throws(RaftError) in try plan.manifest(of: state) },
+                    rewrite: { state throws(RaftError) in
+                        var manifest = try plan.manifest(of: state)
+                        manifest.configuration = configuration
+                        return manifest
+                    },
                     progress: { progress(.writing($0)) }),
                 as: SnapshotID(builder: plan.incarnation, number: 1), settings: settings)
         }

@@ -6,6 +6,7 @@ public import Raft
 /// the same call starts over.
 public final class OfflineRestore: Sendable {
     public let plan: RestorePlan
+    package let succession: Succession
     private let source: SavedSnapshot
     private let fileSystem: any FileSystem
 
@@ -17,14 +18,26 @@ public final class OfflineRestore: Sendable {
     ///   - generator: the random source for the new incarnation.
     /// - Throws: as ``SavedSnapshot/init(_:fileSystem:)`` and
     ///   ``RestorePlan/init(of:cluster:node:members:incarnation:attempt:)``.
-    public init(
+    public convenience init(
         _ file: String, cluster: String, node: NodeID, members: ClusterConfiguration, attempt: UInt64 = 1,
         fileSystem: any FileSystem = POSIXFileSystem(), using generator: inout some RandomNumberGenerator
     ) throws(RaftError) {
+        try self.init(
+            file, cluster: cluster, node: node, members: members, attempt: attempt,
+            succession: Succession(supersedesSource: false), fileSystem: fileSystem, using: &generator)
+    }
+
+    package init(
+        _ file: String, cluster: String, node: NodeID, members: ClusterConfiguration, attempt: UInt64,
+        succession: Succession, fileSystem: any FileSystem = POSIXFileSystem(),
+        using generator: inout some RandomNumberGenerator
+    ) throws(RaftError) {
+        self.succession = succession
         source = try SavedSnapshot(file, fileSystem: fileSystem)
         plan = try RestorePlan(
             of: source.manifest, cluster: cluster, node: node, members: members,
-            incarnation: Incarnation(rawValue: .random(in: 1...UInt64.max, using: &generator)), attempt: attempt)
+            incarnation: Incarnation(rawValue: .random(in: 1...UInt64.max, using: &generator)), attempt: attempt,
+            succession)
         self.fileSystem = fileSystem
     }
 
@@ -55,10 +68,12 @@ public final class OfflineRestore: Sendable {
 
     /// Carries out the restore, and optionally rewrites the state.
     ///
-    /// - Parameter rewriting: whether the new cluster begins with the state as `machine` writes it, instead of the
-    ///   bytes of the file.
+    /// - Parameters:
+    ///   - configuration: replaces that of the plan.
+    ///   - rewriting: whether the new cluster begins with the state as `machine` writes it, instead of the bytes of the file.
     package func apply<Machine: StateMachine>(
-        into path: String, rewriting: Bool, machine: () throws -> sending Machine,
+        into path: String, as configuration: ClusterConfiguration? = nil, rewriting: Bool,
+        machine: () throws -> sending Machine,
         progress: @escaping @Sendable (Progress) -> Void = { _ in }
     ) throws(RaftError) {
         let (plan, reader) = (plan, source.reader)
@@ -70,7 +85,12 @@ public final class OfflineRestore: Sendable {
             do {
                 let watched = WatchedSnapshot(reader) { progress(.checking($0, of: count)) }
                 let writer = RewritingWriter(
-                    try snapshots.begin(.own), rewrite: { plan.manifest(of: $0) },
+                    try snapshots.begin(.own),
+                    rewrite: { state in
+                        var manifest = plan.manifest(of: state)
+                        manifest.configuration = configuration ?? plan.configuration
+                        return manifest
+                    },
                     progress: { progress(.writing($0, of: max($0, count))) })
                 let state = try OfflineReplay.takeOver(
                     watched, with: try machine(), rewritingTo: rewriting ? writer : nil)

@@ -6,6 +6,8 @@ package struct RecoveryOrder {
     private static let title = "swift-raft recovery"
     private static let copyMark = "compare "
     private static let lossMark = "accept loss"
+    private static let floorMark = "floor "
+    private static let supersedeMark = "supersede "
 
     /// The survivor's directory.
     package let source: String
@@ -14,6 +16,7 @@ package struct RecoveryOrder {
     /// The directories that fill the gaps of a damaged survivor.
     private let copies: [String]
     private let acceptsLoss: Bool
+    package var succession = Succession(supersedesSource: true)
     private let directory: String
     private let fileSystem: any FileSystem = POSIXFileSystem()
     package var path: String { directory + ".recover" }
@@ -33,9 +36,10 @@ package struct RecoveryOrder {
         let path = withoutTrailingSlashes(directory) + ".recover"
         guard (try? POSIXFileSystem().kind(of: path)) == .file else { return nil }
         let all = POSIXFileSystem().lines(of: path) ?? []
-        let lines = all.filter { !$0.hasPrefix(Self.copyMark) && $0 != Self.lossMark }
+        let marks = [Self.copyMark, Self.floorMark, Self.supersedeMark]
+        let lines = all.filter { !marks.contains(where: $0.hasPrefix) && $0 != Self.lossMark }
         let copies = all.filter { $0.hasPrefix(Self.copyMark) }.map { String($0.dropFirst(Self.copyMark.count)) }
-        guard lines.first == Self.title, (2...3).contains(lines.count)
+        guard lines.first == Self.title, (2...3).contains(lines.count), let succession = Self.succession(in: all)
         else {
             throw RaftError(
                 .corrupt, "\(path) cannot be read as a recovery; remove it, and run `raft recover apply` again")
@@ -43,6 +47,24 @@ package struct RecoveryOrder {
         self.init(
             from: lines[1], into: directory, address: lines.count == 3 ? lines[2] : nil, copies: copies,
             acceptsLoss: all.contains(Self.lossMark))
+        self.succession = succession
+    }
+
+    /// Nil if the lines are malformed.
+    private static func succession(in lines: [String]) -> Succession? {
+        var succession = Succession(supersedesSource: true)
+        for line in lines {
+            let words = line.split(separator: " ").dropFirst()
+            if line.hasPrefix(floorMark) {
+                guard let floor = words.first.flatMap({ UInt64($0) }) else { return nil }
+                succession.indexFloor = floor
+            } else if line.hasPrefix(supersedeMark) {
+                succession.supersedesSource = words.first == "source"
+                succession.others = words.dropFirst().compactMap { UInt64($0, radix: 16) }
+                guard succession.others.count == words.count - 1 else { return nil }
+            }
+        }
+        return succession
     }
 
     /// - Throws: ``RaftError/Code/wrongDirectory`` if the new directory is in use.
@@ -52,6 +74,11 @@ package struct RecoveryOrder {
         }
         var lines = [Self.title, source] + (address.map { [$0] } ?? []) + copies.map { Self.copyMark + $0 }
         if acceptsLoss { lines.append(Self.lossMark) }
+        // Always both: an earlier release then refuses the order, and takes neither line for an address.
+        if succession != Succession(supersedesSource: true) {
+            let words = [succession.supersedesSource ? "source" : "-"] + succession.others.map { String($0, radix: 16) }
+            lines += [Self.floorMark + "\(succession.indexFloor)", Self.supersedeMark + words.joined(separator: " ")]
+        }
         try fileSystem.replace(path, with: Array((lines.joined(separator: "\n") + "\n").utf8))
     }
 
@@ -66,7 +93,8 @@ package struct RecoveryOrder {
         if try !OfflineRecovery.finish(data: source, into: directory) {
             var generator = SystemRandomNumberGenerator()
             let recovery = try OfflineRecovery(
-                data: source, comparing: copies, address: address, acceptsLoss: acceptsLoss, using: &generator)
+                data: source, comparing: copies, address: address, acceptsLoss: acceptsLoss, succession: succession,
+                using: &generator)
             defer { recovery.close() }
             let survivor = recovery.plan.survivor
             guard survivor.node == settings.id, survivor.cluster == settings.cluster else {

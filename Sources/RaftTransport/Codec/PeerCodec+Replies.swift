@@ -200,7 +200,7 @@ extension PeerCodec {
         }
     }
 
-    static func encode(_ hello: Hello) -> [UInt8] {
+    static func encode(_ hello: Hello, superseded: [UInt8] = []) -> [UInt8] {
         let arena = MessageArena(budget: 4096)
         var message = Raft__Peer__V1__Hello()
         raft__peer__v1__hello__init(&message)
@@ -216,6 +216,7 @@ extension PeerCodec {
         message.version = UInt32(hello.versions.cluster.rawValue)
         message.application_version = hello.versions.application
         message.is_witness = hello.isWitness ? 1 : 0
+        message.superseded = arena.bytes(superseded)
         message.is_rejoining = hello.isRejoining ? 1 : 0
         message.is_history_committed = hello.history?.isCommitted == true ? 1 : 0
         return ProtobufCodec.encode(message)
@@ -227,6 +228,14 @@ extension PeerCodec {
             $0.pointee.takes_compressed != 0
         }
         return answer ?? false
+    }
+
+    /// The ``SupersededList`` in a hello.
+    static func superseded(hello bytes: [UInt8]) -> [UInt8] {
+        let list = try? ProtobufCodec.decode(bytes, budget: budget, unpack: raft__peer__v1__hello__unpack) {
+            ProtobufCodec.bytes($0.pointee.superseded)
+        }
+        return list ?? []
     }
 
     static func decodeHello(_ bytes: [UInt8]) throws(RPCStatus) -> Hello {

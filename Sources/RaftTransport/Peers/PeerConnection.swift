@@ -132,7 +132,8 @@ final class PeerConnection: @unchecked Sendable {
         switch result {
         case .failure(let status): end(status.message)
         case .success(let connection):
-            connection.call(PeerService.hello(purpose), PeerCodec.encode(receiver.hello), timeout: timeout) {
+            let hello = PeerCodec.encode(receiver.hello, superseded: SupersededList.of(receiver))
+            connection.call(PeerService.hello(purpose), hello, timeout: timeout) {
                 [self] result in
                 greeted(result, connection)
                 moveBeforeExpiry(timeout: timeout)
@@ -148,6 +149,7 @@ final class PeerConnection: @unchecked Sendable {
             switch result {
             case .success(let answer): bytes = answer
             case .failure(let status):
+                SupersededList.deliver(status.details, from: connection.server, to: receiver)
                 throw RPCStatus(
                     status.code, "node \(peer) at \(address) refused this node: \(status.message)",
                     details: status.details)

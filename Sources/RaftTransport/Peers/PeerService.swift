@@ -110,7 +110,9 @@ enum PeerService {
         try check(hello, against: principal)
         switch receiver.admit(hello) {
         case .accepted: return hello
-        case .refused(let reason): throw RPCStatus(.failedPrecondition, reason)
+        case .refused(let reason):
+            SupersededList.deliver(PeerCodec.superseded(hello: bytes), from: principal, to: receiver)
+            throw RPCStatus(.failedPrecondition, reason, details: SupersededList.of(receiver))
         case .removed(let reason): throw RPCStatus(.failedPrecondition, reason, details: removal)
         }
     }
