@@ -8,6 +8,7 @@ package final class PublishedState: Sendable {
     private let currentRevision = Atomic<UInt64>(0)
     private let lastChange = Atomic<UInt64>(0)
     private let revisionOffset = Atomic<UInt64>(0)
+    private let compactedEntry = Atomic<UInt64>(0)
     private let enforces = Atomic(false)
     private let currentPolicy = Locked(AccessPolicy())
     private let observer = LockedFunction<Bool>()
@@ -18,6 +19,8 @@ package final class PublishedState: Sendable {
     package var changeRevision: UInt64 { lastChange.load(ordering: .acquiring) }
     /// The difference between the revision of an entry and its index.
     package var offset: UInt64 { revisionOffset.load(ordering: .acquiring) }
+    /// The index of the last entry whose history is deleted.
+    package var compactedIndex: UInt64 { compactedEntry.load(ordering: .acquiring) }
     package var isEnforced: Bool { enforces.load(ordering: .acquiring) }
     package var policy: AccessPolicy { currentPolicy.withLock { $0 } }
 
@@ -33,6 +36,7 @@ package final class PublishedState: Sendable {
         revisionOffset.store(head.offset, ordering: .releasing)
         lastChange.store(head.changeRevision(at: head.current), ordering: .releasing)
         currentRevision.store(head.current, ordering: .sequentiallyConsistent)
+        compactedEntry.store(head.compacted - min(head.compacted, head.offset), ordering: .releasing)
         observer(hasNewRules)
     }
 }

@@ -73,11 +73,11 @@ enum KeyValueRecord {
         if let owner { bytes += owner.utf8 }
     }
 
-    static func append(settingsOf head: StateHead, to bytes: inout [UInt8]) {
-        guard head.offset > 0 || head.clientCompaction > 0 || !head.policy.bytes.isEmpty else { return }
+    static func append(settingsOf head: StateHead, offset: UInt64, to bytes: inout [UInt8]) {
+        guard offset > 0 || head.clientCompaction > 0 || !head.policy.bytes.isEmpty else { return }
         bytes.append(8)
         bytes.put(UInt32(head.policy.bytes.count))
-        bytes.put(head.offset)
+        bytes.put(offset)
         bytes.put(head.clientCompaction)
         bytes += head.policy.bytes
     }

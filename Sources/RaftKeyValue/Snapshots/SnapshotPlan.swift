@@ -23,8 +23,6 @@ final class SnapshotPlan: @unchecked Sendable {
     private let list: Spool
     private let takeover: StateTakeover?
     private let refersToHistory: Bool
-    /// The leases that get another id in a new cluster.
-    private var newLeases: [UInt64: UInt64] = [:]
     private var pastCount: UInt32 = 0
     private var isAtEnd = false
     /// The next items, which were taken from the list together, last first.
@@ -46,7 +44,7 @@ final class SnapshotPlan: @unchecked Sendable {
         self.list = list
         self.takeover = takeover?.moved(by: head.offset)
         var settings: [UInt8] = []
-        KeyValueRecord.append(settingsOf: head, to: &settings)
+        KeyValueRecord.append(settingsOf: head, offset: self.takeover?.offset ?? head.offset, to: &settings)
         if !settings.isEmpty { upcoming = [.records(settings)] }
         // A new cluster gets no history.
         self.refersToHistory = refersToHistory && takeover == nil
@@ -67,12 +65,9 @@ final class SnapshotPlan: @unchecked Sendable {
         let leases = LeaseReader(transaction: transaction)
         try leases.scan { lease in
             found += StateSum(lease: lease.id)
-            if let id = takeover?.renumber(lease.id), id != lease.id, !lease.isChosen {
-                newLeases[lease.id] = try leases.free(id)
-            }
             try addRecords {
                 KeyValueRecord.append(
-                    lease: newLeases[lease.id] ?? lease.id, milliseconds: lease.milliseconds, isChosen: lease.isChosen,
+                    lease: lease.id, milliseconds: lease.milliseconds, isChosen: lease.isChosen,
                     owner: lease.owner, to: &$0)
             }
             return true
@@ -179,7 +174,7 @@ final class SnapshotPlan: @unchecked Sendable {
             return KeyValueRecord.append(
                 reference: key, revision: stored.revision, valueCount: stored.value.count, to: &bytes)
         }
-        let head = takeover?.renumber(stored.head, lease: newLeases[stored.lease] ?? stored.lease) ?? stored.head
+        let head = takeover?.renumber(stored.head) ?? stored.head
         KeyValueRecord.append(key: key, head: head, stored.value, to: &bytes)
     }
 }

@@ -37,7 +37,9 @@ final class EtcdStore: EtcdBackend {
     let waitingBytes = Atomic(0)
     /// The last message of a watch, decoded. Many watches in a row get the same one, and share its events.
     let lastWatchMessage = Locked<EtcdStoreWatch.Decoded?>(nil)
-    private let clusterID: UInt64
+    private let namedID: UInt64
+    /// Zero until the node belongs to a generation.
+    private let knownID = Atomic<UInt64>(0)
     /// The caller of the last write. Writes come in runs, and building its name anew is 6 % of the cost of a put.
     let lastWriter = Locked<(principal: Principal, caller: ForwardedCaller)?>(nil)
 
@@ -59,14 +61,25 @@ final class EtcdStore: EtcdBackend {
         self.quota = quota
         self.eventLoop = eventLoop
         self.callLeader = callLeader
-        clusterID = EtcdHeader.clusterID(of: cluster)
+        namedID = EtcdHeader.clusterID(of: cluster)
     }
 
     /// The revision of the last change that this node has applied.
     var revision: Int64 { Int64(clamping: front.published.changeRevision) }
 
+    /// Each generation has its own, because its term may be lower than one that a client remembers.
+    private var clusterID: UInt64 {
+        let known = knownID.load(ordering: .relaxed)
+        guard known == 0 else { return known }
+        guard let configuration = node.withStatus({ $0.configuration }) else { return namedID }
+        let id =
+            configuration.generationStart.map { EtcdHeader.clusterID(namedID, start: $0.index.rawValue) } ?? namedID
+        knownID.store(id, ordering: .relaxed)
+        return id
+    }
+
     var header: EtcdHeader {
-        let revision = revision
+        let (revision, clusterID) = (revision, clusterID)
         return node.withStatus {
             EtcdHeader(
                 clusterID: clusterID, memberID: $0.id.rawValue, revision: revision,

@@ -112,6 +112,8 @@ final class HistoryCompactor: Sendable {
     }
 
     func check() {
+        // ``FirstRevision`` would take a compaction for its own entry.
+        guard !node.gate.isHeld else { return }
         node.read(.local) { [self] machine in
             let measurement = HistoryCompactionRules.Measurement(
                 now: now(), applied: machine.current, compacted: machine.compacted,

@@ -1,6 +1,7 @@
 public import Raft
 internal import RaftKeyValue
 public import RaftStorage
+internal import RaftTransport
 
 /// Recovers the data directory of a key-value node, or creates one from a saved snapshot.
 public enum KeyValueRecovery {
@@ -17,12 +18,17 @@ public enum KeyValueRecovery {
         var settings = Configuration(id: recovery.plan.survivor.node, cluster: recovery.plan.survivor.cluster)
         settings.maximumCommandBytes = ServerConfiguration.maximumCommandBytes
         let plan = recovery.plan
-        let takeover = StateTakeover(
+        var takeover = StateTakeover(
             start: plan.id.index.rawValue, last: plan.survivor.last.index.rawValue,
             committedThrough: plan.survivor.snapshot?.index.rawValue ?? 0)
+        takeover.floor = recovery.succession?.revisionFloor ?? 0
+        takeover.microseconds = UInt64(clamping: UTC.nanoseconds / 1000)
+        let configuration = try plan.configuration.recording(
+            GenerationStart(index: plan.id.index, isRestore: false), applicationVersion: ServerCommand.version)
         try withState(in: path) { state throws(RaftError) in
             try recovery.apply(
-                into: path, settings: settings, machine: { try machine(in: state, takeover) }, progress: progress)
+                into: path, as: configuration, settings: settings, machine: { try machine(in: state, takeover) },
+                progress: progress)
         }
     }
 
@@ -38,10 +44,14 @@ public enum KeyValueRecovery {
         progress: @escaping @Sendable (OfflineRestore.Progress) -> Void = { _ in }
     ) throws(RaftError) {
         let last = restore.plan.source.last.index.rawValue
-        let takeover = StateTakeover(start: restore.plan.id.index.rawValue, last: last, committedThrough: last)
+        var takeover = StateTakeover(start: restore.plan.id.index.rawValue, last: last, committedThrough: last)
+        takeover.floor = restore.succession.revisionFloor
+        let configuration = try restore.plan.configuration.recording(
+            GenerationStart(index: restore.plan.id.index, isRestore: true), applicationVersion: ServerCommand.version)
         try withState(in: path) { state throws(RaftError) in
             try restore.apply(
-                into: path, rewriting: true, machine: { try machine(in: state, takeover) }, progress: progress)
+                into: path, as: configuration, rewriting: true, machine: { try machine(in: state, takeover) },
+                progress: progress)
         }
     }
 

@@ -191,6 +191,8 @@ public final class NodeService: Sendable {
                 guard let caller else { return "the forwarded write does not name its client" }
                 return callers.refusal(identity: caller.identity, method: caller.method)
             }, ended: { ended.signal() })
+        let firstRevision = FirstRevision(
+            of: node, published, isWitness ? nil : host.snapshot?.configuration.generationStart, logger: logger)
         damage.set(node)
         quotas.set(node)
         let forwardToLeader: ForwardToLeader = { [weak transport = host.transport] call, leader, refusal in
@@ -218,6 +220,7 @@ public final class NodeService: Sendable {
             node, snapshots, admin: AccessService(node: node, audit: host.audit, isWitness: isWitness).table,
             gauges: { keeper.gauges.merging(front.gauges) { own, _ in own } })
         try await node.start()
+        firstRevision?.run(on: loop.eventLoop)
         if let error = source.failure, let id = node.status.snapshot?.id { node.replaceSnapshot(id, because: error) }
         host.every(KeyValueFrontend.interval) { front.check() }
         host.every(KeyValueFrontend.leaseInterval) { front.checkLeases() }

@@ -177,6 +177,7 @@ final class WatchHub: Sendable {
         guard watcher.observer != nil || state.withLock({ $0.leaderlessTicks }) < Self.maximumLeaderlessTicks else {
             throw Self.noLeader
         }
+        try request.checkGeneration(current: published.current)
         let isKnown = state.withLock { state in
             guard state.contains(watcher) else { return false }
             watcher.range = request.range

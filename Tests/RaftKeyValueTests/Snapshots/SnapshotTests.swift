@@ -75,7 +75,7 @@ struct SnapshotTests {
     }
 
     @Test(
-        "A new cluster restored from the state has no history, and renumbers revisions that may be uncommitted"
+        "A new cluster restored from the state has no history, keeps lease ids, and renumbers revisions that may be uncommitted"
     )
     func takeover() throws {
         let source = try KeyValueMachine(in: directory, "source")
@@ -88,8 +88,8 @@ struct SnapshotTests {
         try target.restore(&contents, through: LogID(term: 2, index: 1001))
         let entries = try target.dump()
         #expect(entries.map(\.revision) == [2, 999, 1000] && entries.map(\.created) == [2, 3, 1000])
-        #expect(entries.map(\.version) == [1, 2, 1] && entries.map(\.lease) == [nil, nil, 998])
-        #expect(try target.leases().map(\.id) == [1, 998] && target.leases().map(\.keyCount) == [0, 1])
+        #expect(entries.map(\.version) == [1, 2, 1] && entries.map(\.lease) == [nil, nil, 4])
+        #expect(try target.leases().map(\.id) == [1, 4] && target.leases().map(\.keyCount) == [0, 1])
         #expect(target.compacted == 1001)
         for revision in [1, 5, 700] as [UInt64] {
             #expect(throws: HistoryCompacted.self) { try target.changes(after: ChangePosition(revision: revision)) }
