@@ -356,11 +356,11 @@ final class NodeHandle: PeerReceiver, KnowsMembers, Sendable {
 extension NodeHandle: SuccessionReceiver {
     var supersededGenerations: [UInt64] { published.withLock { $0.configuration }?.ancestors ?? [] }
 
-    /// Only a member counts: a removed one may still have a valid certificate.
+    /// Only a member with data counts. Witnesses and removed members are trusted less, and no recovery begins with them.
     func meet(_ peer: NodeID, superseding generations: [UInt64]) {
         let isSuperseded = published.withLock { published in
             guard !published.hasEnded, let own = published.hello.bootstrap else { return false }
-            return generations.contains(own) && published.configuration?.contains(peer) == true
+            return generations.contains(own) && published.configuration?.member(peer)?.isWitness == false
         }
         if isSuperseded { successors(peer) }
     }

@@ -48,6 +48,7 @@ package struct ForwardedCallers: Sendable {
             guard request.caller?.method == ClientMethods.changeAccess.name else { return mismatch }
             return standing.refusal(of: request.sender, forAdministrator: true)
         }
+        if case .checkpointLeases? = inner.serverCommand { return mismatch }
         if case .raiseRevision? = inner.serverCommand { return mismatch }
         guard isOfClient(request), author != .member else { return mismatch }
         guard case .user(let name) = author else { return nil }

@@ -66,6 +66,22 @@ struct SuccessionTests {
         #expect(throws: RaftError.self) { try restore(succession) }
     }
 
+    @Test("A node believes only a member with data, and only about its own generation")
+    func meeting() throws {
+        let handle = NodeHandle(
+            settings: Configuration(id: 1, cluster: "test"), mailbox: MessageQueue(loop: OfflineLoop()),
+            peers: MemoryPeerMemory())
+        var status = handle.status
+        status.configuration = try ClusterConfiguration(
+            voters: members.members + [.init(id: 3, address: "c:1", isWitness: true)])
+        handle.publish(status, configurationID: last, clusterGenerationID: 5)
+        let met = Locked<[NodeID]>([])
+        handle.successors.set { peer in met.withLock { $0.append(peer) } }
+        handle.meet(2, superseding: [4])
+        for peer: NodeID in [2, 3, 9] { handle.meet(peer, superseding: [4, 5]) }
+        #expect(met.withLock { $0 } == [2])
+    }
+
     @Test("Removed members do not displace the records of the generation")
     func kept() {
         let gone = (10..<20).map { ClusterConfiguration.Removed(id: NodeID($0), incarnation: nil) }
