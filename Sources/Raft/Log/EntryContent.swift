@@ -26,7 +26,8 @@ extension SessionOperation: CustomStringConvertible {
     /// A short sentence, such as "session 12 ends".
     var description: String {
         switch self {
-        case .register(let limits): "a session with at most \(limits.replies) unanswered commands begins"
+        case .register(let limits):
+            "a session\(limits.owner.map { " of user \($0.name)" } ?? "") with at most \(limits.replies) unanswered commands begins"
         case .keepAlive(let session, let lowest): "session \(session) is alive; commands below \(lowest) are answered"
         case .close(let session): "session \(session) ends"
         case .expire(let session, let index): "session \(session) ends if it has been silent since entry \(index)"

@@ -65,6 +65,18 @@ extension RaftNode where Machine.Output: ReplicatedOutput {
             node.applier.listSessions(completion)
         }
 
+        /// Registers a session of a user. The caller must know that every member can read one.
+        package func register(
+            for owner: SessionOwner?, _ options: ProposalOptions,
+            completion: @escaping @Sendable (Result<SessionID, RaftError>) -> Void
+        ) {
+            _ = post(
+                .register(SessionLimits(node.settings, owner: owner)), options.forwarding, options.timeout, completion)
+        }
+
+        /// The owners of the sessions that this node has applied. A session never changes its owner.
+        package var owners: [SessionID: String] { node.applier.sessionOwners }
+
         private var limits: SessionLimits { SessionLimits(node.settings) }
 
         private func perform(
@@ -91,10 +103,10 @@ extension RaftNode where Machine.Output: ReplicatedOutput {
 
 extension SessionLimits {
     /// The limits that a leader with these settings gives to a new session.
-    init(_ settings: Configuration) {
+    init(_ settings: Configuration, owner: SessionOwner? = nil) {
         self.init(
             sessions: UInt32(clamping: settings.maximumSessions),
             replies: UInt32(clamping: settings.maximumSessionReplies),
-            replyBytes: UInt32(clamping: settings.maximumSessionReplyBytes))
+            replyBytes: UInt32(clamping: settings.maximumSessionReplyBytes), owner: owner)
     }
 }

@@ -8,6 +8,20 @@ struct SessionLimits: Hashable, Sendable {
     var replies: UInt32
     /// The maximum size of their replies in bytes. Above it, the replies with the lowest numbers are dropped.
     var replyBytes: UInt32
+    var owner: SessionOwner?
+}
+
+/// The user to whom a session belongs. Release 0.3.0 cannot read such a session.
+package struct SessionOwner: Hashable, Sendable {
+    /// ASCII, so that all nodes compare names alike.
+    let name: String
+    /// The most sessions of this user. Registering another one ends its session that has been silent for longest.
+    let maximumCount: UInt32
+
+    package init(_ name: String, maximumCount: UInt32 = .max) {
+        self.name = name
+        self.maximumCount = maximumCount
+    }
 }
 
 /// The operation of an entry of kind `.session`.
@@ -23,16 +37,21 @@ enum SessionOperation: Hashable, Sendable {
 
     private static let size = 17
 
-    /// Encodes a tag of one byte and two numbers (little-endian). A registration has 13 bytes.
+    /// Encodes a tag of one byte and two numbers (little-endian). A registration has three, and with tag 5 the limit
+    /// and the name of its owner after them.
     var encoded: [UInt8] {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(Self.size)
         switch self {
         case .register(let limits):
-            bytes.append(1)
+            bytes.append(limits.owner == nil ? 1 : 5)
             bytes.put(limits.sessions)
             bytes.put(limits.replies)
             bytes.put(limits.replyBytes)
+            if let owner = limits.owner {
+                bytes.put(owner.maximumCount)
+                bytes.put(counted: Array(owner.name.utf8))
+            }
         case .keepAlive(let session, let lowest):
             bytes.append(2)
             bytes.put(session.rawValue)
@@ -53,11 +72,16 @@ enum SessionOperation: Hashable, Sendable {
     init(decoding payload: ArraySlice<UInt8>) throws(RaftError) {
         var rest = ByteReader(payload, of: "session entry")
         switch try rest.take(UInt8.self) {
-        case 1:
-            self = .register(
-                SessionLimits(
-                    sessions: try rest.take(UInt32.self), replies: try rest.take(UInt32.self),
-                    replyBytes: try rest.take(UInt32.self)))
+        case 1, 5:
+            var limits = SessionLimits(
+                sessions: try rest.take(UInt32.self), replies: try rest.take(UInt32.self),
+                replyBytes: try rest.take(UInt32.self))
+            if payload.first == 5 {
+                let count = try rest.take(UInt32.self)
+                limits.owner = SessionOwner(
+                    String(decoding: try rest.takeCounted(), as: UTF8.self), maximumCount: count)
+            }
+            self = .register(limits)
         case 2: self = .keepAlive(SessionID(try rest.take(UInt64.self)), lowestUnanswered: try rest.take(UInt64.self))
         case 3: self = .close(SessionID(try rest.take(UInt64.self)))
         case 4:

@@ -46,7 +46,8 @@ public struct SessionRecord: Hashable, Sendable {
 
 // MARK: - Bytes
 
-// A session (little-endian): u64 last active · u64 lowest · u32 maximum replies, u32 maximum reply bytes.
+// A session (little-endian): u64 last active · u64 lowest · u32 maximum replies, u32 maximum reply bytes ·
+// if it has an owner, u32 length and its name.
 // A command: u64 term, u64 index · u8 1 if the reply follows, 2 if it was dropped · reply.
 
 extension SessionTable {
@@ -146,6 +147,7 @@ extension SessionTable.Session {
         bytes.put(lowest)
         bytes.put(UInt32(clamping: maximumReplies))
         bytes.put(UInt32(clamping: maximumReplyBytes))
+        if let owner { bytes.put(counted: Array(owner.utf8)) }
         return bytes
     }
 
@@ -155,6 +157,7 @@ extension SessionTable.Session {
         lowest = try rest.take(UInt64.self)
         maximumReplies = Int(try rest.take(UInt32.self))
         maximumReplyBytes = Int(try rest.take(UInt32.self))
+        if !rest.rest.isEmpty { owner = String(decoding: try rest.takeCounted(), as: UTF8.self) }
         try rest.end()
     }
 }

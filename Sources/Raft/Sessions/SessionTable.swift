@@ -36,6 +36,7 @@ struct SessionTable: Sendable, Equatable {
         /// The remembered commands, ordered by number.
         var records: [Record] = []
         var replyBytes = 0
+        var owner: String?
 
         /// Returns the position of this number, or the position at which to insert it.
         func position(of sequence: UInt64) -> Int {
@@ -58,6 +59,8 @@ struct SessionTable: Sendable, Equatable {
 
     /// Never iterated where the order matters.
     private(set) var sessions: [SessionID: Session] = [:]
+    /// The owners of the sessions that have one.
+    private(set) var owners: [SessionID: String] = [:]
     private(set) var replyCount = 0
     private(set) var replyBytes = 0
     /// Whether to collect changes, for a state machine that stores the table in its own files.
@@ -91,7 +94,7 @@ struct SessionTable: Sendable, Equatable {
 
     /// Registers a session. Returns the sessions that ended to make room for it.
     mutating func register(_ limits: SessionLimits, at index: LogIndex) -> [SessionID] {
-        var ended: [SessionID] = []
+        var ended = limits.owner.map { makeRoom(for: $0, among: max(1, Int(limits.sessions))) } ?? []
         while sessions.count >= max(1, Int(limits.sessions)), let oldest = takeLeastRecent() {
             remove(oldest)
             ended.append(oldest)
@@ -100,8 +103,32 @@ struct SessionTable: Sendable, Equatable {
         insert(
             Session(
                 lastActive: index, maximumReplies: max(1, Int(limits.replies)),
-                maximumReplyBytes: Int(limits.replyBytes)), id)
+                maximumReplyBytes: Int(limits.replyBytes), owner: limits.owner?.name), id)
         note(id)
+        return ended
+    }
+
+    /// Ends sessions of the owner above its own limit. In a full table, ends those of the user who has the most, so that
+    /// one user cannot displace the few of another. Sessions without an owner go first.
+    private mutating func makeRoom(for owner: SessionOwner, among maximumCount: Int) -> [SessionID] {
+        var ended: [SessionID] = []
+        let ownCount = max(1, Int(owner.maximumCount))
+        guard sessions.count >= min(ownCount, maximumCount) else { return [] }
+        let own = owners.filter { $0.value == owner.name }.keys.map { (sessions[$0]?.lastActive ?? 0, $0) }
+        for (_, id) in own.sorted(by: <).dropLast(ownCount - 1) {
+            remove(id)
+            ended.append(id)
+        }
+        while sessions.count >= maximumCount {
+            var counts = [owner.name: 1]
+            for name in owners.values { counts[name, default: 0] += 1 }
+            let ranks = sessions.lazy.map { [counts] id, session -> (Int, LogIndex, SessionID) in
+                (session.owner.map { -counts[$0, default: 0] } ?? .min, session.lastActive, id)
+            }
+            guard let (_, _, id) = ranks.min(by: <) else { break }
+            remove(id)
+            ended.append(id)
+        }
         return ended
     }
 
@@ -118,6 +145,7 @@ struct SessionTable: Sendable, Equatable {
     mutating func insert(_ session: Session, _ id: SessionID) {
         if let newest = evictionOrder.first, session.lastActive < newest.lastActive { evictionOrder = [] }
         sessions[id] = session
+        if let owner = session.owner { owners[id] = owner }
         replyCount += session.records.count
         replyBytes += session.replyBytes
     }
@@ -139,6 +167,7 @@ struct SessionTable: Sendable, Equatable {
 
     mutating func remove(_ id: SessionID) {
         guard let session = sessions.removeValue(forKey: id) else { return }
+        if session.owner != nil { owners[id] = nil }
         replyCount -= session.records.count
         replyBytes -= session.replyBytes
         note(id)

@@ -51,7 +51,7 @@ extension Applier {
     /// only a leader ends silent sessions.
     private nonisolated func taken(_ order: SessionOperation) throws(RaftError) -> SessionOperation {
         switch order {
-        case .register: return .register(SessionLimits(settings))
+        case .register(let asked): return .register(SessionLimits(settings, owner: asked.owner))
         case .keepAlive, .close: return order
         case .expire: throw RaftError(.corrupt, "only the leader may end a silent session")
         }

@@ -172,6 +172,7 @@ extension Applier {
     // MARK: Counts and simulation hooks
 
     private func countSessions() {
+        owners.withLock { [current = sessions.owners] in $0 = current }
         counts.withLock { [sessions] counts in
             counts.sessions = sessions.count
             counts.replies = sessions.replyCount

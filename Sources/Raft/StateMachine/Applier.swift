@@ -67,6 +67,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
     /// For each session, the last activity that was seen and when the periodic check first saw it.
     var sweeps: [SessionID: (lastActive: LogIndex, since: Instant)] = [:]
     nonisolated let counts = Locked(SessionCounts())
+    nonisolated let owners = Locked<[SessionID: String]>([:])
 
     init(
         machine: sending Machine, loop: any Loop, node: MessageQueue<Message>, reader: LogReader, maximumBytes: Int,
@@ -99,6 +100,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
     nonisolated func afterBuilds(_ body: @escaping @Sendable () -> Void) { builder?.afterBuilds(body) ?? body() }
     nonisolated func install(_ manifest: SnapshotManifest) { mailbox.post(.install(manifest)) }
     nonisolated func apply(_ run: CommittedRun) { mailbox.post(.apply(run)) }
+    nonisolated var sessionOwners: [SessionID: String] { owners.withLock { $0 } }
     nonisolated var sessionCounts: SessionCounts { counts.withLock { $0 } }
     nonisolated func listSessions(_ done: @escaping @Sendable ([SessionSummary]) -> Void) {
         if !mailbox.post(.listSessions(done)) { done([]) }

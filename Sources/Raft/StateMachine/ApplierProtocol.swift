@@ -29,6 +29,7 @@ protocol ApplierProtocol: AnyObject, Sendable {
     func afterBuilds(_ body: @escaping @Sendable () -> Void)
     /// The number of sessions, and counts of what happened to their commands.
     var sessionCounts: SessionCounts { get }
+    var sessionOwners: [SessionID: String] { get }
     /// Lists the sessions once every run received so far is applied. `done` is called on the Applier's loop.
     func listSessions(_ done: @escaping @Sendable ([SessionSummary]) -> Void)
     /// Proposes to end the sessions that have been silent for too long.

@@ -4,17 +4,29 @@ package import RaftTransport
 
 /// Implements the methods of Protos/client.proto for sessions.
 package struct SessionService<Machine: StateMachine>: Sendable where Machine.Output: ReplicatedOutput {
-    private let node: RaftNode<Machine>
+    /// Fails a call about a session, or lets it proceed. For a registration, the session is nil, and `proceed` gets its owner.
+    package typealias Admission =
+        @Sendable (
+            ServerCall, SessionID?, _ proceed: @escaping @Sendable (SessionOwner?) -> Void
+        ) -> Void
 
-    package init(_ node: RaftNode<Machine>) { self.node = node }
+    private let node: RaftNode<Machine>
+    private let admit: Admission
+
+    package init(_ node: RaftNode<Machine>, admit: @escaping Admission = { _, _, proceed in proceed(nil) }) {
+        self.node = node
+        self.admit = admit
+    }
 
     package func offer(_ table: inout ServiceTable) {
         table.register(ClientMethods.registerSession) { call in
             call.answering { () throws(RPCStatus) in
                 let options = ProposalOptions(
                     call, forwards: try RegisterSessionRequest(decoding: call.request).forwards)
-                node.sessions.register(forwarding: options.forwarding, within: options.timeout) {
-                    call.answer($0) { RegisterSessionResponse(session: $0).encoded() }
+                admit(call, nil) { owner in
+                    node.sessions.register(for: owner, options) {
+                        call.answer($0) { RegisterSessionResponse(session: $0).encoded() }
+                    }
                 }
             }
         }
@@ -22,11 +34,13 @@ package struct SessionService<Machine: StateMachine>: Sendable where Machine.Out
             call.answering { () throws(RPCStatus) in
                 let request = try KeepSessionRequest(decoding: call.request)
                 let options = ProposalOptions(call, forwards: request.forwards)
-                node.sessions.keepAlive(
-                    request.session, lowestUnanswered: request.lowestUnanswered, forwarding: options.forwarding,
-                    within: options.timeout
-                ) {
-                    call.answer($0) { _ in SessionResponse().encoded() }
+                admit(call, request.session) { _ in
+                    node.sessions.keepAlive(
+                        request.session, lowestUnanswered: request.lowestUnanswered, forwarding: options.forwarding,
+                        within: options.timeout
+                    ) {
+                        call.answer($0) { _ in SessionResponse().encoded() }
+                    }
                 }
             }
         }
@@ -34,8 +48,10 @@ package struct SessionService<Machine: StateMachine>: Sendable where Machine.Out
             call.answering { () throws(RPCStatus) in
                 let request = try CloseSessionRequest(decoding: call.request)
                 let options = ProposalOptions(call, forwards: request.forwards)
-                node.sessions.close(request.session, forwarding: options.forwarding, within: options.timeout) {
-                    call.answer($0) { _ in SessionResponse().encoded() }
+                admit(call, request.session) { _ in
+                    node.sessions.close(request.session, forwarding: options.forwarding, within: options.timeout) {
+                        call.answer($0) { _ in SessionResponse().encoded() }
+                    }
                 }
             }
         }

@@ -8,6 +8,7 @@ struct SessionEntryTests {
         .register(SessionLimits(sessions: 3, replies: 256, replyBytes: 65_536)),
         .keepAlive(SessionID(0x0102_0304), lowestUnanswered: .max), .close(SessionID(9)),
         .expire(SessionID(9), unheardSince: 12),
+        .register(SessionLimits(sessions: 3, replies: 2, replyBytes: 1, owner: SessionOwner("shop", maximumCount: 7))),
     ]
 
     @Test("Each operation survives encoding and decoding, and any shorter or longer input is refused", arguments: kinds)
@@ -29,7 +30,7 @@ struct SessionEntryTests {
 
     @Test("An operation that this version does not know is refused with a remedy")
     func unknown() {
-        let error = #expect(throws: RaftError.self) { try SessionOperation(decoding: [5, 1, 2]) }
+        let error = #expect(throws: RaftError.self) { try SessionOperation(decoding: [6, 1, 2]) }
         #expect(error?.code == .corrupt && error?.message.contains("run the version that wrote it") == true)
     }
 
