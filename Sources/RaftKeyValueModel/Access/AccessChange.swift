@@ -13,6 +13,15 @@ package enum AccessChange: Hashable, Sendable, CustomStringConvertible {
     /// Replaces a permission for the same range.
     case grantPermission(role: String, AccessRules.Permission)
     case revokePermission(role: String, KeyRange)
+    /// Adds a role whose name no user could have. ``addRole(_:)`` must keep refusing those, because it is in older logs.
+    case addRoleWithAnyName(String)
+    /// Sets some limits of a user; 0 removes one.
+    case setLimits(user: String, UserAmounts)
+
+    /// The oldest change that adds this role.
+    package static func adding(role: String) -> AccessChange {
+        AccessRules.isUserName(role) ? .addRole(role) : .addRoleWithAnyName(role)
+    }
 
     /// Why a change is not made. The texts are the outputs of commands, so they must never change.
     package enum Refusal: String, Error, Sendable {
@@ -23,6 +32,7 @@ package enum AccessChange: Hashable, Sendable, CustomStringConvertible {
         case roleNotGranted = "the user does not have this role"
         case noPermission = "there is no rule for exactly these keys; `raft auth list` shows the rules"
         case invalidName = "a name has 1 to 63 of A-Z a-z 0-9 . _ -; a user's is the NAME of its identity"
+        case invalidRoleName = "the name of a role has 1 to 255 printable ASCII characters"
         case emptyRange = "the range of the permission has no keys"
         case tooLarge = "the rules would have more than 1 MiB; use fewer and shorter prefixes"
     }
@@ -37,7 +47,12 @@ package enum AccessChange: Hashable, Sendable, CustomStringConvertible {
         case .deleteUser(let user): "delete user \(user)"
         case .grantRole(let user, let role): "grant user \(user) role \(role)"
         case .revokeRole(let user, let role): "revoke role \(role) from user \(user)"
-        case .addRole(let role): "add role \(role)"
+        case .addRole(let role), .addRoleWithAnyName(let role): "add role \(role)"
+        case .setLimits(let user, let limits):
+            "limit user \(user) to "
+                + UserResource.allCases.compactMap { resource in
+                    limits[resource].map { "\($0 == 0 ? "any number of" : "\($0)") \(resource.name)" }
+                }.joined(separator: ", ")
         case .deleteRole(let role): "delete role \(role)"
         case .grantPermission(let role, let permission):
             "grant role \(role) \(permission.access.name) on \(permission.range.shown)"
@@ -92,6 +107,12 @@ extension AccessRules {
         case .addRole(let role):
             try Self.check(name: role)
             guard roles.updateValue([], forKey: role) == nil else { throw .roleExists }
+        case .addRoleWithAnyName(let role):
+            guard Self.isRoleName(role) else { throw .invalidRoleName }
+            guard roles.updateValue([], forKey: role) == nil else { throw .roleExists }
+        case .setLimits(let user, let limits):
+            guard users[user] != nil else { throw .noUser }
+            for (resource, amount) in limits { users[user]?.limits[resource] = amount == 0 ? nil : amount }
         case .deleteRole(let role):
             guard roles.removeValue(forKey: role) != nil else { throw .noRole }
             for user in users.keys { users[user]?.roles.remove(role) }
@@ -106,12 +127,21 @@ extension AccessRules {
         }
     }
 
-    /// The names are those that an identity can have.
     private static func check(name: String) throws(AccessChange.Refusal) {
+        guard isUserName(name) else { throw .invalidName }
+    }
+
+    /// Only ASCII, because the order and equality of other strings depend on the version of Unicode.
+    package static func isRoleName(_ name: String) -> Bool {
+        (1...255).contains(name.utf8.count) && name.utf8.allSatisfy { (0x20..<0x7F).contains($0) }
+    }
+
+    /// The names are those that an identity can have.
+    package static func isUserName(_ name: String) -> Bool {
         let isValid = name.unicodeScalars.allSatisfy { scalar in
             ("a"..."z").contains(scalar) || ("A"..."Z").contains(scalar) || ("0"..."9").contains(scalar)
                 || "._-".unicodeScalars.contains(scalar)
         }
-        guard isValid, (1...63).contains(name.utf8.count) else { throw .invalidName }
+        return isValid && (1...63).contains(name.utf8.count)
     }
 }

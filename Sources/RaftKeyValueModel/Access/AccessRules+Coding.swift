@@ -3,15 +3,18 @@ package import Raft
 // The encoding of the rules and their changes in the log, in snapshots, and between client and server. Numbers, bytes and
 // ranges are as in KeyValueTransaction+Coding.swift; names are bytes.
 //
-//   rules       u8 form (1) · u8 is enforced · u64 version · u32 count, users · u32 count, roles; both sorted by name
-//   user        name · u32 count, each: bytes prefix · u8 access · u32 count, names of roles
+//   rules       u8 form (1; 2 if a user has limits) · u8 is enforced · u64 version · u32 count, users · u32 count, roles;
+//               both sorted by name
+//   user        name · u32 count, each: bytes prefix · u8 access · u32 count, names of roles · in form 2, its limits
+//   limits      as in UserResource.swift
 //   role        name · u32 count, permissions
 //   permission  range · u8 access (0 none, 1 read, 2 write only, 3 read and write)
-//   change      u8 kind, 1 to 11 in the order of the cases of `AccessChange` · its values
+//   change      u8 kind, 1 to 13 in the order of the cases of `AccessChange` · its values
 
 extension AccessRules {
     package func encoded() -> [UInt8] {
-        var bytes: [UInt8] = [1, isEnforced ? 1 : 0]
+        let hasLimits = hasLimits
+        var bytes: [UInt8] = [hasLimits ? 2 : 1, isEnforced ? 1 : 0]
         bytes.put(version)
         bytes.put(UInt32(users.count))
         for (name, user) in users.sorted(by: { $0.key < $1.key }) {
@@ -23,6 +26,7 @@ extension AccessRules {
             }
             bytes.put(UInt32(user.roles.count))
             for role in user.roles.sorted() { bytes.put(name: role) }
+            if hasLimits { bytes.put(amounts: user.limits) }
         }
         bytes.put(UInt32(roles.count))
         for (name, permissions) in roles.sorted(by: { $0.key < $1.key }) {
@@ -37,7 +41,8 @@ extension AccessRules {
     package init(decoding bytes: ArraySlice<UInt8>) throws(RaftError) {
         self.init()
         var rest = ByteReader(bytes, of: "permissions")
-        try rest.takeForm(1, of: "permissions")
+        let hasLimits = bytes.first == 2
+        try rest.takeForm(hasLimits ? 2 : 1, of: "permissions")
         isEnforced = try rest.takeFlag()
         version = try rest.take(UInt64.self)
         for _ in 0..<(try rest.take(UInt32.self)) {
@@ -48,6 +53,7 @@ extension AccessRules {
                 user.prefixes[prefix] = try rest.takeAccess()
             }
             for _ in 0..<(try rest.take(UInt32.self)) { user.roles.insert(try rest.takeName()) }
+            if hasLimits { user.limits = try rest.takeAmounts() }
             users[name] = user
         }
         for _ in 0..<(try rest.take(UInt32.self)) {
@@ -88,6 +94,10 @@ extension AccessChange {
         case .revokePermission(let role, let range):
             put(11, role)
             range.encode(into: &bytes)
+        case .addRoleWithAnyName(let role): put(12, role)
+        case .setLimits(let user, let limits):
+            put(13, user)
+            bytes.put(amounts: limits)
         }
         return bytes
     }
@@ -107,6 +117,8 @@ extension AccessChange {
         case 9: self = .deleteRole(try rest.takeName())
         case 10: self = .grantPermission(role: try rest.takeName(), try rest.takePermission())
         case 11: self = .revokePermission(role: try rest.takeName(), try KeyRange(&rest))
+        case 12: self = .addRoleWithAnyName(try rest.takeName())
+        case 13: self = .setLimits(user: try rest.takeName(), try rest.takeAmounts())
         case let kind: throw RaftError(.corrupt, "a change of permissions has the unknown kind \(kind)")
         }
         try rest.end()

@@ -17,6 +17,7 @@ package struct AccessRules: Hashable, Sendable {
     package struct User: Hashable, Sendable {
         package var prefixes: [[UInt8]: KeyAccess] = [:]
         package var roles: Set<String> = []
+        package var limits = UserAmounts()
         package init() {}
 
         /// In the order of the prefixes, so that each follows the shorter ones that it begins with.
@@ -49,10 +50,20 @@ package struct AccessRules: Hashable, Sendable {
 
     package init() {}
 
+    package var hasLimits: Bool { users.values.contains { !$0.limits.isEmpty } }
+
+    /// The rules that release 0.3.0 can read.
+    package var withoutLimits: AccessRules {
+        var rules = self
+        for name in users.keys { rules.users[name]?.limits = [:] }
+        return rules
+    }
+
     /// What a user may do while the rules are enforced.
     package func rights(of name: String) -> KeyRights {
         var rights = KeyRights(user: name)
         guard let user = users[name] else { return rights }
+        rights.limits = user.limits
         if user.roles.contains(Self.rootRole) { (rights.readable, rights.writable) = (.all, .all) }
         for permission in user.roles.flatMap({ roles[$0] ?? [] }) {
             if permission.access.reads { rights.readable.insert(permission.range) }

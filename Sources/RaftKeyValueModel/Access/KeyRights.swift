@@ -5,6 +5,7 @@ package struct KeyRights: Hashable, Sendable {
     package let user: String
     package var readable = KeySet()
     package var writable = KeySet()
+    package var limits = UserAmounts()
 
     package func checkRead(_ range: KeyRange) throws(AccessDenied) {
         guard readable.contains(range) else { throw AccessDenied(user, "read \(range.shown)") }

@@ -4,8 +4,13 @@
 /// transaction does not have its enclosure, so no client can send one.
 package final class Enclosure: Hashable, Sendable {
     package let value: any Hashable & Sendable
+    /// The version of the commands that the value needs. It is stored because casting the value is slow.
+    package let version: UInt32
 
-    package init(_ value: some Hashable & Sendable) { self.value = value }
+    package init(_ value: some Hashable & Sendable, version: UInt32 = 0) {
+        self.value = value
+        self.version = version
+    }
 
     package static func == (a: Enclosure, b: Enclosure) -> Bool { AnyHashable(a.value) == AnyHashable(b.value) }
     package func hash(into hasher: inout Hasher) { value.hash(into: &hasher) }
