@@ -2626,7 +2626,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__certificates__descriptor =
   (ProtobufCMessageInit) raft__admin__v1__certificates__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__activity__field_descriptors[20] =
+static const ProtobufCFieldDescriptor raft__admin__v1__activity__field_descriptors[21] =
 {
   {
     "uptime",
@@ -2868,6 +2868,18 @@ static const ProtobufCFieldDescriptor raft__admin__v1__activity__field_descripto
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "permissions",
+    115,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BYTES,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__Activity, permissions),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__admin__v1__activity__field_indices_by_name[] = {
   7,   /* field[7] = connection_count */
@@ -2880,6 +2892,7 @@ static const unsigned raft__admin__v1__activity__field_indices_by_name[] = {
   8,   /* field[8] = log_bytes */
   18,   /* field[18] = needed_quota_bytes */
   17,   /* field[17] = own_quota_bytes */
+  20,   /* field[20] = permissions */
   15,   /* field[15] = quota_bytes */
   16,   /* field[16] = quota_member */
   2,   /* field[2] = read_count */
@@ -2891,11 +2904,12 @@ static const unsigned raft__admin__v1__activity__field_indices_by_name[] = {
   1,   /* field[1] = write_count */
   4,   /* field[4] = write_latencies */
 };
-static const ProtobufCIntRange raft__admin__v1__activity__number_ranges[2 + 1] =
+static const ProtobufCIntRange raft__admin__v1__activity__number_ranges[3 + 1] =
 {
   { 1, 0 },
   { 50, 13 },
-  { 0, 20 }
+  { 115, 20 },
+  { 0, 21 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__activity__descriptor =
 {
@@ -2905,10 +2919,10 @@ const ProtobufCMessageDescriptor raft__admin__v1__activity__descriptor =
   "Raft__Admin__V1__Activity",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__Activity),
-  20,
+  21,
   raft__admin__v1__activity__field_descriptors,
   raft__admin__v1__activity__field_indices_by_name,
-  2,  raft__admin__v1__activity__number_ranges,
+  3,  raft__admin__v1__activity__number_ranges,
   (ProtobufCMessageInit) raft__admin__v1__activity__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
@@ -4691,7 +4705,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__read_snapshot_response__descri
   (ProtobufCMessageInit) raft__admin__v1__read_snapshot_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__read_access_response__field_descriptors[1] =
+static const ProtobufCFieldDescriptor raft__admin__v1__read_access_response__field_descriptors[2] =
 {
   {
     "rules",
@@ -4705,14 +4719,27 @@ static const ProtobufCFieldDescriptor raft__admin__v1__read_access_response__fie
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "rules_with_limits",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BYTES,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__ReadAccessResponse, rules_with_limits),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__admin__v1__read_access_response__field_indices_by_name[] = {
   0,   /* field[0] = rules */
+  1,   /* field[1] = rules_with_limits */
 };
 static const ProtobufCIntRange raft__admin__v1__read_access_response__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 1 }
+  { 0, 2 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__read_access_response__descriptor =
 {
@@ -4722,7 +4749,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__read_access_response__descript
   "Raft__Admin__V1__ReadAccessResponse",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__ReadAccessResponse),
-  1,
+  2,
   raft__admin__v1__read_access_response__field_descriptors,
   raft__admin__v1__read_access_response__field_indices_by_name,
   1,  raft__admin__v1__read_access_response__number_ranges,

@@ -1987,6 +1987,51 @@ void   raft__client__v1__ask_response__free_unpacked
   assert(message->base.descriptor == &raft__client__v1__ask_response__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
+void   raft__client__v1__access_status_response__init
+                     (Raft__Client__V1__AccessStatusResponse         *message)
+{
+  static const Raft__Client__V1__AccessStatusResponse init_value = RAFT__CLIENT__V1__ACCESS_STATUS_RESPONSE__INIT;
+  *message = init_value;
+}
+size_t raft__client__v1__access_status_response__get_packed_size
+                     (const Raft__Client__V1__AccessStatusResponse *message)
+{
+  assert(message->base.descriptor == &raft__client__v1__access_status_response__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t raft__client__v1__access_status_response__pack
+                     (const Raft__Client__V1__AccessStatusResponse *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &raft__client__v1__access_status_response__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t raft__client__v1__access_status_response__pack_to_buffer
+                     (const Raft__Client__V1__AccessStatusResponse *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &raft__client__v1__access_status_response__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Raft__Client__V1__AccessStatusResponse *
+       raft__client__v1__access_status_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Raft__Client__V1__AccessStatusResponse *)
+     protobuf_c_message_unpack (&raft__client__v1__access_status_response__descriptor,
+                                allocator, len, data);
+}
+void   raft__client__v1__access_status_response__free_unpacked
+                     (Raft__Client__V1__AccessStatusResponse *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &raft__client__v1__access_status_response__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
 static const ProtobufCFieldDescriptor raft__client__v1__session_request__field_descriptors[3] =
 {
   {
@@ -4798,6 +4843,44 @@ const ProtobufCMessageDescriptor raft__client__v1__ask_response__descriptor =
   raft__client__v1__ask_response__field_indices_by_name,
   1,  raft__client__v1__ask_response__number_ranges,
   (ProtobufCMessageInit) raft__client__v1__ask_response__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor raft__client__v1__access_status_response__field_descriptors[1] =
+{
+  {
+    "enabled",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Client__V1__AccessStatusResponse, enabled),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned raft__client__v1__access_status_response__field_indices_by_name[] = {
+  0,   /* field[0] = enabled */
+};
+static const ProtobufCIntRange raft__client__v1__access_status_response__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 1 }
+};
+const ProtobufCMessageDescriptor raft__client__v1__access_status_response__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "raft.client.v1.AccessStatusResponse",
+  "AccessStatusResponse",
+  "Raft__Client__V1__AccessStatusResponse",
+  "raft.client.v1",
+  sizeof(Raft__Client__V1__AccessStatusResponse),
+  1,
+  raft__client__v1__access_status_response__field_descriptors,
+  raft__client__v1__access_status_response__field_indices_by_name,
+  1,  raft__client__v1__access_status_response__number_ranges,
+  (ProtobufCMessageInit) raft__client__v1__access_status_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
 static const ProtobufCEnumValue raft__client__v1__consistency__enum_values_by_number[5] =

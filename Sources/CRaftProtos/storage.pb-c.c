@@ -52,7 +52,7 @@ void   raft__storage__v1__key_value_command__free_unpacked
   assert(message->base.descriptor == &raft__storage__v1__key_value_command__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
-static const ProtobufCEnumValue raft__storage__v1__key_value_command__kind__enum_values_by_number[13] =
+static const ProtobufCEnumValue raft__storage__v1__key_value_command__kind__enum_values_by_number[14] =
 {
   { "KIND_UNSPECIFIED", "RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_UNSPECIFIED", 0 },
   { "KIND_PUT", "RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_PUT", 1 },
@@ -67,11 +67,12 @@ static const ProtobufCEnumValue raft__storage__v1__key_value_command__kind__enum
   { "KIND_CHANGE_ACCESS", "RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_CHANGE_ACCESS", 10 },
   { "KIND_RAISE_REVISION", "RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_RAISE_REVISION", 11 },
   { "KIND_CHECKPOINT_LEASES", "RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_CHECKPOINT_LEASES", 12 },
+  { "KIND_REFUSE", "RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_REFUSE", 115 },
 };
 static const ProtobufCIntRange raft__storage__v1__key_value_command__kind__value_ranges[] = {
-{0, 0},{0, 13}
+{0, 0},{115, 13},{0, 14}
 };
-static const ProtobufCEnumValueIndex raft__storage__v1__key_value_command__kind__enum_values_by_name[13] =
+static const ProtobufCEnumValueIndex raft__storage__v1__key_value_command__kind__enum_values_by_name[14] =
 {
   { "KIND_CHANGE_ACCESS", 10 },
   { "KIND_CHECKPOINT_LEASES", 12 },
@@ -82,6 +83,7 @@ static const ProtobufCEnumValueIndex raft__storage__v1__key_value_command__kind_
   { "KIND_PUT", 1 },
   { "KIND_QUOTA", 8 },
   { "KIND_RAISE_REVISION", 11 },
+  { "KIND_REFUSE", 13 },
   { "KIND_REQUEST", 9 },
   { "KIND_REVOKE", 7 },
   { "KIND_TRANSACTION", 4 },
@@ -94,11 +96,11 @@ const ProtobufCEnumDescriptor raft__storage__v1__key_value_command__kind__descri
   "Kind",
   "Raft__Storage__V1__KeyValueCommand__Kind",
   "raft.storage.v1",
-  13,
+  14,
   raft__storage__v1__key_value_command__kind__enum_values_by_number,
-  13,
+  14,
   raft__storage__v1__key_value_command__kind__enum_values_by_name,
-  1,
+  2,
   raft__storage__v1__key_value_command__kind__value_ranges,
   NULL,NULL,NULL,NULL   /* reserved[1234] */
 };

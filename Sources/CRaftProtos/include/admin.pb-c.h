@@ -299,10 +299,14 @@ struct  Raft__Admin__V1__Activity
    * The files in the data directory that were set aside.
    */
   uint64_t leftover_bytes;
+  /*
+   * Whether permissions are enabled, and each user's use and limits: see AccessReport.swift. Empty if the node cannot tell.
+   */
+  ProtobufCBinaryData permissions;
 };
 #define RAFT__ADMIN__V1__ACTIVITY__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__activity__descriptor) \
-    , 0, 0, 0, 0, 0,NULL, 0,NULL, 0,NULL, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0 }
+    , 0, 0, 0, 0, 0,NULL, 0,NULL, 0,NULL, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, {0,NULL} }
 
 
 /*
@@ -805,10 +809,14 @@ struct  Raft__Admin__V1__ReadAccessResponse
    * Encoded as described in AccessRules+Coding.swift.
    */
   ProtobufCBinaryData rules;
+  /*
+   * The same with the limits of users, if there are any. Release 0.3.0 cannot read those.
+   */
+  ProtobufCBinaryData rules_with_limits;
 };
 #define RAFT__ADMIN__V1__READ_ACCESS_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__read_access_response__descriptor) \
-    , {0,NULL} }
+    , {0,NULL}, {0,NULL} }
 
 
 struct  Raft__Admin__V1__ChangeAccessRequest

@@ -59,6 +59,7 @@ typedef struct Raft__Client__V1__ProposeRequest Raft__Client__V1__ProposeRequest
 typedef struct Raft__Client__V1__ProposeResponse Raft__Client__V1__ProposeResponse;
 typedef struct Raft__Client__V1__AskRequest Raft__Client__V1__AskRequest;
 typedef struct Raft__Client__V1__AskResponse Raft__Client__V1__AskResponse;
+typedef struct Raft__Client__V1__AccessStatusResponse Raft__Client__V1__AccessStatusResponse;
 
 
 /* --- enums --- */
@@ -885,6 +886,19 @@ struct  Raft__Client__V1__AskResponse
 #define RAFT__CLIENT__V1__ASK_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__client__v1__ask_response__descriptor) \
     , {0,NULL}, 0 }
+
+
+struct  Raft__Client__V1__AccessStatusResponse
+{
+  ProtobufCMessage base;
+  /*
+   * Whether permissions apply.
+   */
+  protobuf_c_boolean enabled;
+};
+#define RAFT__CLIENT__V1__ACCESS_STATUS_RESPONSE__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&raft__client__v1__access_status_response__descriptor) \
+    , 0 }
 
 
 /* Raft__Client__V1__SessionRequest methods */
@@ -1723,6 +1737,25 @@ Raft__Client__V1__AskResponse *
 void   raft__client__v1__ask_response__free_unpacked
                      (Raft__Client__V1__AskResponse *message,
                       ProtobufCAllocator *allocator);
+/* Raft__Client__V1__AccessStatusResponse methods */
+void   raft__client__v1__access_status_response__init
+                     (Raft__Client__V1__AccessStatusResponse         *message);
+size_t raft__client__v1__access_status_response__get_packed_size
+                     (const Raft__Client__V1__AccessStatusResponse   *message);
+size_t raft__client__v1__access_status_response__pack
+                     (const Raft__Client__V1__AccessStatusResponse   *message,
+                      uint8_t             *out);
+size_t raft__client__v1__access_status_response__pack_to_buffer
+                     (const Raft__Client__V1__AccessStatusResponse   *message,
+                      ProtobufCBuffer     *buffer);
+Raft__Client__V1__AccessStatusResponse *
+       raft__client__v1__access_status_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   raft__client__v1__access_status_response__free_unpacked
+                     (Raft__Client__V1__AccessStatusResponse *message,
+                      ProtobufCAllocator *allocator);
 /* --- per-message closures --- */
 
 typedef void (*Raft__Client__V1__SessionRequest_Closure)
@@ -1857,6 +1890,9 @@ typedef void (*Raft__Client__V1__AskRequest_Closure)
 typedef void (*Raft__Client__V1__AskResponse_Closure)
                  (const Raft__Client__V1__AskResponse *message,
                   void *closure_data);
+typedef void (*Raft__Client__V1__AccessStatusResponse_Closure)
+                 (const Raft__Client__V1__AccessStatusResponse *message,
+                  void *closure_data);
 
 /* --- services --- */
 
@@ -1909,6 +1945,7 @@ extern const ProtobufCMessageDescriptor raft__client__v1__propose_request__descr
 extern const ProtobufCMessageDescriptor raft__client__v1__propose_response__descriptor;
 extern const ProtobufCMessageDescriptor raft__client__v1__ask_request__descriptor;
 extern const ProtobufCMessageDescriptor raft__client__v1__ask_response__descriptor;
+extern const ProtobufCMessageDescriptor raft__client__v1__access_status_response__descriptor;
 
 PROTOBUF_C__END_DECLS
 

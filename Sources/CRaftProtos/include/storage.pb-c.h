@@ -31,7 +31,7 @@ typedef enum _Raft__Storage__V1__KeyValueCommand__Kind {
   RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_REVOKE = 7,
   RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_QUOTA = 8,
   /*
-   * The next four have their fields in the order of their numbers, and no others: see ServerCommand.swift.
+   * The rest have their fields in the order of their numbers, and no others: see ServerCommand.swift.
    * Another command in `value`, with its caller in `key`.
    */
   RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_REQUEST = 9,
@@ -46,7 +46,11 @@ typedef enum _Raft__Storage__V1__KeyValueCommand__Kind {
   /*
    * For how long leases have not been kept alive, in `value`: see LeaseCheckpoint.swift.
    */
-  RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_CHECKPOINT_LEASES = 12
+  RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_CHECKPOINT_LEASES = 12,
+  /*
+   * The reason why a command of a session was refused, in `value`. From version 4 of the commands.
+   */
+  RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_REFUSE = 115
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND)
 } Raft__Storage__V1__KeyValueCommand__Kind;
 

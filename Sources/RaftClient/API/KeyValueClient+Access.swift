@@ -9,6 +9,13 @@ extension KeyValueClient {
         }
     }
 
+    /// Whether permissions apply. Every client may ask; a node of release 0.3.0 refuses.
+    package func enforcesPermissions(timeout: Duration? = nil) async throws(RaftClientError) -> Bool {
+        try await call(ClientMethods.accessStatus, [], isRead: true, timeout) { bytes throws(RPCStatus) in
+            try AccessStatusResponse(decoding: bytes).isEnforced
+        }
+    }
+
     /// Changes the permissions of clients. Needs a certificate of role `admin`.
     package func changeAccess(_ change: AccessChange, timeout: Duration? = nil) async throws(RaftClientError) {
         try await call(ClientMethods.changeAccess, ChangeAccessRequest(change).encoded(), isRead: false, timeout) { _ in

@@ -1,4 +1,5 @@
 package import Raft
+package import RaftKeyValueModel
 package import RaftTransport
 
 extension MemberStatus {
@@ -24,6 +25,8 @@ extension MemberStatus {
         package var scrubCount: UInt64 = 0
         package var damageCount: UInt64 = 0
         package var space = Space()
+        /// Nil on a node without keys, on one that does not serve yet, and in older releases.
+        package var permissions: AccessReport?
 
         package init(uptime: Duration) { self.uptime = uptime }
     }

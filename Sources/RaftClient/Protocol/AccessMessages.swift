@@ -11,14 +11,17 @@ package struct ReadAccessResponse: Hashable, Sendable {
 
     package func encoded() -> [UInt8] {
         var bytes: [UInt8] = []
-        bytes.put(plain: 1, rules.encoded())
+        bytes.put(plain: 1, rules.withoutLimits.encoded())
+        if rules.hasLimits { bytes.put(plain: 2, rules.encoded()) }
         return bytes
     }
 
     package init(decoding bytes: [UInt8]) throws(RPCStatus) {
         let encoded = try ProtobufCodec.decode(
             bytes, budget: ClientMethods.unpackBudget, unpack: raft__admin__v1__read_access_response__unpack
-        ) { ProtobufCodec.bytes($0.pointee.rules) }
+        ) {
+            ProtobufCodec.bytes($0.pointee.rules_with_limits.len > 0 ? $0.pointee.rules_with_limits : $0.pointee.rules)
+        }
         do { rules = try AccessRules(decoding: encoded[...]) } catch {
             throw RPCStatus(.invalidArgument, error.message)
         }
@@ -42,6 +45,24 @@ package struct ChangeAccessRequest: Hashable, Sendable {
         ) { ProtobufCodec.bytes($0.pointee.change) }
         do { change = try AccessChange(decoding: encoded[...]) } catch {
             throw RPCStatus(.invalidArgument, error.message)
+        }
+    }
+}
+
+/// `raft.client.v1.AccessStatusResponse`.
+package struct AccessStatusResponse: Hashable, Sendable {
+    package var isEnforced: Bool
+    package init(isEnforced: Bool) { self.isEnforced = isEnforced }
+
+    package func encoded() -> [UInt8] {
+        var bytes: [UInt8] = []
+        if isEnforced { bytes.put(plain: 1, 1) }
+        return bytes
+    }
+
+    package init(decoding bytes: [UInt8]) throws(RPCStatus) {
+        isEnforced = try ProtobufCodec.decode(bytes, unpack: raft__client__v1__access_status_response__unpack) {
+            $0.pointee.enabled != 0
         }
     }
 }

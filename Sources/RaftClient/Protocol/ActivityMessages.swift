@@ -1,6 +1,7 @@
 internal import CProtobufC
 internal import CRaftProtos
 package import Raft
+internal import RaftKeyValueModel
 package import RaftTransport
 
 extension MemberStatus.Activity {
@@ -27,6 +28,7 @@ extension MemberStatus.Activity {
         space.ownQuotaBytes = message.own_quota_bytes
         space.neededQuotaBytes = message.needed_quota_bytes
         space.leftoverBytes = message.leftover_bytes
+        permissions = try? AccessReport(decoding: ProtobufCodec.bytes(message.permissions)[...])
     }
 
     func message(_ arena: borrowing MessageArena) -> Raft__Admin__V1__Activity {
@@ -54,6 +56,7 @@ extension MemberStatus.Activity {
         message.own_quota_bytes = space.ownQuotaBytes
         message.needed_quota_bytes = space.neededQuotaBytes
         message.leftover_bytes = space.leftoverBytes
+        if let permissions { message.permissions = arena.bytes(permissions.encoded()) }
         return message
     }
 }

@@ -1,6 +1,7 @@
 internal import CProtobufC
 internal import CRaftProtos
 internal import Raft
+internal import RaftKeyValueModel
 package import RaftTransport
 
 /// `raft.admin.v1.StatusRequest`, which has no fields.
@@ -27,7 +28,9 @@ extension MemberStatus {
             + peers.map(\.failure)
             + peers.map(\.incompatibility) + peers.map(\.stall)
         let texts = reasons.reduce(certificates?.byteCount ?? 0) { $0 + ($1?.utf8.count ?? 0) }
-        let arena = MessageArena(budget: addresses + peers.count * 160 + 16_384 + texts + repairLines.utf8.count)
+        let users = (activity?.permissions?.users.count ?? 0) * 160
+        let arena = MessageArena(
+            budget: users + addresses + peers.count * 160 + 16_384 + texts + repairLines.utf8.count)
         var message = Raft__Admin__V1__StatusResponse()
         raft__admin__v1__status_response__init(&message)
         message.id = id.rawValue

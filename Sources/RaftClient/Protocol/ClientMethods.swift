@@ -26,6 +26,7 @@ package enum ClientMethods {
     package static let readTrace = client(20, "ReadTrace", roles: readers)
     package static let reportWrites = client(21, "ReportWrites")
     package static let raiseRevision = client(22, "RaiseRevision")
+    package static let accessStatus = client(30, "AccessStatus", roles: readers)
     package static let propose = client(23, "Propose", of: "Machine")
     package static let ask = client(24, "Ask", of: "Machine", roles: readers)
     package static let awaitChange = client(25, "AwaitChange", of: "Machine", roles: readers)
