@@ -55,6 +55,7 @@ struct EntryView {
         case .request(_, let inner): return text(inner)
         case .changeAccess(let change): return "\(change)"
         case .checkpointLeases(let checkpoint): return "idle times of \(checkpoint.idleMilliseconds.count) leases"
+        case .refuse(let reason): return "refused: \(reason)"
         case .raiseRevision(let revision): return "continue with revision \(revision)"
         case nil: break
         }
@@ -112,6 +113,7 @@ struct EntryView {
         case .checkpointLeases(let checkpoint):
             let count = UInt64(checkpoint.idleMilliseconds.count)
             return [.init("operation", .string("checkpoint")), .init("leases", .number(count))]
+        case .refuse(let reason): return [.init("operation", .string("refuse")), .init("text", .string(reason))]
         case .raiseRevision(let revision):
             return [.init("operation", .string("raise")), .init("revision", .number(revision))]
         case nil: break

@@ -2,7 +2,7 @@ internal import Raft
 internal import RaftKeyValueModel
 
 /// A nested transaction of which it is decided which lists are executed.
-private struct ChosenTransaction {
+struct ChosenTransaction {
     let succeeded: Bool
     /// The steps to execute, with the choice for each inner transaction.
     private(set) var steps: [(step: NestedTransaction.Step, inner: ChosenTransaction?)] = []
@@ -17,6 +17,33 @@ private struct ChosenTransaction {
                 steps.append((step, nil))
             }
         }
+    }
+
+    /// Returns the reason why the transaction cannot be executed in the current state, or nil if it can.
+    func refusal(_ reader: ValueReader) throws -> String? {
+        let leases = LeaseReader(transaction: reader.transaction)
+        var granted: Set<UInt64> = []
+        var reason: String?
+        try forEachStep { step in
+            guard reason == nil else { return }
+            switch step.kind {
+            case .put(let put):
+                if put.value == nil || put.lease == .current, try reader.get(put.key, { _ in true }) == nil {
+                    reason = RefusalReason.keyAbsent.encoded
+                }
+                if case .id(let lease) = put.lease, lease != 0, !granted.contains(lease),
+                    try leases.time(lease) == nil
+                {
+                    reason = KeyValueLimits.refusal(lease: lease)
+                }
+            case .grant(let lease, _):
+                if try !granted.insert(lease).inserted || leases.time(lease) != nil {
+                    reason = RefusalReason.leaseExists(lease).encoded
+                }
+            case .delete, .read, .transaction: break
+            }
+        }
+        return reason
     }
 
     /// Calls `body` with each step, including those of inner transactions, in order.
@@ -34,34 +61,8 @@ extension CommandRun {
             try writer.setIdleTime(of: lease, milliseconds: 0)
         }
         let chosen = try ChosenTransaction(transaction, writer.reader)
-        if let reason = try refusal(chosen) { return .refused(reason) }
+        if let reason = try chosen.refusal(writer.reader) { return .refused(reason) }
         return try revertible(mayBeRefused: true) { run in TransactionResult(try run.perform(chosen)) }
-    }
-
-    /// Returns the reason why the transaction cannot be executed in the current state, or nil if it can.
-    private func refusal(_ chosen: ChosenTransaction) throws -> String? {
-        var granted: Set<UInt64> = []
-        var reason: String?
-        try chosen.forEachStep { step in
-            guard reason == nil else { return }
-            switch step.kind {
-            case .put(let put):
-                if put.value == nil || put.lease == .current, try writer.reader.get(put.key, { _ in true }) == nil {
-                    reason = RefusalReason.keyAbsent.encoded
-                }
-                if case .id(let lease) = put.lease, lease != 0, !granted.contains(lease),
-                    try writer.leaseTime(lease) == nil
-                {
-                    reason = KeyValueLimits.refusal(lease: lease)
-                }
-            case .grant(let lease, _):
-                if try !granted.insert(lease).inserted || writer.leaseTime(lease) != nil {
-                    reason = RefusalReason.leaseExists(lease).encoded
-                }
-            case .delete, .read, .transaction: break
-            }
-        }
-        return reason
     }
 
     private mutating func perform(_ chosen: ChosenTransaction) throws -> NestedTransactionResult {

@@ -1,6 +1,6 @@
 internal import RaftKeyValueModel
 
-// Permissions are checked here, against the state that the command changes. A check at the node that has received the
+// Permissions are decided here, against the state that the command changes. The check at the node that has received the
 // request could use old rules, and miss keys that were attached to a lease since.
 
 extension CommandRun {
@@ -23,66 +23,18 @@ extension CommandRun {
         case .user(let name):
             guard let rights = writer.head.policy.rights(of: name) else { break }
             user = name
-            try check(command, rights)
+            for lease in try rights.check(command) { try writer.leaseReader.check(lease, rights, writes: true) }
+            if case .userBytes(let limit)? = writer.head.ledger?.lackOfBytes(rights) { reachedLimit = limit }
         case .unnamed, .member: break
         }
         if case .compact = command, caller != .member { writer.head.clientCompaction = revision }
         return try execute(command)
     }
 
-    private func check(_ command: KeyValueCommand, _ rights: KeyRights) throws {
-        switch command {
-        case .put(let key, _), .delete(let key): try rights.checkWrite(KeyRange(key: key))
-        case .compareAndSwap(let key, _, _):
-            try rights.checkWrite(KeyRange(key: key))
-            try rights.checkRead(KeyRange(key: key))
-        case .transaction(let transaction) where transaction.enclosure == nil && transaction.quota == nil:
-            let nested = transaction.asNested
-            try rights.check(nested)
-            var leases: Set<UInt64> = []
-            try collectLeases(of: nested, into: &leases, rights)
-            for lease in leases.sorted() { try writer.leaseReader.check(lease, rights, writes: true) }
-        case .transaction(let transaction):
-            guard case .raiseRevision? = transaction.serverCommand else {
-                throw AccessDenied(rights.user, "change the settings of the cluster")
-            }
-            try checkCompaction(rights)
-        case .compact: try checkCompaction(rights)
-        case .grant: try checkGrant(rights)
-        case .revoke(let lease): try writer.leaseReader.check(lease, rights, writes: true)
-        }
-    }
-
-    /// The history is that of all users.
-    private func checkCompaction(_ rights: KeyRights) throws(AccessDenied) {
-        guard rights.writable == .all else {
-            throw AccessDenied(rights.user, "delete the history, which needs the permission to write all keys")
-        }
-    }
-
-    private func checkGrant(_ rights: KeyRights) throws(AccessDenied) {
-        guard !rights.writable.ranges.isEmpty else { throw AccessDenied(rights.user, "write any key, or have a lease") }
-    }
-
-    /// Collects the leases to which a transaction can attach keys.
-    private func collectLeases(of transaction: NestedTransaction, into leases: inout Set<UInt64>, _ rights: KeyRights)
-        throws
-    {
-        for step in [transaction.then, transaction.otherwise].joined() {
-            switch step.kind {
-            case .put(let put): if case .id(let lease) = put.lease, lease != 0 { leases.insert(lease) }
-            case .grant(let lease, _):
-                try checkGrant(rights)
-                leases.insert(lease)
-            case .transaction(let inner): try collectLeases(of: inner, into: &leases, rights)
-            case .delete, .read: break
-            }
-        }
-    }
-
     func apply(_ command: ServerCommand) throws -> KeyValueOutput {
         switch command {
         case .request: return .refused("a request cannot hold another one")
+        case .refuse(let reason): return .refused(reason)
         case .changeAccess(let change):
             do { try writer.set(writer.head.policy.rules.applying(change)) } catch let refusal as AccessChange.Refusal {
                 return .refused(refusal.rawValue)

@@ -7,6 +7,8 @@ struct CommandRun {
     let revision: UInt64
     /// The owner of the leases that the command grants; nil unless permissions are enforced.
     var user: String?
+    /// The limit of bytes that the user has reached; nil if it has room.
+    var reachedLimit: UInt64?
     /// The reason to refuse the command, if an earlier attempt has ended with a ``LateRefusal``.
     var knownRefusal: String?
     private var changeCount: UInt32 = 0
@@ -91,7 +93,8 @@ struct CommandRun {
             writer.head.compacted = max(writer.head.compacted, through)
             return .compacted(through: writer.head.compacted)
         case .grant(let milliseconds):
-            if writer.head.isFull { return .refused(quotaRefusal) }
+            if let leaseRefusal { return .refused(leaseRefusal) }
+            if isFull { return .refused(quotaRefusal) }
             let id = try writer.leaseReader.free(revision)
             try writer.grant(id, milliseconds: milliseconds, owner: user)
             changes.leases.append((id, false))
@@ -107,12 +110,20 @@ struct CommandRun {
         }
     }
 
-    /// Whether the state has reached its quota, and a put would not shrink it.
+    /// Whether there is no room, and a put would not shrink the state.
     private func exceedsQuota(_ key: [UInt8], _ value: [UInt8]) throws -> Bool {
-        try writer.head.isFull && writer.reader.get(key) { $0.value.count <= value.count } ?? true
+        try isFull && writer.reader.get(key) { $0.value.count <= value.count } ?? true
     }
 
-    private var quotaRefusal: String { RefusalReason.noSpace(quota: UInt64(writer.head.quota ?? 0)).encoded }
+    private var isFull: Bool { reachedLimit != nil || writer.head.isFull }
+
+    private var quotaRefusal: String {
+        (reachedLimit.map(RefusalReason.userBytes) ?? .noSpace(quota: UInt64(writer.head.quota ?? 0))).encoded
+    }
+
+    private var leaseRefusal: String? {
+        user.flatMap(writer.head.policy.rights(of:)).flatMap { writer.head.ledger?.lackOfLeases($0)?.encoded }
+    }
 
     /// Deletes an existing key.
     ///
@@ -170,7 +181,7 @@ struct CommandRun {
     mutating func revertible(
         mayBeRefused: Bool, _ body: (inout CommandRun) throws -> TransactionResult
     ) throws -> KeyValueOutput {
-        let (isFull, byteCount) = (writer.head.isFull, writer.head.usedBytes)
+        let (isFull, byteCount) = (self.isFull, writer.head.usedBytes)
         undo = mayBeRefused || isFull ? [] : nil
         limitsReplacedBytes = mayBeRefused && limitsDeletions
         let (mark, lastChange) = (changes.mark, writer.head.lastChange)
@@ -257,6 +268,7 @@ struct CommandRun {
 
     /// Creates a lease with an id that a client has chosen.
     mutating func grant(_ lease: UInt64, milliseconds: UInt64) throws {
+        if let leaseRefusal { throw Refusal(reason: leaseRefusal) }
         try writer.grant(lease, milliseconds: milliseconds, isChosen: true, owner: user)
         granted.append(lease)
         changes.leases.append((lease, false))
@@ -349,7 +361,7 @@ extension KeyValue {
 }
 
 extension KeyValueCommand.Expectation {
-    fileprivate func holds(_ stored: StoredValue) -> Bool {
+    func holds(_ stored: StoredValue) -> Bool {
         switch self {
         case .value(let expected): stored.value.elementsEqual(expected)
         case .revision(let expected): stored.revision == expected

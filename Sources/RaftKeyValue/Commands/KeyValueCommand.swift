@@ -30,6 +30,8 @@ public enum KeyValueCommand: Hashable, Sendable {
     package static let versionOfQuotas: UInt32 = 3
     /// The first version with ``RaftKeyValueModel/MemberQuota/historyBytes``.
     package static let versionOfBudgets: UInt32 = 4
+    /// The first version with limits of users, sessions with owners, and any name for a role.
+    package static let versionOfTenants: UInt32 = 4
 
     /// Records the quota of a member.
     package static func setting(_ quota: MemberQuota) -> KeyValueCommand {
@@ -43,7 +45,7 @@ public enum KeyValueCommand: Hashable, Sendable {
         if let quota = transaction.quota {
             return quota.historyBytes > 0 ? Self.versionOfBudgets : Self.versionOfQuotas
         }
-        if transaction.enclosure != nil { return ServerCommand.version }
+        if let enclosure = transaction.enclosure { return enclosure.version }
         return transaction.isUnbounded ? Self.versionOfUnbounded : transaction.nested?.requiredVersion ?? 0
     }
 

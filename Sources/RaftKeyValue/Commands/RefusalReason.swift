@@ -14,6 +14,9 @@ package enum RefusalReason: Hashable, Sendable {
     case noSpace(quota: UInt64)
     /// Permissions are enforced, but the node that has proposed the command did not know that yet.
     case noCaller
+    /// The user has reached its own limit, and the command would write without shrinking the state.
+    case userBytes(limit: UInt64)
+    case userLeases(limit: UInt64)
 
     package enum Duplicate: String, CaseIterable, Sendable {
         case puts = "two puts"
@@ -30,6 +33,7 @@ package enum RefusalReason: Hashable, Sendable {
         case .duplicateKey: "duplicateKey"
         case .noSpace: "noSpace"
         case .noCaller: "noCaller"
+        case .userBytes, .userLeases: "userLimit"
         }
     }
 
@@ -42,6 +46,10 @@ package enum RefusalReason: Hashable, Sendable {
         case .duplicateKey(let kind): "\(kind.rawValue) of one key in one list of a transaction; leave one of them out"
         case .noSpace(let quota):
             "the keys and values have reached the quota of \(quota) bytes; delete keys, or give every member a larger disk or --quota"
+        case .userBytes(let limit):
+            "this user has reached its limit of \(limit) bytes; delete keys, or ask an administrator to raise it with `raft auth limit`"
+        case .userLeases(let limit):
+            "this user has reached its limit of \(limit) leases; revoke some, or ask an administrator to raise it with `raft auth limit`"
         case .noCaller: "permissions were enabled while the request was on its way, and nothing was done; repeat it"
         }
     }
@@ -50,7 +58,10 @@ package enum RefusalReason: Hashable, Sendable {
     package init?(decoding text: String) {
         let id = UInt64(text.drop { !$0.isNumber }.prefix(while: \.isNumber)) ?? 0
         let all =
-            [.noLease(id), .leaseExists(id), .keyAbsent, .noSpace(quota: id), .noCaller]
+            [
+                .noLease(id), .leaseExists(id), .keyAbsent, .noSpace(quota: id), .noCaller, .userBytes(limit: id),
+                .userLeases(limit: id),
+            ]
             + Duplicate.allCases.map(Self.duplicateKey)
         guard let reason = all.first(where: { $0.encoded == text }) else { return nil }
         self = reason

@@ -9,11 +9,22 @@ package enum ServerCommand: Hashable, Sendable {
     /// Continues with this revision unless the state is there already, and deletes the history before it.
     case raiseRevision(UInt64)
     case checkpointLeases(LeaseCheckpoint)
+    /// Stands for a command of a session that a node has refused, so that all attempts of it get one answer.
+    case refuse(String)
 
     /// The first version of the commands that has these.
     package static let version: UInt32 = 3
     /// The highest revision to continue with. Readers of JSON are exact up to twice as much.
     package static let maximumRevision: UInt64 = 1 << 52
+
+    fileprivate var requiredVersion: UInt32 {
+        switch self {
+        case .request(_, .transaction(let inner)): inner.enclosure?.version ?? Self.version
+        case .refuse, .changeAccess(.setLimits), .changeAccess(.addRoleWithAnyName): KeyValueCommand.versionOfTenants
+        case .checkpointLeases: LeaseCheckpoint.version
+        default: Self.version
+        }
+    }
 }
 
 /// On whose behalf a command is applied.
@@ -56,7 +67,7 @@ package struct CommandReply: Hashable, Sendable {
 extension KeyValueCommand {
     package init(_ command: ServerCommand) {
         var transaction = KeyValueTransaction()
-        transaction.enclosure = Enclosure(command)
+        transaction.enclosure = Enclosure(command, version: command.requiredVersion)
         self = .transaction(transaction)
     }
 
@@ -93,6 +104,7 @@ extension ServerCommand {
     private enum Kind: UInt64 {
         case request = 9
         case changeAccess, raiseRevision, checkpointLeases
+        case refuse = 115
     }
 
     func encode(into bytes: inout [UInt8]) {
@@ -113,6 +125,9 @@ extension ServerCommand {
         case .raiseRevision(let revision):
             bytes.put(plain: 1, Kind.raiseRevision.rawValue)
             bytes.put(plain: 8, revision)
+        case .refuse(let reason):
+            bytes.put(plain: 1, Kind.refuse.rawValue)
+            bytes.put(plain: 3, Array(reason.utf8))
         }
     }
 
@@ -135,6 +150,7 @@ extension ServerCommand {
         case (.raiseRevision, .unnamed, 0, let revision)?: self = .raiseRevision(revision)
         case (.checkpointLeases, .unnamed, let count, 0)?:
             self = .checkpointLeases(try LeaseCheckpoint(decoding: bytes.suffix(count)))
+        case (.refuse, .unnamed, let count, 0)?: self = .refuse(String(decoding: bytes.suffix(count), as: UTF8.self))
         default: return nil
         }
     }

@@ -1,4 +1,5 @@
 package import Raft
+package import RaftKeyValueModel
 
 /// What a snapshot of a key-value state holds.
 package struct KeyValueSummary: Hashable, Sendable {
@@ -6,6 +7,7 @@ package struct KeyValueSummary: Hashable, Sendable {
     package private(set) var keyCount = 0
     package private(set) var byteCount = 0
     package private(set) var leaseCount = 0
+    package private(set) var permissions = AccessReport(AccessRules())
     private var last: UInt64
     private var compacted: UInt64 = 0
     private var remembered: UInt64?
@@ -27,6 +29,21 @@ package struct KeyValueSummary: Hashable, Sendable {
         }
     }
 
+    /// Reads only the beginning of a snapshot: the rules are its first record.
+    package static func permissions(of snapshot: any SnapshotReader) throws(RaftError) -> AccessReport {
+        struct Enough: Error {}
+        var summary = KeyValueSummary(last: snapshot.manifest.last)
+        do {
+            try KeyValueRecord.readAll(of: snapshot) { record in
+                summary.add(record)
+                throw Enough()
+            }
+        } catch {
+            guard error is Enough else { throw RaftError(error, or: .storage) }
+        }
+        return summary.permissions
+    }
+
     mutating func add(_ record: KeyValueRecord) {
         switch record {
         case .key(let entry):
@@ -38,7 +55,9 @@ package struct KeyValueSummary: Hashable, Sendable {
         case .lease: leaseCount += 1
         case .compacted(let revision): compacted = revision
         case .remembered(let revision): remembered = revision
-        case .settings(let offset, _, _): last &+= offset
+        case .settings(let offset, _, let rules):
+            last &+= offset
+            if let rules { permissions = AccessReport(rules) }
         default: break
         }
     }

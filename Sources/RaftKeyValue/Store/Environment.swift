@@ -54,6 +54,7 @@ final class Environment {
             try StateCheck.verifySums(transaction, head)
             index.seals.confirm()
         }
+        head.ledger = try UserLedger(transaction, head)
     }
 
     deinit { endViews() }
@@ -96,12 +97,14 @@ final class Environment {
         cleaning: (maximumBytes: Int, slackBytes: Int)?, _ body: (StateWriter) throws -> Result
     ) throws -> Result {
         var cleaning = cleaning
+        let ledger = head.ledger
         while true {
             do {
                 return try attempt(cleaning, body)
             } catch {
                 files.abort()
                 cleaner.reset()
+                if !hasCommitted { head.ledger = ledger }
                 try head.load(try reader())
                 if error is Table.MapFull {
                     try makeRoomInIndex()

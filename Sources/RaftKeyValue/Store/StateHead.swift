@@ -29,6 +29,8 @@ final class StateHead {
     /// The rules are stored only when they change, under ``rulesKey``.
     @exclusivity(unchecked) var policy = AccessPolicy() { didSet { isEnforced = policy.rules.isEnforced } }
     @exclusivity(unchecked) private(set) var isEnforced = false
+    /// Nil without users. It is not stored, and ``load(_:)`` leaves it as it is.
+    @exclusivity(unchecked) var ledger: UserLedger?
 
     private static let key = Array("head".utf8)
     static let rulesKey = Array("rules".utf8)

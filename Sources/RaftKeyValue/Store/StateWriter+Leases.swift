@@ -20,6 +20,7 @@ extension StateWriter {
     func grant(_ id: UInt64, milliseconds: UInt64, isChosen: Bool = false, owner: String? = nil) throws {
         try putLease(id, milliseconds: milliseconds, idle: 0, isChosen: isChosen, owner: owner)
         head.sum += StateSum(lease: id)
+        if let owner { head.ledger?.note(leases: 1, of: owner) }
     }
 
     /// Records for how long a lease has not been kept alive, if it exists.
@@ -39,6 +40,7 @@ extension StateWriter {
 
     /// Removes an existing lease. The caller deletes its keys.
     func end(_ id: UInt64) throws {
+        if head.ledger != nil, let owner = try leaseReader.lease(id)?.owner { head.ledger?.note(leases: -1, of: owner) }
         if try transaction.table(transaction.databases.leases).delete(id.bigEndianBytes) {
             head.sum -= StateSum(lease: id)
         }

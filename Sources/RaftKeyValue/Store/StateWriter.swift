@@ -80,6 +80,7 @@ final class StateWriter {
                 changes.append(position, key, nil)
             }
             head.sum -= StateSum(key: name, at: old)
+            head.ledger?.note(name, from: old, to: nil)
             try files.release(old)
             try cursor.delete()
             if LongKeys.isLong(key) { try transaction.longKeys.release(Array(place)) }
@@ -131,6 +132,7 @@ final class StateWriter {
             try files.release(old)
         }
         head.sum += StateSum(key: name, at: new)
+        head.ledger?.note(name, from: old, to: new)
         try new.withBytes { try cursor.put(place, $0, isCurrent: old != nil) }
     }
 
@@ -148,6 +150,7 @@ final class StateWriter {
 
     func set(_ rules: AccessRules) throws {
         head.policy = AccessPolicy(rules)
+        head.ledger = try UserLedger(transaction, head, earlier: head.ledger)
         try transaction.table(transaction.databases.meta).put(StateHead.rulesKey, head.policy.bytes)
     }
 
