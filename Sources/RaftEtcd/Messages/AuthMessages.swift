@@ -30,7 +30,11 @@ enum AuthRequest {
         try ProtobufCodec.decode(bytes, budget: unpackBudget, unpack: etcd__auth_user_request__unpack) {
             message throws(RPCStatus) in
             let passwords = [message.pointee.password, message.pointee.hashedpassword]
-            guard passwords.allSatisfy({ ProtobufCodec.string($0).isEmpty }) else { throw noPasswords }
+            // With this option, etcd ignores a password. Kamaji sends both.
+            let ignoresPassword = message.pointee.options?.pointee.no_password ?? 0 != 0
+            guard ignoresPassword || passwords.allSatisfy({ ProtobufCodec.string($0).isEmpty }) else {
+                throw noPasswords
+            }
             return .addUser(ProtobufCodec.string(message.pointee.name))
         }
     }

@@ -111,7 +111,7 @@ struct AuthService {
             decoding: named { .revokeRole(user: $0, $1) })
         offer(
             "RoleAdd", "role/add", MessageShape(etcd__auth_role_add_request__init),
-            decoding: named { name, _ in .addRole(name) })
+            decoding: named { name, _ in .adding(role: name) })
         offer(
             "RoleDelete", "role/delete", MessageShape(etcd__auth_role_request__init),
             decoding: named { name, _ in .deleteRole(name) })
