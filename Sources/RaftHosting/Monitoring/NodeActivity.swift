@@ -1,5 +1,6 @@
 internal import Raft
 internal import RaftClient
+internal import RaftKeyValueModel
 internal import RaftStorage
 internal import RaftTransport
 
@@ -24,6 +25,8 @@ final class NodeActivity: Sendable {
     private let start = ContinuousClock.now
     private let syncs = Locked(LatencyCounts())
     let stateSpace = Locked(MemberStatus.Space())
+    /// Set on a node with keys and values.
+    let access = Locked<AccessSource?>(nil)
     let scrubbing = Locked<Scrubbing?>(nil)
 
     /// Records the duration of a sync of the log. Can be called from any thread.
@@ -61,10 +64,16 @@ final class NodeActivity: Sendable {
         let space = DiskSpace(of: directory.path)
         (activity.diskBytes, activity.freeDiskBytes) = (space?.byteCount ?? 0, space?.freeByteCount ?? 0)
         activity.space = stateSpace.withLock { $0 }
+        activity.permissions = access.withLock { $0 }?.report()
         if let counts = scrubbing.withLock({ $0 })?.counts {
             activity.scrubCount = UInt64(counts.passCount)
             activity.damageCount = UInt64(clamping: counts.foundCount - counts.repairedCount)
         }
         return activity
     }
+}
+
+/// Provides a node's permissions; nil while it does not know them.
+struct AccessSource: Sendable {
+    let report: @Sendable () -> AccessReport?
 }

@@ -2,6 +2,7 @@ package import Logging
 internal import NIOCore
 package import Raft
 package import RaftClient
+package import RaftKeyValueModel
 package import RaftStorage
 package import RaftTransport
 
@@ -234,6 +235,12 @@ package final class NodeHost: Sendable {
             gauges().merging(["unavailable": node.unavailableReason == nil ? 0 : 1]) { own, _ in own }
         }
         listeners.health?.open(Readiness(node, isWitness: isWitness).check)
+    }
+
+    /// Sets what the status and the metrics say about permissions.
+    package func reportAccess(_ report: @escaping @Sendable () -> AccessReport?) {
+        activity.access.withLock { $0 = AccessSource(report: report) }
+        listeners.metrics?.metrics.access.withLock { $0 = AccessSource(report: report) }
     }
 
     /// Takes what the status says about the size of the state.

@@ -44,6 +44,7 @@ extension RPCStatus {
             case .keyAbsent: EtcdError.keyNotFound
             case .duplicateKey: EtcdError.duplicateKey
             case .noSpace: EtcdError.noSpace
+            case .userBytes, .userLeases: RPCStatus(.resourceExhausted, reason)
             case .noCaller: RPCStatus(.unavailable, reason)
             case nil:
                 AccessDenied(decoding: reason) == nil ? RPCStatus(.invalidArgument, reason) : EtcdError.permissionDenied

@@ -46,7 +46,7 @@ extension RPCStatus {
             case .noRole: EtcdError.roleNotFound
             case .roleNotGranted: EtcdError.roleNotGranted
             case .noPermission: EtcdError.permissionNotGranted
-            case .invalidName, .emptyRange, .tooLarge: RPCStatus(.invalidArgument, refusal.rawValue)
+            case .invalidName, .invalidRoleName, .emptyRange, .tooLarge: RPCStatus(.invalidArgument, refusal.rawValue)
             }
     }
 }

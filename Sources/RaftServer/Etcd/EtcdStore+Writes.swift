@@ -147,7 +147,29 @@ extension EtcdStore {
 
     private func propose<Value>(_ write: Write<Value>, after wait: LeaderWait?) {
         let whole = write.caller.timeout ?? Self.longestCall
-        let (timeout, byteCount) = (wait?.rest(of: whole) ?? whole, write.command.valueBytes)
+        let timeout = wait?.rest(of: whole) ?? whole
+        guard front.published.isRestricted else { return enqueue(write, after: wait, within: timeout) }
+        front.screen.check(write.command, by: write.caller.principal.name, within: timeout) {
+            [self] objection, waited in
+            switch objection {
+            case nil: enqueue(write, after: wait, within: timeout - waited)
+            case .refused(let reason)?: finish(write, .refused(reason))
+            case .failed(let error)?: retryOrFail(write, error, after: wait)
+            }
+        }
+    }
+
+    private func retryOrFail<Value>(_ write: Write<Value>, _ error: RaftError, after wait: LeaderWait?) {
+        fail(
+            RPCStatus(etcd: error), isLeaderless: error.code == .notLeader, after: wait, write.caller,
+            byteCount: write.command.byteCount, write.answer
+        ) { [self] wait in
+            propose(write, after: wait)
+        }
+    }
+
+    private func enqueue<Value>(_ write: Write<Value>, after wait: LeaderWait?, within timeout: Duration) {
+        let byteCount = write.command.valueBytes
         guard byteCount > LargeWrites.smallBytes else { return propose(write, after: wait, within: timeout, done: nil) }
         front.largeWrites.add(byteCount: byteCount, of: write.caller.principal, write.caller.answerMemory) {
             [self] waited, done in
@@ -162,13 +184,7 @@ extension EtcdStore {
         node.propose(command(for: write), forwarding: .toLeader(for: forwarded), within: timeout) { [self] result in
             done?()
             switch result {
-            case .failure(let error):
-                fail(
-                    RPCStatus(etcd: error), isLeaderless: error.code == .notLeader, after: wait, write.caller,
-                    byteCount: write.command.byteCount, write.answer
-                ) { [self] wait in
-                    propose(write, after: wait)
-                }
+            case .failure(let error): retryOrFail(write, error, after: wait)
             case .success(let output) where !write.namesCaller && output.lacksCaller:
                 var named = write
                 named.namesCaller = true

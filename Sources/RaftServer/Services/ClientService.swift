@@ -23,6 +23,7 @@ struct ClientService: Sendable {
     let reads: ClientReads
     let largeWrites: LargeWrites
     let newest: NewestRevision
+    let screen: WriteScreen
 
     var table: ServiceTable {
         var table = ServiceTable()
@@ -39,9 +40,12 @@ struct ClientService: Sendable {
         table.register(ClientMethods.raiseRevision) { raiseRevision($0) }
         table.register(ClientMethods.awaitCopies) { awaitCopies($0) }
         table.register(ClientMethods.reportWrites) { reportWrites($0) }
+        table.register(ClientMethods.accessStatus) { call in
+            read(.linearizable, call) { AccessStatusResponse(isEnforced: $0.policy.rules.isEnforced).encoded() }
+        }
         watches.offer(&table)
         offerLeases(&table)
-        SessionService(node).offer(&table)
+        sessions.offer(&table)
         table.onRefusal = audit?.recordRefusal(of:_:)
         return table
     }
@@ -124,13 +128,19 @@ struct ClientService: Sendable {
         let call: ServerCall
         let session: SessionRequest?
         let forwarding: Forwarding
-        let timeout: Duration?
+        private(set) var timeout: Duration?
 
         init(_ call: ServerCall, _ session: SessionRequest?, _ forwards: Bool = false) {
             let options = ProposalOptions(call, forwards: forwards)
             self.call = call
             self.session = session
             (forwarding, timeout) = (options.forwarding, options.timeout)
+        }
+
+        func after(_ waited: Duration) -> WriteContext {
+            var context = self
+            context.timeout = timeout.map { $0 - waited }
+            return context
         }
     }
 
@@ -141,8 +151,15 @@ struct ClientService: Sendable {
         _ bare: KeyValueCommand, _ context: WriteContext, namesCaller: Bool = false,
         encode: @escaping @Sendable (KeyValueOutput) -> [UInt8]?
     ) {
+        guard namesCaller || published.isRestricted else { return submit(bare, context, isNamed: false, encode) }
+        screenAndSubmit(bare, context, namesCaller: namesCaller, encode)
+    }
+
+    func submit(
+        _ bare: KeyValueCommand, _ context: WriteContext, isNamed: Bool,
+        _ encode: @escaping @Sendable (KeyValueOutput) -> [UInt8]?
+    ) {
         let call = context.call
-        let isNamed = namesCaller || published.isEnforced
         let command = isNamed ? bare.by(.user(call.principal.name)) : bare
         let settle = { @Sendable (result: Result<KeyValueOutput, RaftError>) in
             switch result {
@@ -173,7 +190,7 @@ struct ClientService: Sendable {
     private func answer(
         _ call: ServerCall, _ output: KeyValueOutput, isNamed: Bool, _ encode: (KeyValueOutput) -> [UInt8]?
     ) {
-        // A session returns a stored reply to whoever knows its numbers.
+        // A session without an owner returns a stored reply to whoever knows its numbers.
         let reply = output.reply
         if let reply, reply.caller != .user(call.principal.name) {
             return deny(call, AccessDenied(call.principal.name, "use a session of another user"))
@@ -184,18 +201,17 @@ struct ClientService: Sendable {
             return call.fail(RPCStatus(RaftError(.replyDropped, reason, outcome: .unknown)))
         }
         switch reply?.output ?? output {
-        case .refused(let reason):
-            if let denied = AccessDenied(decoding: reason) {
-                deny(call, denied)
-            } else {
-                call.fail(Self.refusal(reason))
-            }
+        case .refused(let reason): refuse(call, reason)
         case let output:
             guard let bytes = encode(output) else {
                 return call.fail(RPCStatus(.internal, "the key-value state answered \(output)"))
             }
             call.respond(bytes)
         }
+    }
+
+    func refuse(_ call: ServerCall, _ reason: String) {
+        if let denied = AccessDenied(decoding: reason) { deny(call, denied) } else { call.fail(Self.refusal(reason)) }
     }
 
     private func deny(_ call: ServerCall, _ denied: AccessDenied) {

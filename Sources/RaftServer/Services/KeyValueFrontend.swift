@@ -2,6 +2,7 @@ package import NIOCore
 package import Raft
 package import RaftClient
 package import RaftKeyValue
+internal import RaftKeyValueModel
 package import RaftTransport
 
 /// Forwards a client's call to the leader, and answers it with the leader's answer, or with `refusal` if the leader
@@ -92,7 +93,7 @@ package final class KeyValueFrontend: Sendable {
             maximumTransactionCount: limits.maximumTransactionCount, watches: watches, leases: leases,
             forwardToLeader: forwardToLeader, placement: placement, largeWork: largeWork,
             reads: ClientReads(node: node, newest, audit, on: longReads, now: now), largeWrites: largeWrites,
-            newest: newest)
+            newest: newest, screen: WriteScreen(node: node, published: published, now: now))
         published.observe { [waits, weak watches] hasNewRules in
             if hasNewRules { watches?.checkPermissions() }
             waits.release()
@@ -105,6 +106,14 @@ package final class KeyValueFrontend: Sendable {
     var hasLostLeader: Bool { leaderAbsence.withLock { $0.isLong } }
     var reads: ClientReads { service.reads }
     var largeWrites: LargeWrites { service.largeWrites }
+    var screen: WriteScreen { service.screen }
+
+    /// Nil while the node does not serve: its rules may be old.
+    var accessReport: AccessReport? {
+        guard service.node.gate.isOpen else { return nil }
+        let sessions = Dictionary(service.node.sessions.owners.values.map { ($0, 1) }, uniquingKeysWith: +)
+        return published.report(watches: watches.userCounts, sessions: sessions)
+    }
 
     /// The methods of Protos/client.proto.
     package var table: ServiceTable { tracedTable.behind(service.node.gate) }

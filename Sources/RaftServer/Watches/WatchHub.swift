@@ -98,22 +98,19 @@ final class WatchHub: Sendable {
     }
 
     private func accept(_ stream: RPCStream, _ observer: (any EtcdWatchObserver)?) -> Watcher {
-        let (watcher, isTaken) = state.withLock { state in
+        let rights = published.isEnforced ? published.policy.rights(of: stream.principal.name) : nil
+        let (watcher, refusal) = state.withLock { state -> (Watcher, RPCStatus?) in
             let watcher = Watcher(stream, self, number: state.nextNumber(), observer: observer)
-            guard !state.isStopped, state.watchers.count < maximumCount else { return (watcher, false) }
+            if let refusal = state.refusal(of: rights, maximumCount: maximumCount) { return (watcher, refusal) }
             state.add(watcher)
             hasWatchers.store(true, ordering: .sequentiallyConsistent)
-            return (watcher, true)
+            return (watcher, nil)
         }
-        if !isTaken {
-            stream.end(
-                RPCStatus(
-                    .resourceExhausted,
-                    "\(maximumCount) watches are open on this node, which is the limit; end some, use another node, or raise --max-watches"
-                ))
-        }
+        if let refusal { stream.end(refusal) }
         return watcher
     }
+
+    var userCounts: [String: Int] { state.withLock { $0.userCounts } }
 
     func remove(_ watcher: Watcher) {
         let range = state.withLock { state -> KeyRange? in

@@ -85,7 +85,7 @@ struct PermissionMatrixTests {
             "Compact": .allKeys([plain(CompactRequest(revision: 1, forwards: true).encoded())]),
             "RaiseRevision": .allKeys([plain(CompactRequest(revision: 1).encoded())]),
             "GrantLease": .noKeys, "AwaitCopies": .noKeys, "ReportWrites": .noKeys, "RegisterSession": .noKeys,
-            "KeepSession": .noKeys, "CloseSession": .noKeys,
+            "KeepSession": .noKeys, "CloseSession": .noKeys, "AccessStatus": .noKeys,
         ]
     }
 
@@ -299,7 +299,7 @@ struct PermissionMatrixTests {
         let labs = try await tenants()
         _ = try await labs[0].put(Self.key, Self.secret)
         let session = SessionRequest(
-            session: try await labs[0].node.sessions.register(), sequence: 1, lowestUnanswered: 1)
+            session: try await labs[0].registerSession(of: "a"), sequence: 1, lowestUnanswered: 1)
         func put(_ key: [UInt8], by user: String) async throws -> Outcome {
             let request = TxnRequest(
                 KeyValueTransaction(then: [.put(key: key, value: [1], returnsPrevious: true)]), session: session)
