@@ -21,6 +21,7 @@ struct EtcdSurvey: Hashable, Sendable {
     var presentCount: UInt64 = 0
     /// Whether the import may change those keys.
     var replaces = false
+    var permissions: ImportPermissions?
     static let maximumProblems = 100
 
     /// Adds a page of etcd.
@@ -60,14 +61,15 @@ struct EtcdSurvey: Hashable, Sendable {
     }
 
     var json: JSON {
-        .object([
-            .init("revision", .number(UInt64(clamping: revision))), .init("keys", .number(UInt64(keyCount))),
-            .init("bytes", .number(UInt64(byteCount))), .init("leases", .number(UInt64(leaseCount))),
-            .init("present", .number(presentCount)), .init("oversized", .number(UInt64(problemCount))),
-            .init(
-                "problems",
-                .array(problems.map { .object([JSON.bytes("key", $0.key), .init("reason", .string($0.reason))]) })),
-        ])
+        .object(
+            [
+                .init("revision", .number(UInt64(clamping: revision))), .init("keys", .number(UInt64(keyCount))),
+                .init("bytes", .number(UInt64(byteCount))), .init("leases", .number(UInt64(leaseCount))),
+                .init("present", .number(presentCount)), .init("oversized", .number(UInt64(problemCount))),
+                .init(
+                    "problems",
+                    .array(problems.map { .object([JSON.bytes("key", $0.key), .init("reason", .string($0.reason))]) })),
+            ] + (permissions.map { [JSON.Field("permissions", $0.json)] } ?? []))
     }
 }
 

@@ -51,6 +51,12 @@ struct KeyImport: AsyncParsableCommand, TakesBytes {
             the import would be refused.
             """)
     var dryRun = false
+    @Flag(
+        help: """
+            At the end, also copy the users and roles of etcd, without passwords. Needs the role root there, and the \
+            context's admin certificate. Does not enable permissions.
+            """)
+    var users = false
     @Flag(help: "End as soon as every change is copied, without Ctrl-C.") var untilCaughtUp = false
     @Flag(help: "Leave out keys and values that are too large, instead of ending with an error.")
     var skipOversized = false
@@ -73,7 +79,7 @@ struct KeyImport: AsyncParsableCommand, TakesBytes {
         }
         let only = [
             ("--replace", replace), ("--dry-run", dryRun),
-            ("--until-caught-up", untilCaughtUp), ("--skip-oversized", skipOversized),
+            ("--until-caught-up", untilCaughtUp), ("--skip-oversized", skipOversized), ("--users", users),
         ]
         if etcd.etcd == nil, let stray = etcd.strayOption ?? only.first(where: \.1)?.0 {
             throw ValidationError("\(stray) needs --etcd")
@@ -145,8 +151,12 @@ struct KeyImport: AsyncParsableCommand, TakesBytes {
             let job = EtcdImport(
                 from: source, to: ClusterTarget(client: client), settings, clock: client.clock
             ) { Console.error($0) }
+            let before = try await permissions(job, client)
+            Console.error(before.text(copiesUsers: users))
+            if users { try await importUsers(job, writes: false) }
             if dryRun {
-                let survey = try await job.survey()
+                var survey = try await job.survey()
+                survey.permissions = before
                 try Console.out(options.output == .json ? survey.json.text + "\n" : survey.text)
                 let isRefused = survey.presentCount > 0 && !replace || survey.problemCount > 0 && !skipOversized
                 // The output has said why.
@@ -155,6 +165,11 @@ struct KeyImport: AsyncParsableCommand, TakesBytes {
             }
             let summary = try await Self.stoppable(job)
             Console.error(summary.text, prefix: "")
+            if users { try await importUsers(job, writes: true) }
+            // The first warning may be days old.
+            if before.inEtcd == true, (try? await client.enforcesPermissions()) == false {
+                Console.error(ImportPermissions(inEtcd: true, inCluster: false).text(copiesUsers: users))
+            }
         }
     }
 

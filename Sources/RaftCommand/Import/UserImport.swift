@@ -1,0 +1,99 @@
+internal import RaftKeyValueModel
+
+/// The changes that give a cluster the users and roles of etcd. Other users and roles stay, and so do prefixes and limits.
+struct UserImport {
+    /// What takes rights away comes first, so that nobody has more in between than before or after.
+    private(set) var changes: [AccessChange] = []
+    /// The users and roles that exist here with other rights.
+    private(set) var conflicts: [String] = []
+    /// Those whose names cannot exist here.
+    private(set) var skipped: [String] = []
+    private(set) var userCount = 0
+    private(set) var roleCount = 0
+    /// The users that only the cluster has.
+    let others: [String]
+
+    init(from etcd: AccessRules, to own: AccessRules) {
+        others = own.users.keys.filter { etcd.users[$0] == nil }.sorted()
+        var grants: [AccessChange] = []
+        for (role, permissions) in etcd.roles.sorted(by: { $0.key < $1.key }) {
+            guard AccessRules.isRoleName(role) else {
+                skipped.append("role \(role.debugDescription)")
+                continue
+            }
+            roleCount += 1
+            let (wanted, present) = (Self.merged(permissions), own.roles[role] ?? [])
+            if own.roles[role] == nil {
+                grants.append(.adding(role: role))
+            } else if Set(wanted) != Set(present) {
+                conflicts.append("role \(role)")
+            }
+            changes += present.filter { !wanted.contains($0) }.map { .revokePermission(role: role, $0.range) }
+            grants += wanted.filter { !present.contains($0) }.map { .grantPermission(role: role, $0) }
+        }
+        for (name, user) in etcd.users.sorted(by: { $0.key < $1.key }) {
+            guard AccessRules.isUserName(name) else {
+                skipped.append("user \(name.debugDescription)")
+                continue
+            }
+            userCount += 1
+            let wanted = user.roles.filter {
+                $0 == AccessRules.rootRole || etcd.roles[$0] != nil && AccessRules.isRoleName($0)
+            }
+            let present = own.users[name]?.roles ?? []
+            if own.users[name] == nil {
+                grants.append(.addUser(name))
+            } else if wanted != present {
+                conflicts.append("user \(name)")
+            }
+            changes += present.subtracting(wanted).sorted().map { .revokeRole(user: name, $0) }
+            grants += wanted.subtracting(present).sorted().map { .grantRole(user: name, $0) }
+        }
+        changes += grants
+    }
+
+    /// A role of etcd can have ranges without keys, and several permissions for one range, which add up.
+    private static func merged(_ permissions: [AccessRules.Permission]) -> [AccessRules.Permission] {
+        var merged: [AccessRules.Permission] = []
+        for permission in permissions where !KeySet().contains(permission.range) {
+            if let at = merged.firstIndex(where: { $0.range == permission.range }) {
+                if merged[at].access != permission.access { merged[at].access = .readWrite }
+            } else {
+                merged.append(permission)
+            }
+        }
+        return merged
+    }
+
+    func lines(isDone: Bool) -> [String] {
+        var lines = [
+            "\(isDone ? "imported" : "to import:") \(userCount) user\(userCount == 1 ? "" : "s") and \(roleCount) role\(roleCount == 1 ? "" : "s"), without passwords; each user needs a certificate with its name"
+        ]
+        if !skipped.isEmpty {
+            lines.append("left out, because such names cannot exist here: \(skipped.joined(separator: ", "))")
+        }
+        if !others.isEmpty { lines.append("users that etcd does not have are kept: \(others.joined(separator: ", "))") }
+        return lines
+    }
+}
+
+/// Whether permissions are enabled on each side of an import; nil if that side does not tell.
+struct ImportPermissions: Hashable, Sendable {
+    var inEtcd: Bool?
+    var inCluster: Bool?
+
+    func text(copiesUsers: Bool) -> String {
+        func word(_ isEnabled: Bool?) -> String { isEnabled.map { $0 ? "enabled" : "disabled" } ?? "unknown" }
+        let state = "permissions are \(word(inEtcd)) in etcd, and \(word(inCluster)) in this cluster"
+        guard inEtcd == true else { return state }
+        let users = copiesUsers ? "" : "; --users copies the users and roles of etcd"
+        guard inCluster == false else { return state + users }
+        return "warning: \(state): every client may use every copied key until you run `raft auth enable`" + users
+    }
+
+    var json: JSON {
+        .object([
+            .init("etcd", inEtcd.map { .bool($0) } ?? .null), .init("cluster", inCluster.map { .bool($0) } ?? .null),
+        ])
+    }
+}

@@ -1,0 +1,52 @@
+import RaftKeyValueModel
+import Testing
+
+@testable import RaftCommand
+
+@Suite("Importing the users of etcd")
+struct UserImportTests {
+    private let shop = KeyRange(prefix: [1])
+    private let cards = KeyRange(prefix: [2])
+
+    private func apply(_ changes: [AccessChange], to rules: AccessRules = AccessRules()) throws -> AccessRules {
+        try changes.reduce(rules) { try $0.applying($1) }
+    }
+
+    @Test("Users get the rights that they have in etcd, and a second import changes nothing")
+    func copy() throws {
+        var etcd = AccessRules()
+        etcd.roles = [
+            "team:shop": [.init(shop, .read), .init(shop, .writeOnly), .init(KeyRange(from: [9], upTo: [3]), .read)],
+            "root": [], "é": [],
+        ]
+        for (user, roles) in ["shop": ["team:shop", "gone", "é"], "root": ["root"], "a@b": ["root"]] {
+            etcd.users[user, default: .init()].roles = Set(roles)
+        }
+        let plan = UserImport(from: etcd, to: AccessRules())
+        let own = try apply(plan.changes)
+        for user in ["shop", "root"] { #expect(own.rights(of: user) == etcd.rights(of: user)) }
+        #expect(plan.skipped == [#"role "é""#, #"user "a@b""#] && plan.conflicts.isEmpty && !own.isEnforced)
+        #expect(UserImport(from: etcd, to: own).changes.isEmpty)
+    }
+
+    @Test("Users and roles with other rights are conflicts, and lose those before they get new ones")
+    func conflicts() throws {
+        let common: [AccessChange] = [.addRole("r"), .addUser("u")]
+        let etcd = try apply(common + [.grantPermission(role: "r", .init(shop, .read)), .grantRole(user: "u", "r")])
+        var own = try apply(common + [.grantPermission(role: "r", .init(cards, .read)), .addUser("local")])
+        let plan = UserImport(from: etcd, to: own)
+        #expect(plan.conflicts == ["role r", "user u"] && plan.others == ["local"])
+        for change in plan.changes {
+            own = try own.applying(change)
+            #expect(!own.rights(of: "u").readable.contains(cards))
+        }
+        #expect(own.rights(of: "u") == etcd.rights(of: "u"))
+    }
+
+    @Test("An import warns exactly if guarded keys become open", arguments: [true, false, nil], [true, false, nil])
+    func warning(inEtcd: Bool?, inCluster: Bool?) {
+        let text = ImportPermissions(inEtcd: inEtcd, inCluster: inCluster).text(copiesUsers: false)
+        #expect(text.hasPrefix("warning") == (inEtcd == true && inCluster == false))
+        #expect(text.contains("--users") == (inEtcd == true))
+    }
+}
