@@ -71,7 +71,7 @@ struct ClusterStatusTests {
         #expect(status.notes == ["no leader", "node 2: h:2: refused"])
         #expect(
             status.json.text
-                == #"{"cluster":"dev","leader":null,"term":7,"mayFail":null,"differing":[],"nodes":[{"id":1,"address":"h:1","role":"candidate","term":7,"last":12,"commit":10,"applied":9,"snapshot":0,"reachable":true,"diskFull":false,"certificateDaysLeft":null,"backupSecondsAgo":null,"backupProblem":null,"noLeaderReason":null,"unavailableReason":null,"release":null},{"id":2,"address":"h:2","role":null,"term":null,"last":null,"commit":null,"applied":null,"snapshot":null,"reachable":false,"diskFull":null,"certificateDaysLeft":null,"backupSecondsAgo":null,"backupProblem":null,"noLeaderReason":null,"unavailableReason":null,"release":null}],"repairs":[],"space":null,"copies":null}"#
+                == #"{"cluster":"dev","leader":null,"term":7,"mayFail":null,"differing":[],"nodes":[{"id":1,"address":"h:1","role":"candidate","term":7,"last":12,"commit":10,"applied":9,"snapshot":0,"reachable":true,"diskFull":false,"certificateDaysLeft":null,"backupSecondsAgo":null,"backupProblem":null,"noLeaderReason":null,"unavailableReason":null,"release":null},{"id":2,"address":"h:2","role":null,"term":null,"last":null,"commit":null,"applied":null,"snapshot":null,"reachable":false,"diskFull":null,"certificateDaysLeft":null,"backupSecondsAgo":null,"backupProblem":null,"noLeaderReason":null,"unavailableReason":null,"release":null}],"repairs":[],"space":null,"permissions":null,"copies":null}"#
         )
     }
 

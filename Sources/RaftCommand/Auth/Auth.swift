@@ -17,13 +17,14 @@ struct Auth: ParsableCommand {
             """,
         subcommands: [
             AuthList.self, AuthGrant.self, AuthRevoke.self, AuthRemove.self, AuthEnable.self, AuthDisable.self,
+            AuthLimit.self, AuthUsage.self,
         ])
 }
 
 extension ClientOptions {
     /// Changes the permissions, prints what was done, and returns the rules after that.
     @discardableResult
-    fileprivate func make(_ change: AccessChange) async throws -> AccessRules {
+    func make(_ change: AccessChange) async throws -> AccessRules {
         let rules = try await withClient(.admin) { client, _ in
             try await client.changeAccess(change)
             do throws(RaftClientError) { return try await client.accessRules() } catch {
@@ -60,6 +61,11 @@ struct AuthGrant: AsyncParsableCommand, TakesBytes {
     func run() async throws {
         let access: KeyAccess = access == .write ? .readWrite : access == .read ? .read : .denied
         let rules = try await options.make(.setPrefix(user: user, ByteText.bytes(ofArgument: prefix), access))
+        if let star = prefix.firstIndex(of: "*") {
+            Console.error(
+                "warning: * is an ordinary character, so this rule covers only keys that contain it. For all keys that begin with \"\(prefix[..<star])\", grant that prefix, and revoke this one"
+            )
+        }
         if !rules.isEnforced {
             Console.error("the rules do not apply yet; run `raft auth enable` when they are complete")
         }

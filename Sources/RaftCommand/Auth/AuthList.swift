@@ -29,7 +29,7 @@ struct AuthList: AsyncParsableCommand {
         for (name, user) in rules.users.sorted(by: { $0.key < $1.key }) {
             rows += user.sortedPrefixes.map { [name, $0.value.name, "-", KeyRange(prefix: $0.key).shown] }
             for role in user.roles.sorted() { add(name, role: role) }
-            if user == AccessRules.User() { rows.append([name, "-", "-", "-"]) }
+            if user.prefixes.isEmpty, user.roles.isEmpty { rows.append([name, "-", "-", "-"]) }
         }
         for role in Set(rules.roles.keys).subtracting(rules.users.values.flatMap(\.roles)).sorted() {
             add("-", role: role)
@@ -47,6 +47,7 @@ struct AuthList: AsyncParsableCommand {
             return .object([
                 .init("name", .string(name)), .init("prefixes", .array(prefixes)),
                 .init("roles", .array(user.roles.sorted().map { .string($0) })),
+                .init("limits", user.limits.json),
             ])
         }
         let roles = rules.roles.sorted { $0.key < $1.key }.map { name, permissions -> JSON in

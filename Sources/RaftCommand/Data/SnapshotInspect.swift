@@ -3,6 +3,7 @@ internal import Glibc
 internal import Raft
 internal import RaftClient
 internal import RaftKeyValue
+internal import RaftKeyValueModel
 internal import RaftStorage
 internal import RaftTransport
 
@@ -70,6 +71,7 @@ struct SnapshotInspect: ParsableCommand {
                     ["revisions", "\($0.revisions.lowerBound) to \($0.revisions.upperBound)"],
                     ["keys", "\($0.keyCount)"], ["leases", "\($0.leaseCount)"],
                     ["bytes", "\(manifest.byteCount); \($0.byteCount) in keys and values"],
+                    ["permissions", $0.permissions.state],
                 ]
             }
             let table = Table(
@@ -87,6 +89,7 @@ struct SnapshotInspect: ParsableCommand {
                 .init("date", .string(time.map(UTC.text))),
                 .init("firstRevision", .number(summary?.revisions.lowerBound)),
                 .init("revision", .number(summary?.revisions.upperBound)),
+                .init("permissions", summary.map { .object($0.permissions.stateFields) } ?? .null),
             ]
             try Console.out(JSON.object(Self.fields(file, manifest) + counts).text + "\n")
         }

@@ -1,5 +1,7 @@
 internal import ArgumentParser
 internal import Raft
+internal import RaftKeyValue
+internal import RaftKeyValueModel
 internal import RaftServer
 internal import RaftStorage
 
@@ -68,6 +70,7 @@ struct SnapshotRestore: ParsableCommand {
         let progress = ProgressLine()
         let plan: RestorePlan
         let isKeyValue: Bool
+        var permissions = ""
         do throws(RaftError) {
             isKeyValue = try OwnData.isKeyValue(SavedSnapshot(path).reader)
             let restore = try OfflineRestore(
@@ -83,6 +86,8 @@ struct SnapshotRestore: ParsableCommand {
             }
             if isKeyValue {
                 try KeyValueRecovery.apply(restore, into: data, progress: show)
+                permissions =
+                    "\npermissions are \(try KeyValueSummary.permissions(of: SavedSnapshot(path).reader).state)"
             } else {
                 // That machine takes any bytes, so they are only verified and copied.
                 try restore.apply(into: data, machine: { WitnessMachine() }, progress: show)
@@ -101,7 +106,7 @@ struct SnapshotRestore: ParsableCommand {
             """
             node \(id) of cluster \(cluster) is restored in \(data), through entry \(plan.source.last) (\(plan.source.byteCount) bytes)
             cluster generation id \(mark), which must be the same on each member: \(members)
-            it supersedes \(plan.configuration.successionText)
+            it supersedes \(plan.configuration.successionText)\(permissions)
             When all members are restored, start this one: \(start)
 
             """, orExitWith: .unwritten)

@@ -164,6 +164,7 @@ struct ClusterStatus: Hashable {
                         })),
                 .init("repairs", .array((leading?.repairs ?? []).map { .string($0) })),
                 .init("space", space?.json ?? .null),
+                .init("permissions", permissions?.json ?? .null),
                 .init("copies", leading?.copies?.json ?? .null),
             ] + (leading?.application?.fields ?? []))
     }
@@ -256,6 +257,7 @@ struct ClusterStatus: Hashable {
         if let releaseNote { notes.append(releaseNote) }
         if let backupNote { notes.append(backupNote) }
         notes += space?.notes ?? []
+        notes += permissions?.notes ?? []
         for node in nodes {
             let name = node.id.map { "node \($0)" } ?? node.address
             // The client's message already begins with the address.

@@ -57,7 +57,7 @@ struct SpaceView {
         return notes
     }
 
-    private static func size(_ byteCount: UInt64) -> String {
+    static func size(_ byteCount: UInt64) -> String {
         let (shift, unit) = byteCount >= 1 << 30 ? (30, "GiB") : byteCount >= 1 << 20 ? (20, "MiB") : (10, "KiB")
         let tenths = (byteCount >> (shift - 10) & 1023) * 10 / 1024
         return "\(byteCount >> shift)\(tenths > 0 ? ".\(tenths)" : "") \(unit)"
