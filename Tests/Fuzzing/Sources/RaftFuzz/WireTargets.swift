@@ -131,7 +131,7 @@ enum WireTargets {
             switch kind % 3 {
             case 0: again("request", bytes, PeerCodec.decodeRequest, { PeerCodec.encode($0) })
             case 1: again("reply", bytes, PeerCodec.decodeReply, PeerCodec.encode)
-            default: again("hello", bytes, PeerCodec.decodeHello, PeerCodec.encode)
+            default: again("hello", bytes, PeerCodec.decodeHello, { PeerCodec.encode($0) })
             }
         })
 
