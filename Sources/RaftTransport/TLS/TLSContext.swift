@@ -120,7 +120,7 @@ public final class TLSContext: Sendable {
             guard connection.validUntil < now else { return nil }
             return Expulsion(
                 reason:
-                    "certificate \(connection.leaf.subject) or one above it expired at \(UTC.text(connection.validUntil))",
+                    "certificate \(connection.leaf.serial) or one above it expired at \(UTC.text(connection.validUntil))",
                 isSudden: false)
         }
         if !dropped.isEmpty { state.withLock { $0.droppedCount += dropped.count } }
