@@ -48,27 +48,24 @@ struct RaftCommand: AsyncParsableCommand {
                 try DataHandover.run(&command)
             }
         } catch let failure as Failure {
-            Console.error(ByteText.legible(failure.message))
-            if failure.code == .usage { printEtcdHints(arguments, after: failure.message) }
+            let hints = failure.code == .usage ? etcdHints(arguments, failure.message) : []
+            Console.error(ByteText.legible(EtcdFlags.adding(hints, to: failure.message)))
             Console.leave(failure.code.rawValue)
         } catch {
             let code = exitCode(for: error)
             guard code != .success else { leave(printing: fullMessage(for: error)) }
             let suggestion = Suggestion.line(for: arguments ?? Array(CommandLine.arguments.dropFirst()))
             let message = explained(fullMessage(for: error)) + (suggestion.map { "\n\($0)" } ?? "")
-            Console.error(ByteText.legible(message), prefix: "")
-            printEtcdHints(arguments, after: message)
+            Console.error(ByteText.legible(EtcdFlags.adding(etcdHints(arguments, message), to: message)), prefix: "")
             // Wrong arguments exit with our own code, not with EX_USAGE of sysexits.h.
             Console.leave(code == .validationFailure ? Failure.Code.usage.rawValue : code.rawValue)
         }
         Console.leave(0)
     }
 
-    private static func printEtcdHints(_ arguments: [String]?, after error: String) {
+    private static func etcdHints(_ arguments: [String]?, _ error: String) -> [String] {
         let arguments = arguments ?? Array(CommandLine.arguments.dropFirst())
-        for hint in EtcdFlags.hints(for: arguments, error: error, environment: Console.environment) {
-            Console.error(hint, prefix: "")
-        }
+        return EtcdFlags.hints(for: arguments, error: error, environment: Console.environment)
     }
 
     /// - Parameter arguments: nil for the arguments of this process.

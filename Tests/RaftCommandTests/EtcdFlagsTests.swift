@@ -24,6 +24,13 @@ struct EtcdFlagsTests {
         #expect(hints("--key-file b") == ["A node is started with `raft serve`.", "etcd's --key-file: use `--key`"])
     }
 
+    @Test("An answer replaces the parser's guess")
+    func guess() {
+        let error = "Unknown option '--name'. Did you mean '--data'?\nUsage"
+        #expect(EtcdFlags.adding(["use --id"], to: error) == "Unknown option '--name'\nUsage\nuse --id")
+        #expect(EtcdFlags.adding([], to: error) == error)
+    }
+
     @Test("A flag of etcdctl is answered only where it is unknown")
     func client() {
         #expect(hints("get a --write-out=json") == ["etcdctl's --write-out: use `--output json`"])

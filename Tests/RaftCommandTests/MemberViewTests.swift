@@ -287,7 +287,7 @@ struct MemberViewTests {
         var status = Self.status(1, "leader")
         status.failureTolerance = -1
         status.policy.durableZones = 2
-        for (at, zone) in ["a", "a", "b", "b"].enumerated() { status.members[at].zone = zone }
+        for (at, zone) in ["a", "b", "c", "c"].enumerated() { status.members[at].zone = zone }
         let note = "copies in 2 zones; to go on without a lost zone, lower the number with `raft member copies`"
         #expect(Self.view(status).notes.last?.hasSuffix(note) == true)
         let cluster = ClusterStatus(cluster: "test", answers: [("n1:1", .success(status))])

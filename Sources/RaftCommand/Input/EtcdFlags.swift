@@ -97,6 +97,12 @@ enum EtcdFlags {
         return found.isEmpty ? refused : ["A node is started with `raft serve`."] + found
     }
 
+    /// Hints replace the parser's guess, which offers `--data` for `--name`.
+    static func adding(_ hints: [String], to error: String) -> String {
+        hints.isEmpty
+            ? error : ([error.replacing(/\. Did you mean '[^']*'\?/, with: "")] + hints).joined(separator: "\n")
+    }
+
     private static func hints(_ rows: [Row], _ subject: (String) -> String?) -> [String] {
         rows.flatMap { row in row.names.compactMap(subject).map { "\($0): \(row.advice)" } }
     }
