@@ -18,7 +18,13 @@ extension KeyValueClient {
 
     /// Changes the permissions of clients. Needs a certificate of role `admin`.
     package func changeAccess(_ change: AccessChange, timeout: Duration? = nil) async throws(RaftClientError) {
-        try await call(ClientMethods.changeAccess, ChangeAccessRequest(change).encoded(), isRead: false, timeout) { _ in
+        let request = ChangeAccessRequest(change).encoded()
+        do throws(RaftClientError) {
+            try await call(ClientMethods.changeAccess, request, isRead: false, timeout) { _ in }
+        } catch {
+            // Release 0.3.0 gives no code for this.
+            guard error.message.contains("unknown kind") else { throw error }
+            throw RaftClientError(error.code, "\(error.message); update all members first")
         }
     }
 

@@ -118,6 +118,7 @@ final class WatchSession {
     private var stream: WatchStream?
     /// Whether the stream has received anything.
     private var hasBegun = false
+    private var hasEverBegun = false
     private var events: Deque<(event: WatchEvent, position: ChangePosition)> = []
     /// The size of the messages that contained `events`. It is acknowledged once they have been consumed.
     private var heldBytes = 0
@@ -153,6 +154,8 @@ final class WatchSession {
                 stream.cancel()
                 self.stream = nil
                 if Task.isCancelled { throw RaftClientError(.cancelled, "cancelled") }
+                // A watch that resumes keeps trying: the node may still count its earlier stream.
+                if error.isUserLimit, !hasEverBegun { throw RaftClientError(.refused, error.message(from: endpoint)) }
                 try await finder.failed(error, at: endpoint, isRead: true)
             }
         }
@@ -177,7 +180,7 @@ final class WatchSession {
         }
         heldBytes += bytes.count
         if !hasBegun {
-            hasBegun = true
+            (hasBegun, hasEverBegun) = (true, true)
             finder.succeeded(at: endpoint)
         }
         var last = position

@@ -90,6 +90,14 @@ extension RPCStatus {
         self.init(.invalidArgument, reason, details: detail.encoded())
     }
 
+    /// Creates the status for a watch above the limit of its user. Another attempt may find room.
+    package init(userLimit reason: String) {
+        let detail = ErrorDetail(code: "userLimit", outcome: .nothingHappened, leader: nil)
+        self.init(.resourceExhausted, reason, details: detail.encoded())
+    }
+
+    var isUserLimit: Bool { detail?.code == "userLimit" }
+
     /// Creates the status for a request for changes or states that have been deleted from the history.
     ///
     /// - Parameter revision: the last revision that is deleted.

@@ -45,8 +45,8 @@ struct WatchHubState {
             }
             if let limit = rights.limits[.watches], count >= limit {
                 return RPCStatus(
-                    .resourceExhausted,
-                    "this user has reached its limit of \(limit) watches on this node; end some, or ask an administrator to raise it with `raft auth limit`"
+                    userLimit:
+                        "this user has reached its limit of \(limit) watches on this node; end some, or ask an administrator to raise it with `raft auth limit`"
                 )
             }
         }

@@ -50,11 +50,16 @@ struct TenantTests {
         _ words: String, _ labs: [EtcdLab], sourceLocation: SourceLocation = #_sourceLocation,
         _ body: () async throws -> Any
     ) async {
-        let (term, before) = (labs[0].node.status.currentTerm, labs[0].front.published.current)
+        let term = labs[0].node.status.currentTerm
+        _ = try? await labs[0].range(.single(key))
+        let before = labs[0].front.published.current
         let status = await #expect(throws: RPCStatus.self, sourceLocation: sourceLocation) { _ = try await body() }
+        let (after, now) = (labs[0].front.published.current, labs[0].node.status)
+        // The leader may begin a term, or record its timers, at any moment.
+        let hasOwnEntry = now.currentTerm != term || now.configurationID.index.rawValue > before
         #expect(status?.message.contains(words) == true, "\(status?.message ?? "")", sourceLocation: sourceLocation)
         #expect(
-            labs[0].front.published.current == before || labs[0].node.status.currentTerm != term,
+            after == before || hasOwnEntry,
             sourceLocation: sourceLocation)
     }
 
