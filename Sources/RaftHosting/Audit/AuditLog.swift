@@ -94,14 +94,14 @@ package final class AuditLog: Sendable {
         _ event: Event, _ identity: String, _ action: String, _ result: Outcome, _ details: [(String, String)],
         then next: (@Sendable () -> Void)? = nil
     ) {
-        let once = Locked<(@Sendable () -> Void)?>(next ?? { @Sendable in })
+        let once = Locked<Block?>(Block { next?() })
         let written = { @Sendable [logger] (isInFile: Bool) in
             guard let next = once.withLock({ $0.take() }) else { return }
             if !isInFile {
                 let rest = details.map { " \($0)=\(JSONText.quoted($1))" }.joined()
                 logger.notice("audit: \(identity): \(action) (\(result))\(rest)")
             }
-            next()
+            next.activate()
         }
         guard let (file, loop) = output else { return written(false) }
         let fields = [

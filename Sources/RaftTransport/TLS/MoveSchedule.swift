@@ -8,6 +8,7 @@ struct MoveSchedule: Sendable {
     /// Time beyond this does not make the first attempt earlier.
     var horizon = Duration.seconds(3 * 3600)
     var minimumPause = Duration.milliseconds(500)
+    var maximumGrace = Duration.seconds(60)
 
     /// Returns the time until the next attempt.
     ///
@@ -20,5 +21,5 @@ struct MoveSchedule: Sendable {
     }
 
     /// Returns how long the streams of a former connection stay open.
-    func grace(withTimeLeft left: Duration) -> Duration { min(max(left / 2, .seconds(1)), .seconds(60)) }
+    func grace(withTimeLeft left: Duration) -> Duration { min(max(left / 2, .seconds(1)), maximumGrace) }
 }

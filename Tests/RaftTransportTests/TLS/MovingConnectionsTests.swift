@@ -12,7 +12,7 @@ struct MovingConnectionsTests {
     /// Connections try to move all the time, and do so once a certificate lasts longer.
     private static let limits = {
         var limits = AttackLab.patient
-        limits.moves = MoveSchedule(share: 1...1, horizon: .seconds(1 << 30), minimumPause: .milliseconds(100))
+        limits.moves = MoveSchedule(share: 1...1, horizon: .seconds(1 << 30), maximumGrace: .seconds(3600))
         return limits
     }()
     private let authority: TestAuthority
@@ -43,21 +43,25 @@ struct MovingConnectionsTests {
         #expect(year - MoveSchedule().pause(withTimeLeft: year, jitter: jitter) < .seconds(2 * 3600))
     }
 
-    @Test("A client reads its new files and moves, twice, while open calls finish where they began")
+    @Test("A client reads its new files and moves, twice: its streams end, and open calls finish where they began")
     func client() async throws {
         let lab = try TestServer(authority, limits: Self.limits)
         let tls = try authority.context(.client, "alice")
         try renew(tls, days: 1)
-        let connection = try await lab.connect(tls: tls, limits: Self.limits)
+        var limits = Self.limits
+        limits.moves.maximumGrace = .zero
+        let connection = try await lab.connect(tls: tls, limits: limits)
         connection.moveBeforeExpiry(reloads: true)
         for days in 2...3 {
             let former = connection.socket
+            let stream = connection.open(Methods.echoStream, StreamRecorder())
             async let answer = connection.call(Methods.never, [], timeout: .seconds(1000))
             let open = await lab.arrivals.next()
             try renew(tls, days: days, reloads: false)
             try await eventually("the former socket takes no calls", limit: .seconds(1000)) { !former.outbox.isOpen }
             #expect(connection.socket.validUntil == tls.certificate.notAfter)
             #expect(try await connection.call(Methods.echo, [1], timeout: .seconds(1000)) == [1])
+            #expect(stream.isEnded)
             open.respond([2])
             #expect(try await answer == [2])
             await former.channel.waitUntilClosed()
@@ -112,11 +116,15 @@ struct MovingConnectionsTests {
                 return leader.writes.withLock { Set($0.map { ObjectIdentifier($0.path as AnyObject) }).count } == paths
             }
         }
-        try await eventually("all writes arrive") { leader.writes.withLock { $0.count } >= count }
+        try await eventually("all writes arrive", limit: .seconds(1000)) {
+            leader.writes.withLock { $0.count } >= count
+        }
         let writes = leader.writes.withLock { $0 }
         #expect(writes.map(\.id).sorted() == Array(1...UInt64(count)))
         for write in writes { write.path.send(.forward(ForwardReply(id: write.id, result: .success([])))) }
-        try await eventually("all replies arrive") { follower.heard.withLock { $0.count } > count }
+        try await eventually("all replies arrive", limit: .seconds(1000)) {
+            follower.heard.withLock { $0.count } > count
+        }
         #expect(follower.heard.withLock { $0 } == ["opened"] + repeatElement("reply", count: count))
         for transport in transports { transport.stop() }
         for server in servers { await server.stop() }
@@ -151,7 +159,7 @@ struct MovingConnectionsTests {
             }
             // Pauses keep the test cheap, however long a move takes.
             if sent[lane] % 32 != 0 || line?.isMoving == true { return send(lane) }
-            MultiThreadedEventLoopGroup.currentEventLoop?.scheduleTask(in: .milliseconds(50)) { self.send(lane) }
+            MultiThreadedEventLoopGroup.currentEventLoop?.scheduleTask(in: .milliseconds(200)) { self.send(lane) }
         }
 
         func ended(_ reason: String, isBroken: Bool) { faults.withLock { $0.append(reason) } }
