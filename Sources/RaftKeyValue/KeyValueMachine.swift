@@ -233,7 +233,7 @@ public final class KeyValueMachine: StateMachine {
 
     public func apply(_ command: KeyValueCommand, at id: LogID) throws -> KeyValueOutput {
         try write(through: id) { writer, refusals in
-            var run = CommandRun(writer, at: id.index)
+            var run = CommandRun(writer, at: id)
             run.knownRefusal = refusals[run.revision]
             return try run.apply(command)
         }
@@ -271,7 +271,7 @@ public final class KeyValueMachine: StateMachine {
         compacted = head.compacted
         published.update(head)
         if hasOlderState { removeOlderState() }
-        if !changes.leases.isEmpty { renewals.note(changes.leases, through: id) }
+        if !changes.leases.isEmpty { renewals.note(changes.leases) }
         let replacedCount = changes.previous.count + changes.spilledPreviousCount
         unindexedCount = unindexedCount > .max - replacedCount ? .max : unindexedCount + replacedCount
         if let observer, let event = changes.event(through: head.current) { observer(event) }
@@ -298,7 +298,7 @@ public final class KeyValueMachine: StateMachine {
             // swift-format-ignore: ReplaceForEachWithForLoop
             try batch.forEachCommand { command, id in
                 guard writer.historyEnd <= end else { throw RunPostponed.tooLong(upTo: id.index) }
-                var run = CommandRun(writer, at: id.index)
+                var run = CommandRun(writer, at: id)
                 if !refusals.isEmpty { run.knownRefusal = refusals[run.revision] }
                 outputs.append(try run.apply(command))
                 end -= run.resultBytes

@@ -16,7 +16,7 @@ final class ChangeBuffer {
     @exclusivity(unchecked) private(set) var hasSpilledChanges = false
 
     /// A lease that was granted or renewed, or has ended.
-    typealias LeaseEvent = (id: UInt64, isEnd: Bool)
+    typealias LeaseEvent = (id: UInt64, isEnd: Bool, entry: LogID)
     @exclusivity(unchecked) var leases: [LeaseEvent] = []
     @exclusivity(unchecked) var checkpoints: [LeaseCheckpoint] = []
 

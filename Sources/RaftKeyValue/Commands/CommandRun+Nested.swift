@@ -57,7 +57,7 @@ struct ChosenTransaction {
 extension CommandRun {
     mutating func apply(_ transaction: NestedTransaction) throws -> KeyValueOutput {
         if let lease = transaction.renewedLease, try writer.leaseTime(lease) != nil {
-            changes.leases.append((lease, false))
+            changes.leases.append((lease, false, logID))
             try writer.setIdleTime(of: lease, milliseconds: 0)
         }
         let chosen = try ChosenTransaction(transaction, writer.reader)

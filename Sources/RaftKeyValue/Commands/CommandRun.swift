@@ -5,6 +5,7 @@ internal import RaftKeyValueModel
 struct CommandRun {
     let writer: StateWriter
     let revision: UInt64
+    let logID: LogID
     /// The owner of the leases that the command grants; nil unless permissions are enforced.
     var user: String?
     /// The limit of bytes that the user has reached; nil if it has room.
@@ -41,9 +42,10 @@ struct CommandRun {
         let reason: String
     }
 
-    init(_ writer: StateWriter, at index: LogIndex) {
+    init(_ writer: StateWriter, at id: LogID) {
+        logID = id
         self.writer = writer
-        revision = index.rawValue + writer.head.offset
+        revision = id.index.rawValue + writer.head.offset
     }
 
     var changes: ChangeBuffer { writer.changes }
@@ -97,7 +99,7 @@ struct CommandRun {
             if isFull { return .refused(quotaRefusal) }
             let id = try writer.leaseReader.free(revision)
             try writer.grant(id, milliseconds: milliseconds, owner: user)
-            changes.leases.append((id, false))
+            changes.leases.append((id, false, logID))
             return .granted(lease: id)
         case .revoke(let lease):
             guard try writer.leaseTime(lease) != nil else { return .revoked(wasThere: false, keyCount: 0) }
@@ -105,7 +107,7 @@ struct CommandRun {
             try writer.detachAll(from: lease)
             for key in keys { try remove(key, of: 0) }
             try writer.end(lease)
-            changes.leases.append((lease, true))
+            changes.leases.append((lease, true, logID))
             return .revoked(wasThere: true, keyCount: UInt64(keys.count))
         }
     }
@@ -271,7 +273,7 @@ struct CommandRun {
         if let leaseRefusal { throw Refusal(reason: leaseRefusal) }
         try writer.grant(lease, milliseconds: milliseconds, isChosen: true, owner: user)
         granted.append(lease)
-        changes.leases.append((lease, false))
+        changes.leases.append((lease, false, logID))
     }
 
     /// Counts an entry of the result.

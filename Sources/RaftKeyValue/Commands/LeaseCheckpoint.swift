@@ -47,10 +47,10 @@ extension StateWriter {
     ///
     /// - Parameter renewals: those before the batch.
     func storeCheckpoints(_ renewals: LeaseRenewals) throws {
-        let touched = Set(changes.leases.map(\.id))
+        let latest = Dictionary(changes.leases.map { ($0.id, $0.entry) }) { $1 }
         for checkpoint in changes.checkpoints {
             for (id, milliseconds) in checkpoint.sorted
-            where !touched.contains(id) && renewals.entry(of: id).index <= checkpoint.index {
+            where (latest[id] ?? renewals.entry(of: id)).index <= checkpoint.index {
                 try setIdleTime(of: id, milliseconds: milliseconds)
             }
         }

@@ -12,8 +12,8 @@ package struct LeaseRenewals {
     package func term(of lease: UInt64) -> Term { entry(of: lease).term }
     func entry(of lease: UInt64) -> LogID { entries[lease] ?? floor }
 
-    mutating func note(_ events: [ChangeBuffer.LeaseEvent], through last: LogID) {
-        for event in events { entries[event.id] = event.isEnd ? nil : last }
+    mutating func note(_ events: [ChangeBuffer.LeaseEvent]) {
+        for event in events { entries[event.id] = event.isEnd ? nil : event.entry }
     }
 }
 

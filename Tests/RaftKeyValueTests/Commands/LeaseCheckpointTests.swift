@@ -33,6 +33,17 @@ struct LeaseCheckpointTests {
         #expect(try machine.leases().map(\.milliseconds) == [5000, 6000])
     }
 
+    @Test("A state that is rebuilt from the log has them, however its entries are batched", arguments: 0...4)
+    func rebuilt(firstCount: Int) throws {
+        let machine = try KeyValueMachine(in: directory)
+        let commands: [KeyValueCommand] = [
+            .grant(milliseconds: 5000), .grant(milliseconds: 6000), .renewal(of: 1), checkpoint(at: 2, 1000),
+        ]
+        try machine.run(from: 1, Array(commands.prefix(firstCount)))
+        try machine.run(from: UInt64(firstCount) + 1, Array(commands.dropFirst(firstCount)))
+        #expect(try idle(machine) == [0, 1000])
+    }
+
     @Test("A renewal wins against a checkpoint that was measured before it", arguments: [false, true], [false, true])
     func overtaken(isRenewalFirst: Bool, isOneBatch: Bool) throws {
         let machine = try KeyValueMachine(in: directory)
