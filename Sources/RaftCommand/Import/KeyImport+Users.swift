@@ -19,7 +19,13 @@ extension KeyImport {
             }
         }
         try await options.withClient(.admin, saysWaiting: false) { admin, _ in
-            let plan = UserImport(from: theirs, to: try await admin.accessRules())
+            let plan = UserImport(from: theirs, to: try await admin.accessRules(), within: job.settings.range)
+            guard plan.bystanders.isEmpty else {
+                throw Failure(
+                    .refused,
+                    "the roles of etcd would change the rights of users that only this cluster has: \(plan.bystanders.joined(separator: ", ")); give them roles with other names, or leave out --users"
+                )
+            }
             guard replace || plan.conflicts.isEmpty else {
                 throw Failure(
                     .refused,

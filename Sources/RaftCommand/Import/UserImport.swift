@@ -8,15 +8,28 @@ struct UserImport {
     private(set) var conflicts: [String] = []
     /// Those whose names cannot exist here.
     private(set) var skipped: [String] = []
+    /// The roles that reach beyond the imported keys. Here, those keys may be another tenant's.
+    private(set) var wideRoles: [String] = []
+    /// The users that the import does not copy, but whose rights would change with a role.
+    private(set) var bystanders: [String] = []
     private(set) var userCount = 0
     private(set) var roleCount = 0
     /// The users that only the cluster has.
     let others: [String]
 
-    init(from etcd: AccessRules, to own: AccessRules) {
+    /// - Parameter range: the imported keys. Unless these are all keys, only the roles within it are copied, with their users.
+    init(from etcd: AccessRules, to own: AccessRules, within range: KeyRange = KeyRange()) {
+        var keys = KeySet()
+        keys.insert(range)
+        func isWithin(_ role: String, of rules: AccessRules) -> Bool {
+            if keys == .all { return true }
+            return role != AccessRules.rootRole && rules.roles[role, default: []].allSatisfy { keys.contains($0.range) }
+        }
+        let roles = Set(etcd.roles.keys).union(etcd.users.values.flatMap(\.roles))
+        wideRoles = roles.filter { !isWithin($0, of: etcd) }.sorted()
         others = own.users.keys.filter { etcd.users[$0] == nil }.sorted()
         var grants: [AccessChange] = []
-        for (role, permissions) in etcd.roles.sorted(by: { $0.key < $1.key }) {
+        for (role, permissions) in etcd.roles.sorted(by: { $0.key < $1.key }) where isWithin(role, of: etcd) {
             guard AccessRules.isRoleName(role) else {
                 skipped.append("role \(role.debugDescription)")
                 continue
@@ -27,6 +40,9 @@ struct UserImport {
                 grants.append(.adding(role: role))
             } else if Set(wanted) != Set(present) {
                 conflicts.append("role \(role)")
+                for name in others where own.users[name]?.roles.contains(role) == true {
+                    bystanders.append("user \(name) (role \(role))")
+                }
             }
             changes += present.filter { !wanted.contains($0) }.map { .revokePermission(role: role, $0.range) }
             grants += wanted.filter { !present.contains($0) }.map { .grantPermission(role: role, $0) }
@@ -36,11 +52,14 @@ struct UserImport {
                 skipped.append("user \(name.debugDescription)")
                 continue
             }
-            userCount += 1
             let wanted = user.roles.filter {
                 $0 == AccessRules.rootRole || etcd.roles[$0] != nil && AccessRules.isRoleName($0)
+            }.subtracting(wideRoles)
+            let present = (own.users[name]?.roles ?? []).filter { role in
+                isWithin(role, of: own) || etcd.roles[role] != nil && isWithin(role, of: etcd)
             }
-            let present = own.users[name]?.roles ?? []
+            guard keys == .all || !wanted.isEmpty || !present.isEmpty else { continue }
+            userCount += 1
             if own.users[name] == nil {
                 grants.append(.addUser(name))
             } else if wanted != present {
@@ -71,6 +90,11 @@ struct UserImport {
         ]
         if !skipped.isEmpty {
             lines.append("left out, because such names cannot exist here: \(skipped.joined(separator: ", "))")
+        }
+        if !wideRoles.isEmpty {
+            let names = wideRoles.map(\.debugDescription).joined(separator: ", ")
+            lines.append(
+                "roles left out, because they reach beyond --prefix: \(names); use `raft auth grant` for their users")
         }
         if !others.isEmpty { lines.append("users that etcd does not have are kept: \(others.joined(separator: ", "))") }
         return lines

@@ -43,6 +43,30 @@ struct UserImportTests {
         #expect(own.rights(of: "u") == etcd.rights(of: "u"))
     }
 
+    @Test("An import of a prefix neither gives nor takes rights outside it")
+    func prefix() throws {
+        var etcd = AccessRules()
+        etcd.roles = ["shop": [.init(shop, .read)], "cards": [.init(cards, .read)], "all": [.init(KeyRange(), .read)]]
+        for (user, roles) in ["u": ["shop", "cards", "all"], "root": ["root"]] {
+            etcd.users[user, default: .init()].roles = Set(roles)
+        }
+        let plan = UserImport(from: etcd, to: AccessRules(), within: shop)
+        var own = try apply(plan.changes)
+        #expect(own.rights(of: "u").readable.ranges == [shop] && own.users["root"] == nil)
+        #expect(plan.wideRoles == ["all", "cards", "root"])
+        own = try apply(UserImport(from: etcd, to: own, within: cards).changes, to: own)
+        #expect(own.users["u"]?.roles == ["shop", "cards"])
+        #expect(UserImport(from: etcd, to: own, within: shop).changes.isEmpty)
+    }
+
+    @Test("A user that etcd lacks is noticed if its role would change")
+    func bystander() throws {
+        let etcd = try apply([.addRole("r"), .grantPermission(role: "r", .init(shop, .read))])
+        let local: [AccessChange] = [.addUser("local"), .grantRole(user: "local", "r")]
+        #expect(UserImport(from: etcd, to: try apply([.addRole("r")] + local)).bystanders == ["user local (role r)"])
+        #expect(UserImport(from: etcd, to: try apply(local, to: etcd)).bystanders.isEmpty)
+    }
+
     @Test("An import warns exactly if guarded keys become open", arguments: [true, false, nil], [true, false, nil])
     func warning(inEtcd: Bool?, inCluster: Bool?) {
         let text = ImportPermissions(inEtcd: inEtcd, inCluster: inCluster).text(copiesUsers: false)
