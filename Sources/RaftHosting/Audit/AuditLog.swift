@@ -20,10 +20,13 @@ package final class AuditLog: Sendable {
     private static let stranger = "unknown"
     /// How long an action waits for its record. A disk that hangs must not keep operators from repairing the cluster.
     static let patience = Duration.seconds(2)
+    /// The most records that wait for a file that hangs. Further ones go only to the node's log.
+    static let maximumWaitingCount = 10_000
 
     private struct Record {
         let line: String
         let needsSync: Bool
+        let time: Duration
         let written: @Sendable (_ isInFile: Bool) -> Void
     }
 
@@ -32,6 +35,7 @@ package final class AuditLog: Sendable {
     let output: (file: LineFile, loop: ThreadLoop)?
     private let timers: any Loop
     private let budget = Locked(RefusalBudget())
+    /// The records that are not yet known to be in the file, oldest first.
     private let waiting = Locked<[Record]>([])
     private let recentActions = Locked<[String]>([])
 
@@ -82,8 +86,10 @@ package final class AuditLog: Sendable {
 
     private func admitsRefusal(of caller: String) -> Bool { budget.withLock { $0.admit(caller, at: timers.now) } }
 
-    /// Records how many refusals were left out.
+    /// Records how many refusals were left out, and logs the records that have waited too long for the file.
     func check() {
+        let overdue = timers.now - Self.patience
+        for record in waiting.withLock({ $0 }) where record.time <= overdue { record.written(false) }
         for (caller, count) in budget.withLock({ $0.takeSkipped(at: timers.now) }) {
             write(.refusal, caller, "\(count) more refusals", .refused, [])
         }
@@ -110,19 +116,23 @@ package final class AuditLog: Sendable {
         let line =
             "{\"time\":\"\(UTC.text(UTC.now))\",\"node\":\(node)"
             + (fields + details).map { ",\"\($0)\":\(JSONText.quoted($1))" }.joined() + "}\n"
-        waiting.withLock { $0.append(Record(line: line, needsSync: event != .refusal, written: written)) }
+        let record = Record(line: line, needsSync: event != .refusal, time: timers.now, written: written)
+        let isQueued = waiting.withLock { waiting in
+            guard waiting.count < Self.maximumWaitingCount else { return false }
+            waiting.append(record)
+            return true
+        }
+        guard isQueued else { return written(false) }
         if next != nil { timers.after(Self.patience, Block { written(false) }) }
         loop.post(Block { self.flush(to: file) })
     }
 
     private func flush(to file: LineFile) {
-        let records = waiting.withLock { waiting in
-            defer { waiting = [] }
-            return waiting
-        }
+        let records = waiting.withLock { $0 }
         guard !records.isEmpty else { return }
         let isInFile =
             file.write(records.flatMap(\.line.utf8)) && (!records.contains(where: \.needsSync) || file.sync())
+        waiting.withLock { $0.removeFirst(records.count) }
         for record in records { record.written(isInFile) }
     }
 

@@ -95,6 +95,26 @@ struct AuditLogTests {
         #expect(count.withLock { $0 } == 1)
     }
 
+    @Test("If the file hangs, results and refusals go to the node's log once, and to the file when it recovers")
+    func overdue() async throws {
+        let (directory, timers, lines) = (try TemporaryDirectory(), ManualLoop(), Locked(0))
+        let logger = Logger(label: "test") { _ in CountingLog(count: lines) }
+        let log = try AuditLog(directory.file("audit"), node: 1, logger: logger, timers: timers)
+        let (disk, admin) = (DispatchSemaphore(value: 0), try Principal(uri: "raft://test/admin/a"))
+        log.output?.loop.post(Block { disk.wait() })
+        log.record(.members, by: admin, "remove")
+        log.recordRefusal(of: admin, "no")
+        for expected in [0, 2, 2] {
+            log.check()
+            #expect(lines.withLock { $0 } == expected)
+            timers.advance(AuditLog.tick)
+        }
+        disk.signal()
+        await log.close()
+        #expect(try String(contentsOfFile: directory.file("audit"), encoding: .utf8).split(separator: "\n").count == 2)
+        withExtendedLifetime(directory) {}
+    }
+
     @Test("A flood of refusals is counted, and hides no other caller")
     func flood() {
         var budget = RefusalBudget()
@@ -104,4 +124,17 @@ struct AuditLogTests {
         #expect(budget.takeSkipped(at: .seconds(1)).map(\.count) == [1790])
         #expect(budget.takeSkipped(at: .seconds(2)).isEmpty == true)
     }
+}
+
+private struct CountingLog: LogHandler {
+    let count: Locked<Int>
+    var metadata = Logger.Metadata()
+    var logLevel = Logger.Level.notice
+
+    subscript(metadataKey key: String) -> Logger.Metadata.Value? {
+        get { metadata[key] }
+        set { metadata[key] = newValue }
+    }
+
+    func log(event: LogEvent) { count.withLock { $0 += 1 } }
 }
