@@ -51,7 +51,8 @@ struct TenantTests {
         _ body: () async throws -> Any
     ) async {
         let term = labs[0].node.status.currentTerm
-        _ = try? await labs[0].range(.single(key))
+        // A member that lags would let the command pass.
+        for lab in labs { _ = try? await lab.range(.single(key)) }
         let before = labs[0].front.published.current
         let status = await #expect(throws: RPCStatus.self, sourceLocation: sourceLocation) { _ = try await body() }
         let (after, now) = (labs[0].front.published.current, labs[0].node.status)
