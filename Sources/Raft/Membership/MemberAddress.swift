@@ -32,8 +32,8 @@ extension LeaderHint {
 }
 
 extension ConfigurationRequest {
-    /// The refusal of an address at which this leader, or a member of an earlier release, could not call.
-    package func refusalOfAddress(in version: ClusterVersion, _ settings: Configuration) -> RaftError? {
+    /// The refusal of an address at which this leader could not call.
+    package func refusalOfAddress(_ settings: Configuration) -> RaftError? {
         // Hosts call each other at the addresses of the hosts.
         guard settings.needsPorts, settings.share == nil else { return nil }
         let address: MemberAddress
@@ -47,10 +47,19 @@ extension ConfigurationRequest {
                 "change refused: members call each other at separate listeners; write \(address.client)+HOST:PORT, with that of the member after the +"
             )
         }
-        guard address.peer != nil, version < .peerAddresses else { return nil }
-        return RaftError(
-            .invalidConfiguration,
-            "change refused: an address for members needs cluster version \(ClusterVersion.peerAddresses), not \(version); upgrade all members, and see `raft cluster version`"
-        )
+        return nil
+    }
+}
+
+extension ClusterConfiguration {
+    package var hasPeerAddresses: Bool { members.contains { MemberAddress($0.address).peer != nil } }
+
+    /// Raises the version for the first address with a part for members, which earlier releases cannot call.
+    func versionedForAddresses(after old: ClusterConfiguration, _ settings: Configuration) -> ClusterConfiguration {
+        guard settings.needsPorts, settings.share == nil, hasPeerAddresses, !old.hasPeerAddresses,
+            case .next(let raised) = MembershipChange.outcome(
+                of: .version(.peerAddresses, application: nil), in: self, unfitness: { _ in nil })
+        else { return self }
+        return raised
     }
 }

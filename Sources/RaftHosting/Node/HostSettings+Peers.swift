@@ -46,12 +46,12 @@ extension HostSettings {
     func check(_ newest: ClusterConfiguration?, _ settings: Configuration, _ logger: Logger) throws(RaftError) {
         guard let newest else { return }
         let given = settings.addressesAreOld ? [:] : settings.addresses
-        if newest.policy.version < .peerAddresses,
+        if newest.policy.version < .peerAddresses, !newest.hasPeerAddresses,
             let address = given.values.sorted().first(where: { MemberAddress($0).peer != nil })
         {
             throw RaftError(
                 .invalidConfiguration,
-                "the address \(address) needs cluster version \(ClusterVersion.peerAddresses); start with the old addresses, and see `raft cluster version`"
+                "the address \(address) needs cluster version \(ClusterVersion.peerAddresses); start with the old addresses, and use `raft member move`"
             )
         }
         let tried = newest.addresses.merging(given) { MemberAddress($0).peer == nil ? $1 : $0 }

@@ -13,6 +13,7 @@ public struct PeerListener: Hashable, Sendable {
     /// it only while a running cluster moves to this listener or back.
     public var acceptsMembersOnBoth = false
 
+    /// The files are read when the node starts.
     public init(listen: String, certificate: String? = nil, key: String? = nil, ca: String? = nil, crl: String? = nil) {
         (self.listen, self.certificate, self.key, self.ca, self.crl) = (listen, certificate, key, ca, crl)
     }

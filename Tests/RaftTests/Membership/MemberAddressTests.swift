@@ -15,19 +15,29 @@ struct MemberAddressTests {
         }
     }
 
-    @Test("A leader records no address that it, or an earlier release, could not call")
+    @Test("The first address with two parts raises the cluster version")
+    func version() throws {
+        var settings = Configuration(id: 1)
+        settings.needsPorts = true
+        let plain = try ClusterConfiguration(voters: [.init(id: 1, address: "a:1")])
+        let split = try ClusterConfiguration(voters: [.init(id: 1, address: "a:1+a:2")])
+        #expect(split.versionedForAddresses(after: plain, settings).policy.version == .peerAddresses)
+        for same in [plain, split] { #expect(same.versionedForAddresses(after: same, settings) == same) }
+    }
+
+    @Test("A leader records no address that it could not call")
     func changes() {
         var settings = Configuration(id: 1)
         settings.needsPorts = true
-        func accepts(_ address: String, _ version: ClusterVersion) -> [Bool] {
+        func accepts(_ address: String) -> [Bool] {
             let requests: [ConfigurationRequest] = [
                 .membership(.changeAddress(2, to: address)),
                 .add(2, address: address, promotedWhenReady: nil, zone: "z", isWitness: false),
             ]
-            return requests.map { $0.refusalOfAddress(in: version, settings) == nil }
+            return requests.map { $0.refusalOfAddress(settings) == nil }
         }
-        #expect(accepts("a:1", .bytes) == [true, true] && accepts("a:1+a:2", .bytes) == [false, false])
+        #expect(accepts("a:1") == [true, true] && accepts("a:1+a:2") == [true, true])
         settings.needsPeerAddresses = true
-        #expect(accepts("a:1", .newest) == [false, false] && accepts("a:1+a:2", .newest) == [true, true])
+        #expect(accepts("a:1") == [false, false] && accepts("a:1+a:2") == [true, true])
     }
 }

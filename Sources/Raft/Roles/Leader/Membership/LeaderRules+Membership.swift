@@ -54,7 +54,8 @@ extension LeaderRules {
             } else {
                 confirmUnchanged(waiting, learner: nil, state, &effects)
             }
-        case .next(let next):
+        case .next(let changed):
+            let next = changed.versionedForAddresses(after: configuration, state.settings)
             if !order.isForced, next.voterSets != configuration.voterSets, let refusal = lostQuorum(of: next, state) {
                 state.settings.reached(.changeRefusedForQuorum)
                 return effects.add(.fail([order.call], refusal))
@@ -91,8 +92,7 @@ extension LeaderRules {
 
     private func refusal(of order: PendingMembershipChange, _ state: borrowing NodeState) -> RaftError? {
         if let refusal = order.request.refusalOfText(needsPorts: state.settings.needsPorts) { return refusal }
-        let version = state.membership.current?.policy.version ?? .first
-        if let refusal = order.request.refusalOfAddress(in: version, state.settings) { return refusal }
+        if let refusal = order.request.refusalOfAddress(state.settings) { return refusal }
         if case .standby = order.request, state.settings.share != nil {
             return RaftError(.invalidConfiguration, "groups on hosts have no standbys; use `raft group replace-host`")
         }
