@@ -38,12 +38,15 @@ struct CommandTimeoutTests {
         let client = KeyValueClient(endpoints: ["a:1"], connector: node, options: options, clock: node, random: { 0 })
         let context = ClusterContext(cluster: "x", endpoints: client.endpoints, ca: "")
 
+        client.budget?.allowReport()
         _ = await Status.ask(client, client.endpoints)
         #expect(node.now == .seconds(15))
         await #expect(throws: RaftClientError.self) { try await Status.gather(client, context) }
         #expect(node.now > .seconds(19) && node.now <= .seconds(20))
-        for _ in 1...2 { client.budget?.allowReport() }
-        await #expect(throws: RaftClientError.self) { try await client.put([1], [2]) }
+        for _ in 1...2 {
+            client.budget?.allowReport()
+            await #expect(throws: RaftClientError.self) { try await client.put([1], [2]) }
+        }
         #expect(node.now == .seconds(22))
         await client.close()
     }

@@ -21,8 +21,11 @@ package final class TimeBudget: Sendable {
         }
     }
 
-    /// Adds two seconds, once, in which to find out what a change has done.
-    package func allowReport() { state.withLock { $0.extra = .seconds(2) } }
+    /// Leaves two seconds in which to find out what a change has done. All calls together add no more than that.
+    package func allowReport() {
+        let lacking = max(.seconds(2) - remaining, .zero)
+        state.withLock { $0.extra = min($0.extra + lacking, .seconds(2)) }
+    }
 }
 
 extension KeyValueClient {

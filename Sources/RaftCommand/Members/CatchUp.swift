@@ -20,10 +20,10 @@ struct CatchUp {
     ) async throws {
         guard failure.code == .outcomeUnknown else { throw failure }
         var failure = failure
-        client.budget?.allowReport()
         while true {
             // The leader reports its peers once per heartbeat, so an earlier report may be older than its answer.
             try await Task.sleep(for: .milliseconds(200))
+            client.budget?.allowReport()
             let status = try? await Status.gather(client, context, timeout: .seconds(2))
             guard let members = status.map(MemberView.init),
                 let row = members.rows.first(where: { $0.id == node.rawValue })
