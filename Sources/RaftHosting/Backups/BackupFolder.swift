@@ -190,9 +190,12 @@ struct BackupFolder: Sendable {
 
     /// Removes all complete backups but the newest ones. Call it only after the newest one was verified.
     ///
-    /// - Parameter new: stays even if an earlier cluster of this name has left backups of later entries.
+    /// - Parameter new: always stays. Backups of later entries, as an earlier generation may have left them, are counted
+    ///   separately: this one may never reach their indexes, and they may be all that is left of that one.
     func prune(keeping count: Int, and new: Backup? = nil) throws(RaftError) {
-        try remove(contents().complete.dropLast(count).filter { $0 != new })
+        let all = try contents().complete
+        let end = new.flatMap { new in all.firstIndex { $0.index > new.index } } ?? all.count
+        for part in [all[..<end], all[end...]] { try remove(part.dropLast(count).filter { $0 != new }) }
     }
 
     private func remove(_ old: [Backup]) throws(RaftError) {

@@ -102,6 +102,16 @@ struct BackupFolderTests {
         #expect(try names() == [old.name, new.name])
     }
 
+    @Test("A cluster that was restored to lower indexes keeps as many backups as before")
+    func afterRestore() throws {
+        var backups: [BackupFolder.Backup] = []
+        for index: UInt64 in [90, 91, 5, 6, 7] {
+            backups.append(try write(index, at: Int64(1000 + backups.count)))
+            try folder.prune(keeping: 2, and: backups.last)
+        }
+        #expect(try names() == [0, 1, 3, 4].map { backups[$0].name })
+    }
+
     @Test("A damaged backup does not count, and is not removed")
     func damaged() throws {
         let old = try write(6, at: 1000)
