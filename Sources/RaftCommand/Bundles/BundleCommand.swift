@@ -36,7 +36,7 @@ struct BundleCreate: ParsableCommand {
     @Option(
         name: .customLong("set"),
         help: ArgumentHelp(
-            "A variable for every node, such as RAFT_QUOTA=8GiB; may be given more than once. Witnesses get none about backups.",
+            "A variable for every node, such as RAFT_QUOTA=8GiB; may be given more than once. Witnesses get only RAFT_ variables, and none about backups.",
             valueName: "name=value"))
     var settings: [String] = []
     @Option(help: "The validity of the certificates in days.") var days = 365

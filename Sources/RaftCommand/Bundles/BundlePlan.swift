@@ -107,9 +107,9 @@ struct BundlePlan: Codable, Hashable {
         all["RAFT_ZONE"] = machine.zone
         guard machine.isWitness else { return all }
         all["RAFT_WITNESS"] = "1"
-        // A witness has nothing to back up, and must not get the keys of the backups' storage.
+        // A witness has nothing to back up, and must not get the keys of the backups' storage, whatever their names.
         return all.filter { name, _ in
-            !["RAFT_BACKUP", "RAFT_EVERY", "RAFT_KEEP", "RCLONE_"].contains { name.hasPrefix($0) }
+            name.hasPrefix("RAFT_") && !["RAFT_BACKUP", "RAFT_EVERY", "RAFT_KEEP"].contains { name.hasPrefix($0) }
         }
     }
 }

@@ -82,7 +82,12 @@ struct Installation {
         }
         // With RAFT_REJOIN, the mark would stop the start.
         if start == .join, !hasData { unlink(mark) }
-        if let first { try PlainFile.replace(firstStart, with: first.text, mode: 0o644) }
+        if let first {
+            try PlainFile.replace(firstStart, with: first.text, mode: 0o644)
+        } else if unlink(firstStart) != 0, errno != ENOENT {
+            // A failed first start leaves the file. With it, the node would begin empty instead of waiting for its data.
+            throw Failure.system("remove", firstStart)
+        }
         return Node(title: "node \(node.id) of cluster \(node.cluster)", hasData: hasData, isKept: isKept)
     }
 

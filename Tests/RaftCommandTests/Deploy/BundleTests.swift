@@ -70,6 +70,19 @@ struct BundleTests {
         #expect(variables["RAFT_LISTEN"] == "0.0.0.0:8001" && variables["RAFT_WITNESS"] == nil)
     }
 
+    @Test("An installation for a restore withdraws the permission that a failed first start has left")
+    func withdrawn() throws {
+        try install("a", .bootstrap)
+        try install("a")
+        #expect(!FileManager.default.fileExists(atPath: system.firstStart))
+    }
+
+    @Test("A witness gets no keys of the backups' storage", arguments: ["AWS_SECRET_ACCESS_KEY", "RCLONE_CONFIG_PASS"])
+    func witness(name: String) throws {
+        let plan = try BundlePlan(cluster: "x", machines: ["a=h", "w=i"], witnesses: ["w"], settings: [name + "=1"])
+        #expect(plan.machines.map { plan.variables(of: $0)[name] } == ["1", nil])
+    }
+
     @Test("A machine that has lost its data can join, but not bootstrap")
     func lostData() throws {
         try write("var/lib/raft/data.started", "")
