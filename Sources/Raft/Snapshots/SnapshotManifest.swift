@@ -56,7 +56,11 @@ extension SnapshotManifest {
 
     /// Why the snapshot cannot serve as a backup: a witness has built it. Nil if it can.
     package var unfitnessAsBackup: String? {
-        configuration.members.first { $0.isWitness && $0.incarnation == id.builder }.map {
+        // A restore numbers its snapshot 1. A witness replaces it before any configuration says what it is.
+        if id.number == 2, byteCount == 0, last == configurationID, IndexGap.isBefore(last.index) {
+            return "the snapshot is from a restored witness, which holds no data; use one from another member"
+        }
+        return configuration.members.first { $0.isWitness && $0.incarnation == id.builder }.map {
             "the snapshot is from node \($0.id), a witness, which holds no data; use one from another member"
         }
     }

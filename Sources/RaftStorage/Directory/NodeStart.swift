@@ -199,7 +199,8 @@ package struct NodeStart {
         _ incarnation: Incarnation, in newest: ClusterConfiguration?, snapshot: SnapshotManifest?
     ) throws(RaftError) {
         let isRecorded = newest?.member(id).map { $0.isWitness && $0.incarnation == incarnation } ?? false
-        guard !settings.isWitness, isRecorded || (host == .server && snapshot?.byteCount == 0) else { return }
+        let lacksState = snapshot?.byteCount == 0 && (host == .server || snapshot?.unfitnessAsBackup != nil)
+        guard !settings.isWitness, isRecorded || lacksState else { return }
         throw RaftError(
             .invalidConfiguration,
             "node \(id) is a witness of this cluster and has no data; start it with \(host == .server ? "--witness" : "WitnessMachine"), or remove it and add it again with an empty data directory"

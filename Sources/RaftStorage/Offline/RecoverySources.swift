@@ -18,6 +18,14 @@ struct RecoverySources: Sendable {
     ) throws(RaftError) -> RecoverySources {
         for path in [data] + paths { try checkNothingIsSetAside(in: path, fileSystem) }
         var sources = try read(data, paths, acceptsLoss: acceptsLoss, fileSystem)
+        let survivor = sources.source.survivor
+        // The plan refuses a witness that the cluster has recorded.
+        if !survivor.configuration.isWitness(survivor.node), sources.source.manifests.first?.unfitnessAsBackup != nil {
+            sources.close()
+            throw RaftError(
+                .invalidConfiguration,
+                "recovery refused: node \(survivor.node) is a witness and holds no data; recover from another member")
+        }
         for log in [sources.source.log] + sources.compared where isSetAside(log.path) {
             sources.damaged.insert(log.identity.node)
         }

@@ -117,6 +117,7 @@ struct SalvagedDirectory {
         let isWitness = all.flatMap(\.configurations).compactMap { $0.member(node) }.contains {
             $0.isWitness && $0.incarnation ?? log.identity.incarnation == log.identity.incarnation
         }
+        guard snapshots.allSatisfy({ $0.manifest.unfitnessAsBackup == nil }) else { return false }
         guard !isWitness, log.identity.cluster == other.log.identity.cluster else { return false }
         if let own = snapshots.first?.manifest.bootstrap, let theirs = other.snapshots.first?.manifest.bootstrap,
             own != theirs

@@ -14,6 +14,7 @@ extension SnapshotDirectory {
             full.configuration.members.count > 1
         else { return false }
         let writer = try begin(.own)
+        // `unfitnessAsBackup` knows it by its number.
         let empty = SnapshotManifest(
             id: SnapshotID(builder: restored.builder, number: 2), last: full.last, configuration: full.configuration,
             configurationID: full.configurationID, bootstrap: full.bootstrap, byteCount: 0, checksum: writer.checksum,
