@@ -39,6 +39,13 @@ struct IdentityRules: Hashable, Sendable {
         return Set(names.compactMap { if case .file(let path) = $0 { path } else { nil } })
     }
 
+    /// Whether a file is meant to have scopes, even if it has errors.
+    static func mentionsScopes(_ bytes: [UInt8]) -> Bool {
+        text(of: bytes).lowercased().split(whereSeparator: \.isNewline).contains { line in
+            line.prefix { $0 != "#" }.split(whereSeparator: \.isWhitespace).contains { $0.hasPrefix("issue") }
+        }
+    }
+
     /// Editors on Windows write UTF-16, or a mark in front.
     private static func text(of bytes: [UInt8]) -> String {
         guard bytes.starts(with: [0xFF, 0xFE]) || bytes.starts(with: [0xFE, 0xFF]) else {

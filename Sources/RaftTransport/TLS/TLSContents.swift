@@ -38,6 +38,10 @@ struct TLSContents: Sendable {
         return parts + paths.sorted().map(Part.authorityFile)
     }
 
+    func addsAuthorities(to old: TLSContents) -> Bool {
+        authorities.contains { !old.authorities.contains(where: $0.hasSameKey) }
+    }
+
     func keeping(_ parts: [Part], of old: TLSContents) -> TLSContents {
         var mixed = self
         for part in parts {

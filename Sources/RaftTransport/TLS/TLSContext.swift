@@ -21,6 +21,8 @@ public final class TLSContext: Sendable {
         var failureCount = 0
         var lastFailure: String?
         var droppedCount = 0
+        /// When the certificate in the file becomes valid; nil if it was at the last load.
+        var validFrom: Int64?
     }
     private let state: Locked<State>
     /// Held while files are read, so that the result of the later of two reloads is kept.
@@ -88,8 +90,10 @@ public final class TLSContext: Sendable {
         loading.withLock { _ in
             let old = current
             let reading = TLSReading(files, after: old.contents)
+            let validFrom = reading.contents.pair?.chain.map(\.notBefore).filter { $0 >= UTC.now }.max()
             let reload = TLSReload(reading, files, replacing: old)
             state.withLock {
+                $0.validFrom = reload.failure == nil ? nil : validFrom
                 $0.watched = reading.watched
                 $0.material = reload.material ?? old
                 $0.reloadCount += reload.material == nil ? 0 : 1
@@ -101,6 +105,9 @@ public final class TLSContext: Sendable {
             return (dropped, reload.failure)
         }
     }
+
+    /// Whether a certificate has become valid since it was refused. Its issuer's clock may be ahead.
+    func isReloadDue(now: Int64) -> Bool { state.withLock { $0.validFrom }.map { $0 < now } ?? false }
 
     /// Reloads the files if they have changed. If they cannot be used, for example while they are replaced, the earlier
     /// ones stay in use.

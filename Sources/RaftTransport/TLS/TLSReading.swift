@@ -12,6 +12,8 @@ struct TLSReading {
     private(set) var contents: TLSContents
     private(set) var watched: [WatchedFile] = []
     private(set) var problems: [String] = []
+    /// Whether the identities file has scopes, usable or not.
+    private(set) var wantsScopes = false
 
     init(_ files: TLSFiles, after old: TLSContents = TLSContents(), readsPair: Bool = true) {
         contents = old
@@ -43,9 +45,19 @@ struct TLSReading {
     }
 
     private mutating func readRules(_ file: IdentityFile, after old: TLSContents) {
+        var wanted = false
         read(file.path) { new throws(RaftError) in
-            new.rules = try IdentityRules(SecureFile.read(file.path, .identities), of: file)
+            let bytes = try SecureFile.read(file.path, .identities)
+            // A failed copy leaves an empty file, which would let every authority issue every role.
+            guard !bytes.isEmpty || old.rules.scopes.isEmpty else {
+                throw RaftError(
+                    .transport, "identities file \(file.path) is empty; to remove all scopes, leave a comment in it")
+            }
+            wanted = IdentityRules.mentionsScopes(bytes)
+            new.rules = try IdentityRules(bytes, of: file)
+            wanted = !new.rules.scopes.isEmpty
         }
+        wantsScopes = wanted
         // The old rules may stay in use, so their files are read too.
         let (needed, inUse) = (contents.rules.authorityFiles, old.rules.authorityFiles)
         contents.authorityFiles = old.authorityFiles.filter { inUse.contains($0.key) }

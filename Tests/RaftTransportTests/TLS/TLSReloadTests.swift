@@ -113,6 +113,47 @@ struct TLSReloadTests {
         #expect(try TLSContext(files).status.warnings == [])
     }
 
+    @Test(
+        "A new authority waits for the first scopes",
+        arguments: [
+            "authority-file=new.pem issues=clients", "authority-file=absent.pem issues=client",
+            "authority-file=new.pem issues=client",
+        ])
+    func waitsForScopes(rules: String) throws {
+        try lab.write("rules", "")
+        let (tls, new) = (try lab.start(), try Forge.root("new"))
+        try lab.write("new.pem", new)
+        try lab.write("ca.pem", lab.root, new)
+        try lab.write("rules", rules)
+        #expect(tls.load().failure?.message.contains("not loaded: \(lab.directory.file("ca.pem"))") == true)
+        #expect(tls.current.contents.authorities.count == 1)
+        try lab.write("rules", Self.scopes + "authority-file=new.pem issues=client")
+        _ = try tls.reload()
+        #expect(tls.current.contents.authorities.count == 2)
+    }
+
+    @Test("An empty identities file does not remove the scopes")
+    func emptied() async throws {
+        let tls = try lab.start()
+        try lab.write("rules", "")
+        #expect(tls.load().failure?.message.contains("is empty") == true)
+        try await lab.expect(tls, lab.leaf("admin/a", by: lab.team), refused: "outside the scope")
+        try lab.write("rules", "# No scopes.")
+        _ = try tls.reload()
+        #expect(tls.current.contents.rules.scopes.isEmpty)
+    }
+
+    @Test("A certificate that is not valid yet is read again as soon as it is")
+    func early() throws {
+        let tls = try lab.start()
+        try lab.install(Forge.leaf("URI:raft://c/peer/1", by: lab.platform, notBefore: 3000))
+        #expect(tls.load().failure != nil)
+        #expect(!tls.isReloadDue(now: UTC.now) && tls.isReloadDue(now: UTC.now + 3001))
+        try lab.install(lab.leaf("peer/1", by: lab.platform))
+        _ = try tls.reload()
+        #expect(!tls.isReloadDue(now: .max))
+    }
+
     @Test("A file that keeps changing does not keep the others from being read")
     func restless() {
         let stamps = [FileStamp("/"), FileStamp("/dev/null")]
