@@ -69,7 +69,8 @@ struct ListenerMoveTests {
 
         try Data().write(to: URL(fileURLWithPath: cluster.file("m2.pem")))
         try await eventually("the status names the bad file") {
-            try await cluster.run("status", "-o", "json").text.contains("listener for members")
+            let status = try await cluster.run("status")
+            return (status.text + status.errors).contains("listener for members")
         }
     }
 }
