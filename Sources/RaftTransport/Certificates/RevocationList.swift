@@ -75,6 +75,30 @@ final class RevocationList: @unchecked Sendable {
         return X509_CRL_verify(pointer, key) == 1
     }
 
+    /// Empty if the list does not name its authority's key.
+    private var authorityKey: [UInt8] {
+        let item = X509_CRL_get_ext(pointer, X509_CRL_get_ext_by_NID(pointer, NID_authority_key_identifier, -1))
+        return item.map { Array(X509Certificate.octets(X509_EXTENSION_get_data($0))) } ?? []
+    }
+
+    /// Throws if the lists of the same authority would shut out all its callers, or are older and undo a revocation.
+    func checkReplacement(among lists: [RevocationList], path: String, now: Int64) throws(RaftError) {
+        let same = lists.filter { $0.issuer == issuer && $0.authorityKey == authorityKey }
+        guard lastUpdate <= now, let first = same.map(\.lastUpdate).min() else { return }
+        let name = "the revocation list of \(issuer) in \(path)"
+        guard first <= now else {
+            throw RaftError(
+                .transport, "\(name) is not valid before \(UTC.text(first)), and is loaded then; check the clocks")
+        }
+        guard same.allSatisfy({ $0.lastUpdate < lastUpdate }),
+            let serial = Set(serials).subtracting(same.flatMap(\.serials)).min()
+        else { return }
+        throw RaftError(
+            .transport,
+            "\(name) is older than the one in use, of \(UTC.text(lastUpdate)), and would admit serial \(serial) again; copy the newest list, or issue a new one"
+        )
+    }
+
     /// Creates a list of `issuer` that contains all entries of `old` and the given certificates.
     ///
     /// - Parameter validity: how long the list is valid, from now on, in seconds.

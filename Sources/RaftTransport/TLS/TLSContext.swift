@@ -21,7 +21,7 @@ public final class TLSContext: Sendable {
         var failureCount = 0
         var lastFailure: String?
         var droppedCount = 0
-        /// When the certificate in the file becomes valid; nil if it was at the last load.
+        /// When the next certificate or list in the files becomes valid; nil if all were at the last load.
         var validFrom: Int64?
     }
     private let state: Locked<State>
@@ -90,7 +90,8 @@ public final class TLSContext: Sendable {
         loading.withLock { _ in
             let old = current
             let reading = TLSReading(files, after: old.contents)
-            let validFrom = reading.contents.pair?.chain.map(\.notBefore).filter { $0 >= UTC.now }.max()
+            let dates = (reading.contents.pair?.chain.map(\.notBefore) ?? []) + reading.listDates
+            let validFrom = dates.filter { $0 >= UTC.now }.min()
             let reload = TLSReload(reading, files, replacing: old)
             state.withLock {
                 $0.validFrom = reload.failure == nil ? nil : validFrom

@@ -14,6 +14,8 @@ struct TLSReading {
     private(set) var problems: [String] = []
     /// Whether the identities file has scopes, usable or not.
     private(set) var wantsScopes = false
+    /// When each list of a changed file becomes valid, loaded or not.
+    private(set) var listDates: [Int64] = []
 
     init(_ files: TLSFiles, after old: TLSContents = TLSContents(), readsPair: Bool = true) {
         contents = old
@@ -21,13 +23,7 @@ struct TLSReading {
             read(files.certificate, files.key) { new throws(RaftError) in new.pair = try Self.pair(files) }
         }
         read(files.ca) { new throws(RaftError) in new.authorities = try X509Certificate.read(files.ca, .authority) }
-        if let path = files.crl {
-            read(path) { new throws(RaftError) in
-                let bytes = try SecureFile.read(path, .list)
-                let hash = SHA256.hash(bytes)
-                if hash != old.lists?.hash { new.lists = (try RevocationList.all(in: bytes, path: path), hash) }
-            }
-        }
+        if let path = files.crl { readLists(path, after: old) }
         if let file = files.identities { readRules(file, after: old) }
     }
 
@@ -42,6 +38,19 @@ struct TLSReading {
     ) {
         watched += paths.map { WatchedFile(path: $0, stamp: FileStamp($0)) }
         do { try body(&contents) } catch { if isRequired { problems.append(error.message) } }
+    }
+
+    private mutating func readLists(_ path: String, after old: TLSContents) {
+        var lists: [RevocationList] = []
+        read(path) { new throws(RaftError) in
+            let bytes = try SecureFile.read(path, .list)
+            let hash = SHA256.hash(bytes)
+            guard hash != old.lists?.hash else { return }
+            lists = try RevocationList.all(in: bytes, path: path)
+            for inUse in old.lists?.all ?? [] { try inUse.checkReplacement(among: lists, path: path, now: UTC.now) }
+            new.lists = (lists, hash)
+        }
+        listDates = lists.map(\.lastUpdate)
     }
 
     private mutating func readRules(_ file: IdentityFile, after old: TLSContents) {

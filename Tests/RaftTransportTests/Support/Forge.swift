@@ -156,12 +156,14 @@ enum Forge {
     private static let rsaKeys = Locked<[Int: KeptKey]>([:])
 
     /// A revocation list issued by `issuer`.
-    static func list(of issuer: Forged, revoking: [Forged] = [], notAfter: Int = 3600) throws -> String {
+    static func list(of issuer: Forged, revoking: [Forged] = [], notBefore: Int = -1000, notAfter: Int = 3600) throws
+        -> String
+    {
         let list = try #require(X509_CRL_new())
         defer { X509_CRL_free(list) }
         X509_CRL_set_version(list, 1)
         X509_CRL_set_issuer_name(list, X509_get_subject_name(issuer.certificate))
-        let begin = X509_time_adj_ex(nil, 0, -1000, nil)
+        let begin = X509_time_adj_ex(nil, 0, notBefore, nil)
         let end = X509_time_adj_ex(nil, 0, notAfter, nil)
         defer {
             ASN1_TIME_free(begin)

@@ -154,6 +154,18 @@ struct TLSReloadTests {
         #expect(!tls.isReloadDue(now: .max))
     }
 
+    @Test("A list that is older, or not valid yet, leaves the one in use", arguments: [-9000, 3000])
+    func listOfAnotherTime(date: Int) async throws {
+        let leaver = try lab.leaf("client/leaver", by: lab.team)
+        try lab.writeLists(revoking: [leaver])
+        let tls = try lab.start()
+        let others = try Forge.list(of: lab.root) + Forge.list(of: lab.platform)
+        try lab.write("crl", others + Forge.list(of: lab.team, notBefore: date))
+        #expect(tls.load().failure?.message.contains(date < 0 ? "is older" : "not valid before") == true)
+        #expect(tls.isReloadDue(now: UTC.now + 3001) == (date > 0))
+        try await lab.expect(tls, leaver, refused: "revoked")
+    }
+
     @Test("A file that keeps changing does not keep the others from being read")
     func restless() {
         let stamps = [FileStamp("/"), FileStamp("/dev/null")]
