@@ -30,6 +30,7 @@ struct TidyTests {
     func pureRules() {
         let rules = Self.core.filter {
             $0.path.contains("/Rules/") || $0.name.hasSuffix("Rules.swift") || $0.name.contains("Rules+")
+                || $0.lines.contains { $0.hasSuffix(": RoleActor {") }
         }
         #expect(rules.count >= 10)
         let banned = [

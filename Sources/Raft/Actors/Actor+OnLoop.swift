@@ -1,13 +1,13 @@
-extension Actor {
-    /// Checks in debug builds that the caller is on this actor's loop. Release builds do not check; see
-    /// `docs/decisions/calls-between-actors.md`.
-    @inline(__always)
-    nonisolated func checkOnLoop() {
-        #if DEBUG
-            preconditionIsolated()
-        #endif
+extension Loop {
+    /// Stops the program if the caller is not on this loop, in release builds too. Actors call it once per activation.
+    ///
+    /// Not `checkIsolated()`, whose default always traps: a program's own loop need not know its thread.
+    func checkActivation() {
+        precondition(isIsolatingCurrentContext() != false, "an actor of a node was activated outside its loop")
     }
+}
 
+extension Actor {
     /// Like ``onLoop(_:)``, but without an allocation, for calls that every write makes. `body` must capture nothing;
     /// pass what it needs as `argument`.
     @inline(__always)
@@ -15,26 +15,35 @@ extension Actor {
         _ argument: Argument, _ body: @escaping @Sendable (isolated Self, Argument) -> Void
     ) {
         #if DEBUG
-            assumeIsolated { body($0, argument) }
-        #else
-            unsafeBitCast(body, to: (@Sendable (Self, Argument) -> Void).self)(self, argument)
+            preconditionIsolated()
         #endif
+        unsafeBitCast(body, to: (@Sendable (Self, Argument) -> Void).self)(self, argument)
+    }
+
+    /// The same with a value that `body` changes in place.
+    @inline(__always)
+    nonisolated func onLoop<Value: Sendable & ~Copyable, Argument: Sendable, Result: Sendable>(
+        _ value: inout Value, _ argument: Argument,
+        _ body: @escaping @Sendable (isolated Self, inout Value, Argument) -> Result
+    ) -> Result {
+        #if DEBUG
+            preconditionIsolated()
+        #endif
+        return unsafeBitCast(body, to: (@Sendable (Self, inout Value, Argument) -> Result).self)(self, &value, argument)
     }
 
     /// Runs `body` isolated to this actor. The caller must already be on the actor's loop, so no hop is needed.
     ///
-    /// Debug builds check this, like `assumeIsolated` in the standard library. Release builds do not, because the check
-    /// also asks the runtime for the main executor, which took a twelfth of a write's time. See
-    /// `docs/decisions/calls-between-actors.md`.
+    /// Debug builds check each call. Release builds rely on ``Loop/checkActivation()``, because the runtime's check takes
+    /// a twelfth of a write's time. See `docs/decisions/calls-between-actors.md`.
     @inline(__always)
     nonisolated func onLoop<Result: Sendable>(_ body: (isolated Self) throws -> Result) rethrows -> Result {
         #if DEBUG
-            return try assumeIsolated(body)
-        #else
-            // This is what assumeIsolated does after its check. Isolation does not change how a closure is called.
-            return try withoutActuallyEscaping(body) { body in
-                try unsafeBitCast(body, to: ((Self) throws -> Result).self)(self)
-            }
+            preconditionIsolated()
         #endif
+        // This is what assumeIsolated does after its check. Isolation does not change how a closure is called.
+        return try withoutActuallyEscaping(body) { body in
+            try unsafeBitCast(body, to: ((Self) throws -> Result).self)(self)
+        }
     }
 }

@@ -100,7 +100,10 @@ actor LogWriter: Activated {
             })
     }
 
-    nonisolated func activate() { onLoop(()) { me, _ in me.finish() } }
+    nonisolated func activate() {
+        loop.checkActivation()
+        onLoop(()) { me, _ in me.finish() }
+    }
 
     private func finish() {
         guard let done = job, let result = done.result else { return }

@@ -1,18 +1,21 @@
-/// An actor that plays one role. All actors of a node share one loop.
+/// An actor that plays one role. It owns the role's rules and, until the role ends, the node's state.
 protocol RoleActor: Actor {
     associatedtype Rules: RoleRules
-    /// Used only on the loop, which ``Actor/checkOnLoop()`` verifies. Access through closures would take a
-    /// third of each step's time.
-    nonisolated var runner: RoleRunner<Rules> { get }
     nonisolated var name: NodeRole { get }
+    var rules: Rules { get set }
+    var runner: RoleRunner<Rules> { get }
 
-    // These methods are requirements although all roles implement them alike. Calls through `any RoleActor` then reach
-    // code that is specialized for each role. A plain extension method would look up every type at run time.
+    /// Runs one step: the rules decide on all waiting messages, and then their effects are performed. Returns the next
+    /// role if this one has ended.
+    func receive(_ messages: inout [Message], now: Instant, _ executor: EffectExecutor) -> NextRole?
 
-    /// Begins the role with the node's state. Must be called on the loop.
+    // The Supervisor shares the role's loop, so it enters the actor through these methods without `await`. They are
+    // requirements so that each role gets specialized code; an extension method would look up every type at run time.
+
+    /// Begins the role with the node's state.
     nonisolated func begin(_ state: consuming NodeState, now: Instant, _ executor: EffectExecutor) -> NextRole?
-    /// Runs one step: decides on all waiting messages, then performs the effects. Must be called on the loop.
-    nonisolated func step(_ messages: inout [Message], now: Instant, _ executor: EffectExecutor) -> NextRole?
+    /// Calls ``receive(_:now:_:)``.
+    nonisolated func deliver(_ messages: inout [Message], now: Instant, _ executor: EffectExecutor) -> NextRole?
     /// Ends the role and gives up the node's state.
     nonisolated func releaseState() -> NodeState?
     /// Updates `status` from this role.
@@ -35,47 +38,33 @@ struct RoleReport {
 
 extension RoleActor {
     nonisolated func begin(_ state: consuming NodeState, now: Instant, _ executor: EffectExecutor) -> NextRole? {
-        checkOnLoop()
-        let next = runner.begin(state, now: now)
-        announce(executor)
-        runner.perform { executor.perform($0) }
-        return next
+        var held: NodeState? = consume state
+        return onLoop(&held, (now: now, executor: executor)) { role, held, step in
+            let next = role.runner.begin(&role.rules, held.take()!, now: step.now)
+            role.runner.perform(with: step.executor)
+            return next
+        }
     }
 
-    nonisolated func step(_ messages: inout [Message], now: Instant, _ executor: EffectExecutor) -> NextRole? {
-        checkOnLoop()
-        let next = runner.step(&messages, now: now)
-        announce(executor)
-        runner.perform { executor.perform($0) }
-        return next
-    }
-
-    private nonisolated func announce(_ executor: EffectExecutor) {
-        runner.withState { state, _ in executor.announce(state.membership.current, state.membership.currentID) }
-    }
-
-    nonisolated func add(to set: inout WorkingSet) {
-        checkOnLoop()
-        set.add(self)
-        runner.add(to: &set)
+    nonisolated func deliver(_ messages: inout [Message], now: Instant, _ executor: EffectExecutor) -> NextRole? {
+        onLoop(&messages, (now: now, executor: executor)) { $0.receive(&$1, now: $2.now, $2.executor) }
     }
 
     nonisolated func releaseState() -> NodeState? {
-        checkOnLoop()
-        return runner.releaseState()
+        var state: NodeState?
+        onLoop(&state, ()) { role, state, _ in state = role.runner.releaseState() }
+        return state
     }
 
     nonisolated func report(into status: inout NodeStatus, withPeers: Bool) -> RoleReport {
-        checkOnLoop()
-        return runner.withState { state, rules in
-            state.settings.share?.settle(&state, uncommitted: rules.uncommittedBytes)
-            status.update(state, role: name)
-            rules.report(into: &status, withPeers: withPeers, state)
-            return RoleReport(
-                deadline: earliest(rules.deadline(state), state.handedOver.deadline),
-                configurationID: state.membership.currentID,
-                clusterGenerationID: state.membership.clusterGenerationID, history: state.history, leader: state.leader,
-                lastLeaderContact: state.lastLeaderContact)
-        } ?? RoleReport()
+        onLoop(&status, withPeers) { $0.runner.report(&$0.rules, as: $0.name, into: &$1, withPeers: $2) }
+    }
+
+    nonisolated func add(to set: inout WorkingSet) {
+        set.add(self)
+        onLoop {
+            $0.runner.add(to: &set)
+            $0.rules.add(to: &set)
+        }
     }
 }

@@ -2,26 +2,23 @@ internal import DequeModule
 
 /// Runs the rules of one role on the node's state. Every role uses the same loop.
 ///
-/// Not `Sendable`: it belongs to one role actor.
+/// Not `Sendable`: it is isolated to one role actor, which lends it the rules for each step.
 final class RoleRunner<Rules: RoleRules> {
     // Unchecked: steps never overlap, and the runtime would otherwise check each access.
-    @exclusivity(unchecked) private(set) var rules: Rules
     @exclusivity(unchecked) private var state: NodeState?
     @exclusivity(unchecked) private var effects = Effects()
     /// The emptied array of the previous step, kept to reuse its storage.
     @exclusivity(unchecked) private var emptied: [Effect] = []
 
-    init(rules: Rules) { self.rules = rules }
-
     /// Takes the node's state and begins the role. Returns the next role if this one ends immediately.
-    func begin(_ taken: consuming NodeState, now: Instant) -> NextRole? {
+    func begin(_ rules: inout Rules, _ taken: consuming NodeState, now: Instant) -> NextRole? {
         state = consume taken
         return Self.begin(&rules, &state!, &effects, now)
     }
 
     /// Decides on every waiting message. Synchronous, without I/O: it changes the state and records effects. Returns
     /// the next role if this one has ended.
-    func step(_ messages: inout [Message], now: Instant) -> NextRole? {
+    func step(_ rules: inout Rules, _ messages: inout [Message], now: Instant) -> NextRole? {
         guard state != nil else { return nil }
         // Pass everything by reference: the node's state and a leader's rules are about a hundred words long each.
         return Self.step(&rules, &state!, &effects, &messages, now)
@@ -111,12 +108,25 @@ final class RoleRunner<Rules: RoleRules> {
         return next
     }
 
+    /// Updates `status`. It does not change `rules`; `inout` prevents a copy.
+    func report(_ rules: inout Rules, as role: NodeRole, into status: inout NodeStatus, withPeers: Bool) -> RoleReport {
+        withState { state in
+            state.settings.share?.settle(&state, uncommitted: rules.uncommittedBytes)
+            status.update(state, role: role)
+            rules.report(into: &status, withPeers: withPeers, state)
+            return RoleReport(
+                deadline: earliest(rules.deadline(state), state.handedOver.deadline),
+                configurationID: state.membership.currentID,
+                clusterGenerationID: state.membership.clusterGenerationID, history: state.history, leader: state.leader,
+                lastLeaderContact: state.lastLeaderContact)
+        } ?? RoleReport()
+    }
+
     func add(to set: inout WorkingSet) {
         set.add(self)
         set.add(storageOf: effects.list)
         set.add(storageOf: emptied)
-        rules.add(to: &set)
-        withState { state, _ in
+        withState { state in
             set.add(storageOf: state.log.terms.starts)
             state.membership.add(to: &set)
         }
@@ -124,6 +134,11 @@ final class RoleRunner<Rules: RoleRules> {
 
     /// Gives up the node's state. Nil if this runner does not hold it.
     func releaseState() -> NodeState? { state.take() }
+
+    func perform(with executor: EffectExecutor) {
+        withState { executor.announce($0.membership.current, $0.membership.currentID) }
+        perform { executor.perform($0) }
+    }
 
     /// Passes the effects that the last step decided to `body`, if there are any.
     @inline(__always)
@@ -137,10 +152,10 @@ final class RoleRunner<Rules: RoleRules> {
         emptied = decided
     }
 
-    /// Accesses the node's state and the rules without copying them. Nil if this runner does not hold the state.
+    /// Accesses the node's state without copying it. Nil if this runner does not hold the state.
     @inline(__always)
-    func withState<Result>(_ body: (inout NodeState, inout Rules) -> Result) -> Result? {
+    private func withState<Result>(_ body: (inout NodeState) -> Result) -> Result? {
         guard state != nil else { return nil }
-        return body(&state!, &rules)
+        return body(&state!)
     }
 }

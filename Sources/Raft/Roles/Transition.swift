@@ -1,5 +1,5 @@
 /// The role that comes next.
-enum NextRole: Sendable, Hashable {
+enum NextRole: Sendable, Equatable {
     case follower
     /// `isTransfer` marks an election that the leader requested (dissertation §3.10). It skips the pre-vote, and voters
     /// grant their votes although they hear a leader.
@@ -16,19 +16,10 @@ enum NextRole: Sendable, Hashable {
         default: false
         }
     }
-    func hash(into hasher: inout Hasher) {
-        switch self {
-        case .follower: hasher.combine(0)
-        case .candidate(let flag): hasher.combine(flag ? 2 : 1)
-        case .leader: hasher.combine(3)
-        case .learner: hasher.combine(4)
-        case .stopped: hasher.combine(5)
-        }
-    }
 }
 
 /// The result of one message.
-enum Transition: Sendable, Hashable {
+enum Transition: Sendable, Equatable {
     /// The message was handled, and the role continues.
     case stay
     /// The message was handled, and another role takes over.

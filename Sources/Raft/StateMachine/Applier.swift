@@ -122,7 +122,10 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
         mailbox.add(to: &set)
     }
 
-    nonisolated func activate() { onLoop(()) { me, _ in me.run() } }
+    nonisolated func activate() {
+        loop.checkActivation()
+        onLoop(()) { me, _ in me.run() }
+    }
 
     /// The loop has ended before the node. Nothing is applied or served any more, and every waiting caller gets an
     /// error.

@@ -27,8 +27,9 @@ actor Supervisor: Activated {
     let logger: Logger
     private var random: RandomSource
 
+    /// Nil before the node's start and after its end.
+    private var currentRole: (any RoleActor)?
     // Unchecked: a step never begins within another one.
-    @exclusivity(unchecked) private var currentRole = CurrentRole.vacant
     @exclusivity(unchecked) private var messages: [Message] = []
     /// Messages that a simulation has postponed to the next step.
     @exclusivity(unchecked) private var postponed: [Message] = []
@@ -234,11 +235,14 @@ actor Supervisor: Activated {
 
     // MARK: Steps
 
-    nonisolated func activate() { onLoop(()) { me, _ in me.run() } }
+    nonisolated func activate() {
+        loops.loop.checkActivation()
+        onLoop(()) { me, _ in me.run() }
+    }
 
     /// Runs one step of the current role with all waiting messages.
     private func run() {
-        guard let role = currentRole.role else { return handleWithoutRole() }
+        guard let role = currentRole else { return handleWithoutRole() }
         handle.mailbox.takeAll(into: &messages)
         // Read the clock only after taking the messages. A lease that was valid when a message was sent may have
         // expired by now.
@@ -251,7 +255,9 @@ actor Supervisor: Activated {
             self.deadline = nil
         }
         if let deadline, now >= deadline { messages.append(.tick) }
-        if let next = role.step(&messages, now: now, executor) { replace(role, with: next) }
+        if let next = role.deliver(&messages, now: now, executor) {
+            if let state = role.releaseState() { startRole(next, state) }
+        }
         afterStep(now)
     }
 
@@ -267,7 +273,7 @@ actor Supervisor: Activated {
     }
 
     private func afterStep(_ now: Instant) {
-        guard let role = currentRole.role else { return }
+        guard let role = currentRole else { return }
         publish(role, now)
         arm()
         stepCount &+= 1
@@ -286,32 +292,26 @@ actor Supervisor: Activated {
         return set
     }
 
-    /// Replaces a role that has ended by the next one.
-    private func replace(_ role: any RoleActor, with next: NextRole) {
-        guard let state = role.releaseState() else { return }
-        startRole(next, state)
-    }
-
     private func startRole(_ first: NextRole, _ taken: consuming NodeState) {
         let loop = loops.loop
         var next: NextRole? = first
         var held: NodeState? = consume taken
         while let role = next, let state = held.take() {
             switch role {
-            case .follower: currentRole = .follower(Follower(loop: loop))
-            case .candidate(let isTransfer): currentRole = .candidate(Candidate(loop: loop, isTransfer: isTransfer))
-            case .leader: currentRole = .leader(Leader(loop: loop))
-            case .learner: currentRole = .learner(Learner(loop: loop))
+            case .follower: currentRole = Follower(loop: loop)
+            case .candidate(let isTransfer): currentRole = Candidate(loop: loop, isTransfer: isTransfer)
+            case .leader: currentRole = Leader(loop: loop)
+            case .learner: currentRole = Learner(loop: loop)
             case .stopped(let reason):
-                currentRole = .vacant
+                currentRole = nil
                 return end(state, reason)
             }
-            guard let newRole = currentRole.role else { return }
+            guard let newRole = currentRole else { return }
             publishRole(state, newRole)
             next = newRole.begin(state, now: loop.now, executor)
             if next == nil {
                 // Handle the messages that the previous role left in the same step.
-                next = newRole.step(&messages, now: loop.now, executor)
+                next = newRole.deliver(&messages, now: loop.now, executor)
             }
             if next != nil { held = newRole.releaseState() }
         }
@@ -324,6 +324,7 @@ actor Supervisor: Activated {
         loops.loop.after(
             delay,
             AwaitedBlock { [self] in
+                loops.loop.checkActivation()
                 onLoop { $0.timerFired(deadline) }
             } ifEnded: { [self] in
                 loopEnded()
@@ -432,7 +433,7 @@ actor Supervisor: Activated {
         guard !hasEnded else { return }
         hasEnded = true
         isEnding = true
-        currentRole = .vacant
+        currentRole = nil
         deadline = nil
         if let reason { logger.critical("stopped: \(reason)") } else { logger.info("stopped") }
         handle.publishStop(reason)

@@ -18,7 +18,7 @@ extension DeclaredMutant {
             from: "the rule for witnesses", in: "Raft/Roles/Leader/Replication/Commitment", with: [.witness]),
         .init(
             "52.6", "witness-known-late", "A witness counts as a voter with data until it has answered a heartbeat",
-            from: "an earlier release", in: "Raft/Roles/Leader/LeaderRules", with: [.witness]),
+            from: "an earlier release", in: "Raft/Roles/Leader/Leader", with: [.witness]),
         .init(
             "52.7", "tolerance-without-copies", "A voter may fail, says the status, while writes are on one disk",
             from: "an earlier release", in: "Raft/Roles/Leader/LeaderRules+Health", with: [.witness]),

@@ -287,7 +287,7 @@ package struct DeclaredMutant: Sendable, Hashable {
             from: "Vanlightly, 2023", in: "Raft/Supervisor/NodeHandle"),
         .init(
             "34.2", "any-request-resets-timer", "Whatever a peer asks resets the election timer",
-            from: "hashicorp/raft 666", in: "Raft/Roles/Follower/FollowerRules"),
+            from: "hashicorp/raft 666", in: "Raft/Roles/Follower/Follower"),
         .init(
             "34.3", "heartbeats-without-disk", "A leader whose disk does not answer leads on",
             from: "hashicorp/raft 666",

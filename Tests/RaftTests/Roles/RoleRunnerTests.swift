@@ -27,9 +27,9 @@ private struct ScriptedRules: RoleRules {
 
 @Suite("The role runner")
 struct RoleRunnerTests {
-    private func runner(_ rules: ScriptedRules) -> RoleRunner<ScriptedRules> {
-        let runner = RoleRunner(rules: rules)
-        _ = runner.begin(state(), now: .seconds(1))
+    private func runner(_ rules: inout ScriptedRules) -> RoleRunner<ScriptedRules> {
+        let runner = RoleRunner<ScriptedRules>()
+        _ = runner.begin(&rules, state(), now: .seconds(1))
         return runner
     }
 
@@ -57,9 +57,9 @@ struct RoleRunnerTests {
             _ = state.persist(HardState(currentTerm: 4), &effects)
             return .stay
         }
-        let runner = runner(rules)
+        let runner = runner(&rules)
         var messages: [Message] = [.read(PendingCall()), .tick]
-        let next = runner.step(&messages, now: .seconds(2))
+        let next = runner.step(&rules, &messages, now: .seconds(2))
         guard case .stopped(let reason?)? = next else { return #expect(Bool(false), "it goes on") }
         #expect(reason.code == .invariantViolated)
         #expect(reason.message.contains("currentTerm went back from 5 to 4"))
@@ -74,19 +74,20 @@ struct RoleRunnerTests {
 
     @Test("Unprocessed messages move to the next role with the node's state, a handed-over message first")
     func inboxTravels() throws {
-        let runner = runner(ScriptedRules())
+        var rules = ScriptedRules()
+        let runner = runner(&rules)
         let path = Path()
         var messages: [Message] = [
             .tick, .request(.timeoutNow(TimeoutNowRequest(term: 5, leader: 2, lastLog: .zero)), reply: path), .tick,
         ]
-        let next = runner.step(&messages, now: .seconds(2))
+        let next = runner.step(&rules, &messages, now: .seconds(2))
         #expect(next == .follower)
         #expect(messages.isEmpty)
         guard let state = runner.releaseState() else { return #expect(Bool(false), "no state") }
         let count = state.inbox.count
         guard case .request? = state.inbox.first else { return #expect(Bool(false), "not in front") }
         #expect(count == 2)
-        #expect(runner.step(&messages, now: .seconds(2)) == nil, "there is no step without the node's state")
+        #expect(runner.step(&rules, &messages, now: .seconds(2)) == nil, "there is no step without the node's state")
     }
 
     @Test("A message that is handed over more than three times is a bug and stops the node")
@@ -97,9 +98,10 @@ struct RoleRunnerTests {
         ]
         var ends: [NextRole?] = []
         for _ in 0..<4 {
-            let runner = RoleRunner(rules: ScriptedRules())
-            _ = runner.begin(held.take()!, now: .zero)
-            ends.append(runner.step(&messages, now: .zero))
+            var rules = ScriptedRules()
+            let runner = RoleRunner<ScriptedRules>()
+            _ = runner.begin(&rules, held.take()!, now: .zero)
+            ends.append(runner.step(&rules, &messages, now: .zero))
             held = runner.releaseState()
         }
         #expect(ends[..<3].allSatisfy { $0 == .follower })

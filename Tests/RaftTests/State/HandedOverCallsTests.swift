@@ -59,7 +59,8 @@ struct HandedOverCallsTests {
         let caller = Caller()
         let desk = try follower(caller)
         #expect(desk.state.handedOver.deadline == desk.now + .seconds(4))
-        let runner = RoleRunner(rules: LearnerRules())
+        let runner = RoleRunner<LearnerRules>()
+        var rules = LearnerRules()
         var state: NodeState? = NodeState(
             settings: Configuration(id: 1),
             recovered: RecoveredLog(
@@ -67,10 +68,10 @@ struct HandedOverCallsTests {
                 incarnation: Incarnation(rawValue: 1)),
             membership: MembershipHistory(), applied: .zero, random: RandomSource(seed: 1), now: desk.now)
         state!.handedOver = desk.state.handedOver
-        _ = runner.begin(state.take()!, now: desk.now)
+        _ = runner.begin(&rules, state.take()!, now: desk.now)
         func acts(at moment: Instant) -> [Act] {
             var messages: [Message] = []
-            _ = runner.step(&messages, now: moment)
+            _ = runner.step(&rules, &messages, now: moment)
             var acts: [Act] = []
             runner.perform { acts = $0.map(Act.init) }
             return acts

@@ -14,7 +14,7 @@ struct CandidateRules: RoleRules {
     /// win.
     private var hasYielded = false
     /// How many times longer than usual this round lasts; nil for a short one. See ``ElectionPace``.
-    private var roundFactor: Int?
+    private(set) var roundFactor: Int?
 
     enum Phase: Equatable {
         case preVote
@@ -37,66 +37,10 @@ struct CandidateRules: RoleRules {
         return startPreVote(&state, &effects)
     }
 
-    mutating func handle(_ message: Message, _ state: inout NodeState, _ effects: inout Effects) -> Transition {
-        if let transition = TermGate.check(
-            message, isPassive: false, hearsLeader: { $0.hasHeardLeaderRecently }, &state, &effects)
-        {
-            return transition
-        }
-        switch message {
-        case .reply(.vote(let reply), let from):
-            return tally(reply, from, &state, &effects)
-        case .durable(let id):
-            if state.finishWrites(through: id, &effects) { state.orderApply(&effects) }
-            return continueAfterWrite(&state, &effects)
-        case .snapshotPiece(let piece):
-            // The follower handles a complete snapshot, because it changes the log with which this node campaigns.
-            if case .durable = piece.outcome { return .handOver(state.passiveRole) }
-            Snapshotting.finishAbandonedPiece(piece, &state, &effects)
-            return .stay
-        case .request(.append, _), .request(.heartbeat, _), .request(.snapshot, _):
-            state.settings.reached(.candidateYielded)
-            return .handOver(state.passiveRole)  // This term has a leader.
-        case .request(.vote(let request), let path):
-            if Voting.answer(request, path, &state, &effects) { return .become(state.passiveRole) }
-            meetRival(request, &state, &effects)
-            return .stay
-        case .request(.timeoutNow, _):
-            state.settings.reached(.timeoutNowIgnored)
-            return .stay
-        case .read(let call, .linearizable), .read(let call, .lease):
-            effects.add(.fail([call], state.notLeader()))
-            return .stay
-        case .initialize(_, let call):
-            Housekeeping.refuseInitialize(call, state, &effects)
-            return .stay
-        case .removed(let member):
-            Housekeeping.noteRemoval(by: member, &state, &effects)
-            return .become(state.passiveRole)
-        case .tick:
-            guard state.electionTimer.isDue(state.now) else { return .stay }
-            if phase == .vote { state.settings.reached(.splitVote) }
-            if let line = state.unreachable.line(state.membership.current, now: state.now) { effects.warn(line) }
-            if let roundFactor { state.pace.noteExpiry(of: round, stretchedBy: roundFactor) }
-            state.shortRounds = max(0, state.shortRounds - 1)
-            return startPreVote(&state, &effects)
-        case .overslept(let duration):
-            effects.warn("this node did not run for \(duration); it starts a new round of the election")
-            return startPreVote(&state, &effects)
-        default:
-            if let transition = Housekeeping.handle(message, &state, &effects) { return transition }
-            if case .read(let call, _) = message {
-                state.settings.reached(.staleReadRefused)
-                effects.add(.fail([call], state.tooStale("no leader is known")))
-            }
-            return .stay
-        }
-    }
-
     /// Decides which of two candidates goes on when their pre-votes cross: the one with the newer log, or else with the
     /// lower id. Both would vote for themselves otherwise. Random timers do not prevent that between data centers, where
     /// a request travels as long as the timers differ.
-    private mutating func meetRival(_ rival: VoteRequest, _ state: inout NodeState, _ effects: inout Effects) {
+    mutating func meetRival(_ rival: VoteRequest, _ state: inout NodeState, _ effects: inout Effects) {
         guard phase == .preVote, rival.phase == .preVote, rival.term == state.currentTerm.next else { return }
         if rival.lastLog < state.log.last {
             // The rival cannot have this vote. It may have refused its own while it still heard the leader.
@@ -114,7 +58,7 @@ struct CandidateRules: RoleRules {
 
     /// Begins a new round: no votes, a new number, a new timeout. The transfer flag is cleared, because it applies to
     /// one round only.
-    private mutating func startPreVote(_ state: inout NodeState, _ effects: inout Effects) -> Transition {
+    mutating func startPreVote(_ state: inout NodeState, _ effects: inout Effects) -> Transition {
         phase = .preVote
         isTransfer = false
         round = state.random.next()
@@ -143,7 +87,7 @@ struct CandidateRules: RoleRules {
     }
 
     /// Takes the next step if it was waiting for a write: of this node's own vote, or of the current term.
-    private mutating func continueAfterWrite(_ state: inout NodeState, _ effects: inout Effects) -> Transition {
+    mutating func continueAfterWrite(_ state: inout NodeState, _ effects: inout Effects) -> Transition {
         switch phase {
         case .storingOwnVote where state.durableHardState == state.hardState:
             phase = .vote
@@ -171,7 +115,7 @@ struct CandidateRules: RoleRules {
         effects.add(.requestVotes(configuration.voters.filter { $0 != state.me }, request))
     }
 
-    private mutating func tally(
+    mutating func tally(
         _ reply: VoteReply, _ from: NodeID, _ state: inout NodeState, _ effects: inout Effects
     ) -> Transition {
         state.unreachable.recordContact(from)

@@ -3,9 +3,9 @@
 struct FollowerRules: RoleRules {
     /// When a stopping node ends. A leader that has transferred its leadership stays a follower until then, because its
     /// successor may need its vote.
-    private var stopAt: Instant?
-    private var reads = RemoteReads()
-    private var earlyPreVotes = EarlyPreVotes()
+    private(set) var stopAt: Instant?
+    var reads = RemoteReads()
+    var earlyPreVotes = EarlyPreVotes()
     /// When to prepare the connections to the other voters next.
     private var nextPreparation: Instant?
     private static let preparationInterval = Duration.seconds(1)
@@ -36,78 +36,8 @@ struct FollowerRules: RoleRules {
         return .stay
     }
 
-    mutating func handle(_ message: Message, _ state: inout NodeState, _ effects: inout Effects) -> Transition {
-        if earlyPreVotes.hold(message, state) { return .stay }
-        if case .reply(.readIndex(let reply), let from) = message {
-            state.reach.note(reply, from: from, now: state.now)
-        }
-        if let transition = TermGate.check(
-            message, isPassive: true, hearsLeader: { $0.hasHeardLeaderRecently }, &state, &effects)
-        {
-            return transition
-        }
-        if let transition = Housekeeping.handle(message, &state, &effects) { return transition }
-        switch message {
-        case .request(.append(let request), let path):
-            return afterConfiguration(Following.append(request, path, &state, &effects), state)
-        case .request(.heartbeat(let request), let path):
-            let transition = afterConfiguration(Following.heartbeat(request, path, &state, &effects), state)
-            prepareForElection(state, &effects)
-            return transition == .stay && state.mayLead && state.mustHonourLeaseUntil == nil
-                && state.settings.shouldInject(.earlyCampaign)
-                ? .become(.candidate(isTransfer: false)) : transition
-        case .request(.snapshot(let request), let path):
-            return afterConfiguration(Following.snapshot(request, path, &state, &effects), state)
-        case .snapshotPiece(let piece):
-            return afterConfiguration(Following.pieceStored(piece, &state, &effects), state)
-        case .request(.vote(let request), let path):
-            if Voting.answer(request, path, &state, &effects) { state.resetElectionTimer() }
-            return .stay
-        case .request(.timeoutNow(let request), _):
-            return timeoutNow(request, state)
-        case .connectionBroke(let peer):
-            guard let suspicion = Suspicion(of: peer, state) else { return .stay }
-            earlyPreVotes.suspicion = suspicion
-            effects.add(.checkAddress(suspicion))
-            return .stay
-        case .found(let suspicion):
-            if suspicion.confirm(&state, &effects) { state.shortenElectionTimeout() }
-            return .stay
-        case .campaign:
-            if state.currentTerm == 0 { state.electionTimer.set(state.now) }
-            return .stay
-        case .initialize(_, let call):
-            Housekeeping.refuseInitialize(call, state, &effects)
-            return .stay
-        case .read(let call, let consistency):
-            reads.add(call, consistency, state, &effects)
-            return .stay
-        case .reply(.readIndex(let reply), let from):
-            reads.note(reply, from: from, &state, &effects)
-            return .stay
-        case .tick:
-            reads.tick(state, &effects)
-            return tick(&state, &effects)
-        case .overslept(let duration):
-            reads.tick(state, &effects)
-            if stopAt != nil { return tick(&state, &effects) }
-            state.settings.reached(.followerOverslept)
-            effects.warn("this node did not run for \(duration); its election timer was restarted")
-            state.resetElectionTimer()
-            return .stay
-        default:
-            return .stay
-        }
-    }
-
-    /// Becomes a learner if this node has lost its vote. That can happen when a configuration is appended, restored by
-    /// a truncation, or committed.
-    private func afterConfiguration(_ transition: Transition, _ state: borrowing NodeState) -> Transition {
-        transition == .stay && !state.mayCampaign ? .become(.learner) : transition
-    }
-
     /// Keeps connections to the other voters open. Opening one takes three round trips, and the election itself two.
-    private mutating func prepareForElection(_ state: borrowing NodeState, _ effects: inout Effects) {
+    mutating func prepareForElection(_ state: borrowing NodeState, _ effects: inout Effects) {
         let due = nextPreparation ?? state.now + Self.preparationInterval
         nextPreparation = state.now < due ? due : state.now + Self.preparationInterval
         guard state.now >= due, state.mayLead, let voters = state.membership.current?.voters,
@@ -117,7 +47,7 @@ struct FollowerRules: RoleRules {
         effects.add(.prepareConnections(to: voters.filter { $0 != me && $0 != leader }))
     }
 
-    private func tick(_ state: inout NodeState, _ effects: inout Effects) -> Transition {
+    func tick(_ state: inout NodeState, _ effects: inout Effects) -> Transition {
         if let end = end(state) { return state.now >= end ? .become(.stopped(nil)) : .stay }
         guard state.electionTimer.isDue(state.now) else { return .stay }
         // A removed member has no vote, nor has a member whose incarnation the configuration does not bind yet. A witness
@@ -147,7 +77,7 @@ struct FollowerRules: RoleRules {
     }
 
     /// Obeys the request only from the leader of the current term, and only if this log matches the leader's (R35).
-    private func timeoutNow(_ request: TimeoutNowRequest, _ state: borrowing NodeState) -> Transition {
+    func timeoutNow(_ request: TimeoutNowRequest, _ state: borrowing NodeState) -> Transition {
         guard state.mayLead, !state.isRebuilding, request.term == state.currentTerm, request.leader == state.leader,
             state.log.term(at: request.lastLog.index) == request.lastLog.term
         else {

@@ -6,7 +6,7 @@
 struct LeaderRules: RoleRules {
     private let inPlace = PassedByReference()
     var progress: [Progress] = []
-    private(set) var proposals = PendingProposals()
+    var proposals = PendingProposals()
     var reads = PendingReads()
     var lease = LeaderLease()
     var rounds = RoundTimes()
@@ -23,7 +23,7 @@ struct LeaderRules: RoleRules {
     var rest: Rest?
     /// Callers that wait until everything through an index is on disk in so many zones.
     var copies: [(through: LogIndex, zones: Int, call: PendingCompletion)] = []
-    private var gathered: [Proposal] = []
+    private(set) var gathered: [Proposal] = []
     private var gatheredBytes = 0
     /// The index of the blank entry that begins this term. Until it is committed, this leader cannot know which older
     /// entries are committed (Raft §8).
@@ -93,120 +93,6 @@ struct LeaderRules: RoleRules {
         if state.leader == state.me { state.leader = nil }
     }
 
-    // MARK: Messages
-
-    mutating func handle(_ message: Message, _ state: inout NodeState, _ effects: inout Effects) -> Transition {
-        notePause(state)
-        if rest != nil, endsRest(message) { wake(&state) }
-        switch message {
-        case .propose(let proposal):
-            propose(proposal, state, &effects)
-        case .read(let call, let consistency):
-            read(call, consistency, &state, &effects)
-        case .request(let request, let path):
-            return checkTerm(message, &state, &effects) ?? answer(request, path, &state, &effects)
-        case .reply(let reply, let from):
-            if let transition = checkTerm(message, &state, &effects) { return transition }
-            note(reply, from, state, &effects)
-        case .durable(let id):
-            _ = state.finishWrites(through: id, &effects)
-        case .applied(let index):
-            state.noteApplied(through: index)
-        case .digested(let digest):
-            state.digests.note(digest)
-            compare(digest, of: state.me, &effects)
-        case .streamStarted(let peer, let id, let incarnation, let versions, let isWitness):
-            if let at = position(of: peer) {
-                progress[at].streamStarted(
-                    id, nextIndex: state.log.last.index.next, now: state.now, incarnation: incarnation,
-                    versions: versions, isWitness: isWitness)
-                checkVersions(at, state, &effects)
-                sendHeartbeat(at, tellsStored: true, state, &effects)
-            }
-        case .streamEnded(let peer, let id, let reason):
-            noteStoredIndexes(&state)
-            if let at = position(of: peer) { streamEnded(at, id, reason, now: state.now, &effects) }
-        case .appendRead(let read):
-            if let at = position(of: read.peer), progress[at].stream == read.stream {
-                progress[at].wasRead(sequence: read.sequence, last: read.last, bytes: read.bytes)
-            }
-        case .tick:
-            return tick(&state, &effects)
-        case .overslept(let duration):
-            // A sole voter stays leader, because nobody else can lead. It handles the overdue tick, or the clock would
-            // report the same delay again at once.
-            guard state.membership.current?.isSoleVoter(state.me) != true else { return tick(&state, &effects) }
-            state.settings.reached(.leaderOverslept)
-            effects.warn(
-                "term \(state.currentTerm): this node did not run for \(duration) and steps down; another leader may have been elected"
-            )
-            return .become(state.passiveRole)
-        case .initialize(_, let call):
-            Housekeeping.refuseInitialize(call, state, &effects)
-        case .transfer(let target, let call):
-            beginTransfer(to: target, call, state, &effects)
-        case .changeMembership(let order):
-            // A sole member may have written what needs the next version.
-            if progress.isEmpty, state.settings.dataForm?.isNeeded == true { adaptToPlaces(&state, &effects) }
-            changeMembership(order, &state, &effects)
-        case .awaitCopies(let zones, let call):
-            copies.append((max(state.commitIndex, openingIndex), zones, call))
-        case .removed where membershipWork.stepDownDeadline != nil && membershipWork.hasRequestedElection:
-            // A member refuses this leader only after it has stopped following it, so the successor's election has
-            // begun.
-            return .handOver(state.passiveRole)
-        case .removed, .connectionBroke, .found, .unreachable, .campaign:
-            break  // A leader relies on its quorum and on its replication streams instead.
-        case .rejoining(let peer, let incarnation):
-            noteRejoining(peer, incarnation, state)
-        case .foundElsewhere(let peer, let address):
-            membershipWork.found[peer] = address
-        case .stop(let call):
-            return stop(call, &state, &effects)
-        case .writeFailed(let error), .applyFailed(let error):
-            return .become(.stopped(error))
-        case .logRoom(let shortage):
-            state.noteLogRoom(shortage, &effects)
-        case .stateRoom(let change):
-            state.noteRoom(change, &effects)
-        case .pushSnapshot(let peer, let call):
-            push(to: peer, call, &state, &effects)
-        case .snapshotFailed(_, let error):
-            _ = Snapshotting.handle(message, &state, &effects)
-            failPushes(awaiting: error, state, &effects)
-        case .triggerSnapshot, .snapshotBuilt, .snapshotUnreadable, .logUnreadable, .snapshotInstalled:
-            _ = Snapshotting.handle(message, &state, &effects)
-        case .snapshotPiece(let piece):
-            Snapshotting.finishAbandonedPiece(piece, &state, &effects)
-        }
-        return .stay
-    }
-
-    private func checkTerm(_ message: Message, _ state: inout NodeState, _ effects: inout Effects) -> Transition? {
-        TermGate.check(
-            message, isPassive: false,
-            hearsLeader: { hasQuorumContact(within: $0.timing.electionTimeout.lowerBound, $0) }, &state, &effects)
-    }
-
-    /// Acts once on everything that the messages of this step made possible.
-    mutating func endStep(_ state: inout NodeState, _ effects: inout Effects) {
-        if !gathered.isEmpty { appendGathered(&state, &effects) }
-        guard let configuration = state.membership.current else { return }
-        if let index = Commitment.index(configuration, progress: progress, state) { state.commit(through: index) }
-        state.orderApply(&effects) { proposals.take(through: $0) }
-        releaseReads(configuration, &state, &effects)
-        advanceMembership(&state, &effects)
-        continuePushes(state, &effects)
-        settleCopies(configuration, state, &effects)
-        nextAppend = nil
-        if !state.traces.isEmpty { noteTracedCopies(&state, &effects) }
-        for at in progress.indices { replicate(at, state, &effects) }
-        tellCommitted(state, &effects)
-        finishTransfer(state, &effects)
-        handLeadershipOn(state, &effects)
-        if rest != nil { restIfAgreed(&state) }
-    }
-
     var uncommittedBytes: Int { proposals.byteCount }
 
     func add(to set: inout WorkingSet) {
@@ -223,7 +109,7 @@ struct LeaderRules: RoleRules {
 
     // MARK: Proposals
 
-    private mutating func propose(_ proposal: Proposal, _ state: borrowing NodeState, _ effects: inout Effects) {
+    mutating func propose(_ proposal: Proposal, _ state: borrowing NodeState, _ effects: inout Effects) {
         let bytes = proposal.byteCount
         if proposal.payload.count > state.settings.maximumCommandBytes {
             let error = RaftError(
@@ -271,7 +157,7 @@ struct LeaderRules: RoleRules {
         }
     }
 
-    private mutating func appendGathered(_ state: inout NodeState, _ effects: inout Effects) {
+    mutating func appendGathered(_ state: inout NodeState, _ effects: inout Effects) {
         let first = state.log.last.index.next
         var builder = EntryBatch.Builder(
             first: first, term: state.currentTerm, reservingBytes: gatheredBytes,
@@ -311,7 +197,7 @@ struct LeaderRules: RoleRules {
 
     // MARK: Time
 
-    private mutating func tick(_ state: inout NodeState, _ effects: inout Effects) -> Transition {
+    mutating func tick(_ state: inout NodeState, _ effects: inout Effects) -> Transition {
         let (settings, timing) = (state.settings, state.timing)
         if let transfer, state.now >= transfer.deadline { fail(transfer, &state, &effects) }
         if state.isStopping, transfer == nil { return .become(.stopped(nil)) }
@@ -382,7 +268,7 @@ struct LeaderRules: RoleRules {
     ///
     /// Members may have gone back to an older release just before they got the entry that raises the version. They do not
     /// count while that entry is not committed: only a leader without it can continue with them.
-    private func hasQuorumContact(within limit: Duration, _ state: borrowing NodeState) -> Bool {
+    func hasQuorumContact(within limit: Duration, _ state: borrowing NodeState) -> Bool {
         let (now, isFinal) = (state.now, state.isConfigurationCommitted)
         return isQuorum(state) { now - $0.contact.answeredAt < limit && (isFinal || !$0.facts.isIncompatible) }
     }

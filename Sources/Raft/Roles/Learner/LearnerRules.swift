@@ -1,54 +1,16 @@
 /// The rules of a node without a vote. It follows a leader like a follower but never starts an election. A new node is
 /// a learner until it is initialized or hears from a leader.
 struct LearnerRules: RoleRules {
-    private var reads = RemoteReads()
+    var reads = RemoteReads()
 
     mutating func begin(_ state: inout NodeState, _ effects: inout Effects) -> Transition {
         state.electionTimer.stop()
         return state.isStopping ? .become(.stopped(nil)) : .stay
     }
 
-    mutating func handle(_ message: Message, _ state: inout NodeState, _ effects: inout Effects) -> Transition {
-        if let transition = TermGate.check(
-            message, isPassive: true, hearsLeader: { $0.hasHeardLeaderRecently }, &state, &effects)
-        {
-            return transition
-        }
-        if let transition = Housekeeping.handle(message, &state, &effects) { return transition }
-        switch message {
-        case .request(.append(let request), let path):
-            let transition = Following.append(request, path, &state, &effects)
-            return transition == .stay && state.mayCampaign ? .become(.follower) : transition
-        case .request(.heartbeat(let request), let path):
-            return Following.heartbeat(request, path, &state, &effects)
-        case .request(.snapshot(let request), let path):
-            return Following.snapshot(request, path, &state, &effects)
-        case .snapshotPiece(let piece):
-            let transition = Following.pieceStored(piece, &state, &effects)
-            return transition == .stay && state.mayCampaign ? .become(.follower) : transition
-        case .request(.vote(let request), let path):
-            // This node's configuration may be old. The candidate may know that this node is a voter.
-            _ = Voting.answer(request, path, &state, &effects)
-            return .stay
-        case .read(let call, let consistency):
-            reads.add(call, consistency, state, &effects)
-            return .stay
-        case .reply(.readIndex(let reply), let from):
-            reads.note(reply, from: from, &state, &effects)
-            return .stay
-        case .tick, .overslept:
-            reads.tick(state, &effects)
-            return .stay
-        case .initialize(let configuration, let call):
-            return initialize(configuration, call, &state, &effects)
-        default:
-            return .stay  // Only voters obey a request to start an election.
-        }
-    }
-
     /// Creates a cluster. The first entry, index 1 of term 0, is the same on every node that gets the same
     /// configuration.
-    private func initialize(
+    func initialize(
         _ configuration: ClusterConfiguration, _ call: PendingCompletion, _ state: inout NodeState,
         _ effects: inout Effects
     ) -> Transition {
