@@ -30,14 +30,14 @@ public final class ThreadLoop: Loop, @unchecked Sendable {
     // Unchecked: the mutex excludes overlapping access.
     @exclusivity(unchecked) private var pending: [Work] = []
     @exclusivity(unchecked) private var timers = Heap<Timer>()
-    @exclusivity(unchecked) private var timerOrder: UInt64 = 0
-    @exclusivity(unchecked) private var isStopped = false
+    private var timerOrder: UInt64 = 0
+    private var isStopped = false
     /// Whether the thread has run its last work.
-    @exclusivity(unchecked) private var hasEnded = false
-    @exclusivity(unchecked) private var isWaiting = false
-    @exclusivity(unchecked) private var isPolling = false
+    private var hasEnded = false
+    private var isWaiting = false
+    private var isPolling = false
     @exclusivity(unchecked) private var running: [Work] = []
-    @exclusivity(unchecked) private var spinner = Spinner()
+    private var spinner = Spinner()
     /// Tells the thread, while it polls, that there is work.
     private let hasNews = Atomic(false)
     private var thread = pthread_t()

@@ -9,7 +9,7 @@ class PendingCall: @unchecked Sendable {
     private let settled = Atomic<Bool>(false)
     private let isProposedOrCancelled = Atomic<Bool>(false)
     /// The trace that the call belongs to; nil for almost all calls. Set before others see the call.
-    @exclusivity(unchecked) final var trace: TracedCall?
+    final var trace: TracedCall?
     init() {}
 
     /// Claims the right to answer this call. Returns true only for the first caller.

@@ -11,8 +11,7 @@ actor Forwarder {
     private let settings: Configuration
     private var link: ForwardLink?
     private var earlier: ForwardLink?
-    // Unchecked: read in each step of the node, which never begins within another one.
-    @exclusivity(unchecked) private var leader: NodeID?
+    private var leader: NodeID?
 
     /// How long a former leader may be silent before the writes that it has get an unknown outcome. One that has handed over
     /// answers as soon as it has applied them; one that hangs has been silent for an election timeout already.

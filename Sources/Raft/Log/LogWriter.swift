@@ -14,12 +14,11 @@ actor LogWriter: Activated {
     private let mailbox: MessageQueue<Message>
     private let hooks: (any SimulationHooks)?
 
-    // Exclusivity is not checked at run time, as in every actor on the path of a write: no access here overlaps
-    // another.
+    // Exclusivity is not checked at run time: every write uses these, and accesses never overlap.
     @exclusivity(unchecked) private var operations: [LogOperation] = []
     @exclusivity(unchecked) private var replies: [AddressedReply] = []
-    @exclusivity(unchecked) private var newest: WriteID?
-    @exclusivity(unchecked) private var job: LogWriteJob?
+    private var newest: WriteID?
+    private var job: LogWriteJob?
     private var failure: RaftError?
     private var whenIdle: [@Sendable () -> Void] = []
     private var isClosed = false

@@ -15,8 +15,8 @@ package final class MemoryBudget: @unchecked Sendable {
         }
     }
 
-    @exclusivity(unchecked) fileprivate var tails: Account
-    @exclusivity(unchecked) fileprivate var uncommitted: Account
+    fileprivate var tails: Account
+    fileprivate var uncommitted: Account
 
     package init(byteCount: Int) {
         tails = Account(limit: byteCount / 4)
@@ -45,10 +45,10 @@ package final class HostShare: @unchecked Sendable {
     let noticeDelay: Duration
     private let budget: MemoryBudget
     private let avoided: AvoidedHosts
-    @exclusivity(unchecked) private var tailBytes = 0
-    @exclusivity(unchecked) private var uncommittedBytes = 0
+    private var tailBytes = 0
+    private var uncommittedBytes = 0
     /// Empty until the node has been busy.
-    @exclusivity(unchecked) var workingSet = WorkingSet()
+    var workingSet = WorkingSet()
 
     package init(_ budget: MemoryBudget, rests: Bool, noticeDelay: Duration, avoided: AvoidedHosts = AvoidedHosts()) {
         self.avoided = avoided

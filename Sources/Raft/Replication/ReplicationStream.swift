@@ -17,11 +17,11 @@ actor ReplicationStream: PatientLinkObserver {
     private let reader: LogReader
     private let maximumBytes: Int
 
+    private var link: (any PeerLink)?
     // Exclusivity is not checked at run time, as in LogWriter.
-    @exclusivity(unchecked) private var link: (any PeerLink)?
     @exclusivity(unchecked) private var queue: Deque<OutgoingAppend> = []
-    @exclusivity(unchecked) private var isReading = false
-    @exclusivity(unchecked) private var isEnded = false
+    private var isReading = false
+    private var isEnded = false
 
     /// - Parameter onOpen: Called on the loop when the peer has been reached, with its hello, if the transport reports that.
     /// - Parameter onFailure: Called on the loop, once, if the stream cannot continue.

@@ -22,14 +22,14 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
     // Applier.
     @exclusivity(unchecked) var machine: Machine
     let builder: SnapshotBuilder?
-    @exclusivity(unchecked) private var lastApplied: LogIndex = 0 { didSet { gate.noteApplied(lastApplied) } }
+    private var lastApplied: LogIndex = 0 { didSet { gate.noteApplied(lastApplied) } }
     nonisolated let gate: ServingGate
-    @exclusivity(unchecked) private(set) var lastAppliedID: LogID = .zero
+    private(set) var lastAppliedID: LogID = .zero
     /// The configuration that was in force at `lastApplied`.
     private(set) var configuration: (id: LogID, configuration: ClusterConfiguration)? {
         didSet { applicationVersion = configuration?.configuration.policy.applicationVersion ?? 0 }
     }
-    @exclusivity(unchecked) private(set) var applicationVersion: UInt32 = 0
+    private(set) var applicationVersion: UInt32 = 0
     /// What a restore must not take from the state machine.
     var localProperties = LocalProperties<Machine>()
     private var clusterGenerationID: UInt64?
@@ -44,10 +44,10 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
     private var applyTime = Duration.zero
     /// How long it may apply commands before it reads its mailbox again.
     private var maximumApplyTime = Duration.milliseconds(50)
-    @exclusivity(unchecked) var pace = ApplyPace()
+    var pace = ApplyPace()
     /// Why the next entry or snapshot waits for room, and whether it is too early to try the entry again.
-    @exclusivity(unchecked) var shortage: RaftError?
-    @exclusivity(unchecked) var isPaused = false
+    var shortage: RaftError?
+    var isPaused = false
     /// Whether it has posted itself a message to continue with the waiting runs.
     private var hasPostedContinuation = false
     private var waitingLists: [(index: LogIndex, done: @Sendable ([SessionSummary]) -> Void)] = []

@@ -81,13 +81,13 @@ extension EntryBatch {
 @usableFromInline
 final class FailedCommand: @unchecked Sendable {
     // @unchecked: written while a state machine applies a run and read afterwards, both by its Applier.
-    @exclusivity(unchecked) private(set) var id: LogID?
+    private(set) var id: LogID?
     private(set) var isDecoded = false
     var isUnreadable: Bool { id != nil && !isDecoded }
 
     private let marks: ApplyMarks?
     private let cluster: String
-    @exclusivity(unchecked) private var slot: UnsafeMutableRawPointer?
+    private var slot: UnsafeMutableRawPointer?
 
     init(marks: ApplyMarks? = nil, cluster: String = "") {
         self.marks = marks

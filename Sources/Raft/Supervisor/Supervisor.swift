@@ -32,13 +32,13 @@ actor Supervisor: Activated {
     // Unchecked: a step never begins within another one.
     @exclusivity(unchecked) private var messages: [Message] = []
     /// Messages that a simulation has postponed to the next step.
-    @exclusivity(unchecked) private var postponed: [Message] = []
+    private var postponed: [Message] = []
     /// When the current role wants to wake up.
-    @exclusivity(unchecked) private var deadline: Instant?
+    private var deadline: Instant?
     /// The earliest timer that is set.
-    @exclusivity(unchecked) private var armed: Instant?
-    @exclusivity(unchecked) private var peersReportedAt: Instant = .zero
-    @exclusivity(unchecked) private var stepCount: UInt8 = 0
+    private var armed: Instant?
+    private var peersReportedAt: Instant = .zero
+    private var stepCount: UInt8 = 0
     private var hasBegun = false
     /// Whether a caller is waiting for a node that has not been started.
     private var isStartAwaited = false

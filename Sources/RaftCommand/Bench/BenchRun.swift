@@ -165,7 +165,7 @@ final class BenchRun: Sendable {
         private let number: Int
         private let start: ContinuousClock.Instant
         private let end: @Sendable () -> Void
-        @exclusivity(unchecked) private var random = RandomSource(seed: UInt64.random(in: .min ... .max))
+        private var random = RandomSource(seed: UInt64.random(in: .min ... .max))
 
         init(
             _ run: BenchRun, _ client: KeyValueClient, _ number: Int, from start: ContinuousClock.Instant,

@@ -12,7 +12,7 @@ final class ReplicaLoop: Loop, Activated, @unchecked Sendable {
     private let base: GridLoop
     private let share: HostShare
     @exclusivity(unchecked) private var waiting = Deque<any Activated>()
-    @exclusivity(unchecked) private var isPosted = false
+    private var isPosted = false
 
     init(_ base: GridLoop, _ share: HostShare) { (self.base, self.share) = (base, share) }
 

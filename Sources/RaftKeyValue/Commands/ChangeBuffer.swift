@@ -9,16 +9,16 @@ final class ChangeBuffer {
     /// The replaced states, as encoded by ``RaftKeyValueModel/PreviousEntry``, at the positions of the changes.
     @exclusivity(unchecked) private(set) var previous = RowBuffer()
     /// The records of current keys that are no change: restored or moved ones.
-    @exclusivity(unchecked) var moved = RowBuffer()
+    var moved = RowBuffer()
     /// The number of replaced states that were written to the history early, and are no longer in ``previous``.
-    @exclusivity(unchecked) private(set) var spilledPreviousCount = 0
+    private(set) var spilledPreviousCount = 0
     /// Whether some changes were written early, too.
-    @exclusivity(unchecked) private(set) var hasSpilledChanges = false
+    private(set) var hasSpilledChanges = false
 
     /// A lease that was granted or renewed, or has ended.
     typealias LeaseEvent = (id: UInt64, isEnd: Bool, entry: LogID)
-    @exclusivity(unchecked) var leases: [LeaseEvent] = []
-    @exclusivity(unchecked) var checkpoints: [LeaseCheckpoint] = []
+    var leases: [LeaseEvent] = []
+    var checkpoints: [LeaseCheckpoint] = []
 
     /// The most that is kept in memory. Changes get more, because without them every watch must read the history.
     static let maximumPreviousBytes = 8 << 20

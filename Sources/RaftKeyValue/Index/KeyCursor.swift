@@ -6,17 +6,16 @@ internal import CLMDB
 /// below a link follow directly after the row that is equal to the link, or after the place where it would be: every other
 /// row of that level differs from the link, and so is before or after all of them.
 final class KeyCursor {
-    // Exclusivity is unchecked: a cursor belongs to one read.
     private final class Level {
         let rows: Table.Cursor
         /// Nil if there are no long keys.
         let links: Table.Cursor?
         /// What the rows and links of this level begin with; empty at the top.
-        @exclusivity(unchecked) var number: [UInt8] = []
+        var number: [UInt8] = []
         /// The size of the part of a key that the levels above hold.
-        @exclusivity(unchecked) var start = 0
-        @exclusivity(unchecked) var row: Table.Row?
-        @exclusivity(unchecked) var link: Table.Row?
+        var start = 0
+        var row: Table.Row?
+        var link: Table.Row?
 
         init(rows: Table, links: Table?) throws {
             self.rows = try rows.openCursor()
@@ -37,12 +36,12 @@ final class KeyCursor {
     private let top: Level
     /// The levels below the top. Those from `depth` on are not in use.
     private var lower: [Level] = []
-    @exclusivity(unchecked) private var depth = 0
+    private var depth = 0
     /// Memory for a whole long key.
     private var room: UnsafeMutableRawBufferPointer?
 
     /// The current key, which is valid until the cursor moves; nil at the end.
-    @exclusivity(unchecked) private(set) var current: (key: Bytes, location: Location)?
+    private(set) var current: (key: Bytes, location: Location)?
 
     private var level: Level { depth == 0 ? top : lower[depth - 1] }
 

@@ -9,7 +9,7 @@ package final class ReadBudget: @unchecked Sendable {
     /// Visiting a key takes about as long as copying and encoding this many bytes.
     static let visitBytes = 256
 
-    @exclusivity(unchecked) var leftBytes = Int.max
+    var leftBytes = Int.max
     private let isEnded = Atomic<Bool>(false)
 
     func charge(_ byteCount: Int) throws(Exceeded) {

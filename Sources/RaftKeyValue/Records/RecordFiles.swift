@@ -28,10 +28,10 @@ final class RecordFiles {
     final class File {
         let number: UInt32
         let kind: Kind
-        @exclusivity(unchecked) fileprivate(set) var contents = Contents()
+        fileprivate(set) var contents = Contents()
         /// The contents as of the last commit; nil if the current transaction has created the file.
         fileprivate var committed: Contents?
-        @exclusivity(unchecked) fileprivate var isChanged = false
+        fileprivate var isChanged = false
         /// Open while records are appended.
         fileprivate var descriptor: Int32?
         /// A bit for every 32 bytes, set where a replaced record begins. Only a hint, which saves looking its key up.
@@ -73,7 +73,7 @@ final class RecordFiles {
     @exclusivity(unchecked) private(set) var all: [UInt32: File] = [:]
     /// The files that get new records, by kind.
     @exclusivity(unchecked) private var active: [File?] = Kind.allCases.map { _ in nil }
-    @exclusivity(unchecked) private var changed: [File] = []
+    private var changed: [File] = []
     private var removed: [File] = []
     private var nextNumber: UInt32 = 1
     /// Whether a file was completed since this was last reset.

@@ -28,7 +28,7 @@ final class Environment {
     private let reserve: SpaceReserve
     private var cleaner = Cleaner()
     /// Whether the last write has taken effect, even if it has thrown an error.
-    @exclusivity(unchecked) private(set) var hasCommitted = false
+    private(set) var hasCommitted = false
     /// The view from which a snapshot is being written.
     private var view: StateView.Live?
     private var readViews: [ReadView.Live] = []

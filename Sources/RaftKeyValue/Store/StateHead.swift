@@ -3,32 +3,32 @@ internal import RaftKeyValueModel
 
 /// The single values of the state. They are stored with every transaction.
 final class StateHead {
-    // Exclusivity is unchecked: only the thread that writes the state uses this.
     /// The last applied log entry; nil if none was ever applied.
-    @exclusivity(unchecked) var applied: LogID?
+    var applied: LogID?
     /// The last revision whose history is deleted; 0 if the history is complete.
-    @exclusivity(unchecked) var compacted: UInt64 = 0
+    var compacted: UInt64 = 0
     /// The first revision whose state can be read, if it is not compacted. It is later than the last compaction only if an
     /// older version has written the snapshot from which the state was restored.
-    @exclusivity(unchecked) var remembered: UInt64 = 0
+    var remembered: UInt64 = 0
+    // Exclusivity is unchecked: only the thread that writes the state uses this.
     @exclusivity(unchecked) var sum = StateSum()
     /// The size of the rows of the history.
-    @exclusivity(unchecked) var historyBytes = 0
+    var historyBytes = 0
     /// The lowest quota that a member has announced; nil if there is none.
-    @exclusivity(unchecked) var quota: Int?
+    var quota: Int?
     /// The least room for history that a member has announced; 0 if none has.
-    @exclusivity(unchecked) var historyLimit = 0
-    @exclusivity(unchecked) var window = HistoryWindow()
+    var historyLimit = 0
+    var window = HistoryWindow()
 
     /// The revision of the last change of a key, if it is in the history.
-    @exclusivity(unchecked) var lastChange: UInt64 = 0
+    var lastChange: UInt64 = 0
     /// The difference between the revision of an entry and its index; see ``ServerCommand/raiseRevision(_:)``.
-    @exclusivity(unchecked) var offset: UInt64 = 0
+    var offset: UInt64 = 0
     /// The revision at which a client last compacted the history in a ``ServerCommand/request(_:_:)``; 0 if none has.
-    @exclusivity(unchecked) var clientCompaction: UInt64 = 0
+    var clientCompaction: UInt64 = 0
     /// The rules are stored only when they change, under ``rulesKey``.
-    @exclusivity(unchecked) var policy = AccessPolicy() { didSet { isEnforced = policy.rules.isEnforced } }
-    @exclusivity(unchecked) private(set) var isEnforced = false
+    var policy = AccessPolicy() { didSet { isEnforced = policy.rules.isEnforced } }
+    private(set) var isEnforced = false
     /// Nil without users. It is not stored, and ``load(_:)`` leaves it as it is.
     @exclusivity(unchecked) var ledger: UserLedger?
 

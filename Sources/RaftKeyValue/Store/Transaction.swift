@@ -9,14 +9,14 @@ struct Transaction {
     final class Source {
         typealias Outlines = (puts: HistoryOutline, replacements: HistoryOutline)
 
-        // Exclusivity is unchecked: a source belongs to one thread at a time.
         let databases: Databases
         let pages: PageGuard
         let alarm: DamageAlarm
         var outlines: Outlines
+        // Exclusivity is unchecked: a source belongs to one thread at a time.
         @exclusivity(unchecked) var mappings: [UInt32: FileMapping] = [:]
         /// Set during a write, whose newest records may not be in their files yet.
-        @exclusivity(unchecked) unowned(unsafe) var writing: RecordFiles?
+        unowned(unsafe) var writing: RecordFiles?
 
         init(_ databases: Databases, _ pages: PageGuard, _ outlines: Outlines? = nil) {
             self.databases = databases

@@ -8,7 +8,7 @@ final class SimulatedNode: @unchecked Sendable {
     let id: NodeID
     let scheduler: Scheduler
     private let network: SimulatedNetwork
-    @exclusivity(unchecked) private(set) var checker: SafetyChecker
+    private(set) var checker: SafetyChecker
     var settings: Configuration
     /// The initial members, or nil for a node that joins.
     var members: ClusterConfiguration?
@@ -25,17 +25,17 @@ final class SimulatedNode: @unchecked Sendable {
     let clock: NodeClock
     let fileSystem = SimulatedFileSystem()
 
-    @exclusivity(unchecked) private(set) var lifetime: ProcessLifetime?
-    @exclusivity(unchecked) private var store: ObservedLogStore?
-    @exclusivity(unchecked) private(set) var snapshots: ObservedSnapshotStore?
+    private(set) var lifetime: ProcessLifetime?
+    private var store: ObservedLogStore?
+    private(set) var snapshots: ObservedSnapshotStore?
     let makesSnapshots: Bool
     private var directory: DataDirectory?
     private(set) var peers: (any PeerMemory)?
     private(set) var isRecovered = false
-    @exclusivity(unchecked) private(set) var disk: SimulatedLoop?
+    private(set) var disk: SimulatedLoop?
     /// All loops of the current process. The first one is the node's own.
     private(set) var loops: [SimulatedLoop] = []
-    @exclusivity(unchecked) private(set) var node: (any RunningNode)?
+    private(set) var node: (any RunningNode)?
     /// The same node, if it runs the simulation's own state machine.
     private(set) var storeNode: RaftNode<SimulatedStore>?
     /// Provides another state machine for the node, or nil.
@@ -48,35 +48,35 @@ final class SimulatedNode: @unchecked Sendable {
     private(set) var stopReason: RaftError?
     private var machineFails = false
     /// A crash to happen during the next write, and whether the node then restarts at once.
-    @exclusivity(unchecked) private var crashInWrite: (losingPower: Bool, changes: Int, restarts: Bool)?
+    private var crashInWrite: (losingPower: Bool, changes: Int, restarts: Bool)?
     /// If the node is to crash before a new file name is durable, the time from then until the power fails.
-    @exclusivity(unchecked) private var crashAtName: Int64?
+    private var crashAtName: Int64?
     /// The connections to cut when this node, as a leader, begins the last step of a membership change, and whether it
     /// has begun the first step.
     private var cutAtEndOfChange: (ways: [NodePair], isJoint: Bool)?
     /// The bit to flip in the next snapshot that the node receives.
-    @exclusivity(unchecked) var crashAtInstall: (perMille: Int, bit: Int)?
+    var crashAtInstall: (perMille: Int, bit: Int)?
     /// The current configuration, and the previous one.
-    @exclusivity(unchecked) private(set) var configurations = (last: LogID.zero, earlier: LogID.zero)
+    private(set) var configurations = (last: LogID.zero, earlier: LogID.zero)
     /// The number of the next power failure, or nil if there is none.
     var powerFailure: UInt64?
     private var powerFailureCount: UInt64 = 0
     /// Whether all faults have been repaired. The node may notice an earlier fault only after that. It is then
     /// restarted.
-    @exclusivity(unchecked) private var isHealed = false
+    private var isHealed = false
     /// The end of the last pause, which may be in the future.
-    @exclusivity(unchecked) private(set) var pausedUntil: Int64 = 0
+    private(set) var pausedUntil: Int64 = 0
     /// The time when the disk last got room again, or 0 if it was never full.
     private(set) var roomSince: Int64 = 0
     private(set) var hungUntil: Int64 = 0
     private(set) var startedAt: Int64 = 0
     /// The lease of the last status: the time on the node's own clock until which it may serve reads, and the term.
-    @exclusivity(unchecked) private(set) var lease: (expiry: Instant, term: Term)?
+    private(set) var lease: (expiry: Instant, term: Term)?
     /// Since when this node has been leader without a vote.
-    @exclusivity(unchecked) private var votelessSince: Instant?
+    private var votelessSince: Instant?
     /// The version of the last status that was checked, and whether the node was open then.
-    @exclusivity(unchecked) private var statusVersion = UInt64.max
-    @exclusivity(unchecked) private var isObserved = false
+    private var statusVersion = UInt64.max
+    private var isObserved = false
 
     struct Setting {
         var configuration: Configuration

@@ -29,23 +29,23 @@ final class SimulatedNetwork: @unchecked Sendable {
     /// Where the nodes are.
     var layout = ClusterLayout()
     /// The additional time of a message in each direction, in nanoseconds. Scenarios set it in place of a layout.
-    @exclusivity(unchecked) var distances: [Pair: Int64] = [:]
+    var distances: [Pair: Int64] = [:]
     /// For each connection between two zones, when everything that was sent on it has left a link of limited speed.
-    @exclusivity(unchecked) private var busyUntil: [Pair: Int64] = [:]
-    @exclusivity(unchecked) private var random: RandomSource
+    private var busyUntil: [Pair: Int64] = [:]
+    private var random: RandomSource
     /// For broken and refused connections only.
-    @exclusivity(unchecked) private var breaks: RandomSource
+    private var breaks: RandomSource
     @exclusivity(unchecked) private var receivers: [NodeID: (receiver: any PeerReceiver, lifetime: ProcessLifetime)] =
         [:]
-    @exclusivity(unchecked) private var links: [SimulatedLink] = []
-    @exclusivity(unchecked) private(set) var cut: Set<Pair> = []
+    private var links: [SimulatedLink] = []
+    private(set) var cut: Set<Pair> = []
     /// Whether cuts may reset and refuse connections, as firewalls do, and whether the current cut does.
     var mayRefuse = false
     private var cutsRefuse = false
     /// The time until which connections to a running node are refused.
-    @exclusivity(unchecked) private var denied: [NodeID: Int64] = [:]
+    private var denied: [NodeID: Int64] = [:]
     /// The nodes whose machines are off.
-    @exclusivity(unchecked) private var unreachable: Set<NodeID> = []
+    private var unreachable: Set<NodeID> = []
     /// Whether a node learns the incarnation of a peer when it connects. If not, leaders record no incarnations, and
     /// logs contain only the entries of callers.
     var revealsIncarnations = true
@@ -54,9 +54,9 @@ final class SimulatedNetwork: @unchecked Sendable {
     /// The time when each clogged direction works again.
     @exclusivity(unchecked) private var clogged: [Pair: Int64] = [:]
     /// The number of requests that were sent so far.
-    @exclusivity(unchecked) private(set) var requestCount = 0
+    private(set) var requestCount = 0
     /// The number of pieces of snapshots that have arrived so far.
-    @exclusivity(unchecked) private(set) var snapshotPieceCount = 0
+    private(set) var snapshotPieceCount = 0
     /// Called for every request and its destination.
     var onRequest: (PeerRequest, NodeID) -> Void = { _, _ in }
     /// Called for every reply, its sender, and its destination.

@@ -7,7 +7,7 @@ public import Raft
 /// Events with the same time run in an order drawn from the seed. The scheduler never reads a real clock.
 public final class Scheduler: @unchecked Sendable {
     // @unchecked: a simulation runs in one thread, and no other thread touches any part of it. Checks for overlapping
-    // accesses are disabled, because an event never runs inside another one.
+    // accesses are disabled for what every event uses; an event never runs inside another one.
 
     struct Event: Comparable {
         let time: Int64
@@ -36,16 +36,16 @@ public final class Scheduler: @unchecked Sendable {
     }
 
     @exclusivity(unchecked) private var heap = Heap<Event>()
-    @exclusivity(unchecked) private var order: UInt64 = 0
-    @exclusivity(unchecked) private var ties: RandomSource
+    private var order: UInt64 = 0
+    private var ties: RandomSource
     /// The time since the start of the simulation, in nanoseconds. It starts at one second.
     @exclusivity(unchecked) package private(set) var nanoseconds: Int64 = 1_000_000_000
     /// The loop that is running at the moment.
-    @exclusivity(unchecked) fileprivate(set) var current: SimulatedLoop?
+    fileprivate(set) var current: SimulatedLoop?
     /// The number of events so far.
     @exclusivity(unchecked) public private(set) var eventCount = 0
     /// The node that ran in the last event, or nil if only the simulation did.
-    @exclusivity(unchecked) private(set) var lastNode: NodeID?
+    private(set) var lastNode: NodeID?
 
     /// - Parameter seed: Determines the order of events with the same time.
     public init(seed: UInt64) { ties = RandomSource(seed: seed) }
@@ -92,7 +92,7 @@ package final class ProcessLifetime: @unchecked Sendable {
     package let node: NodeID
     @exclusivity(unchecked) package internal(set) var isAlive = true
     /// Whether the process is suspended. Its events wait until it continues.
-    @exclusivity(unchecked) fileprivate(set) var isPaused = false
+    fileprivate(set) var isPaused = false
     fileprivate var deferred: [Scheduler.Body] = []
     package init(node: NodeID) { self.node = node }
 }
@@ -119,9 +119,9 @@ extension Scheduler {
 final class NodeClock: @unchecked Sendable {
     // @unchecked: used only by the thread that runs the scheduler.
     private let scheduler: Scheduler
-    @exclusivity(unchecked) private var partsPerMillion: Int64 = 0
-    @exclusivity(unchecked) private var realStart: Int64
-    @exclusivity(unchecked) private var ownStart: Int64
+    private var partsPerMillion: Int64 = 0
+    private var realStart: Int64
+    private var ownStart: Int64
 
     /// - Parameter offset: The value of the clock at the start of the simulation.
     init(scheduler: Scheduler, offset: Int64) {
@@ -160,23 +160,23 @@ public final class SimulatedLoop: Loop, @unchecked Sendable {
     private let scheduler: Scheduler
     private let lifetime: ProcessLifetime
     private let clock: NodeClock
-    @exclusivity(unchecked) private var random: RandomSource
+    private var random: RandomSource
     /// The time that one piece of work takes, in nanoseconds.
-    @exclusivity(unchecked) var latency: ClosedRange<Int64>
+    var latency: ClosedRange<Int64>
     @exclusivity(unchecked) private var queue: Deque<Work> = []
-    @exclusivity(unchecked) private var busyUntil: Int64 = 0
+    private var busyUntil: Int64 = 0
     private struct Timer {
         let order: UInt64
         let due: Instant
         let unit: any Activated
     }
     @exclusivity(unchecked) private var timers: [Timer] = []
-    @exclusivity(unchecked) private var timerOrder: UInt64 = 0
+    private var timerOrder: UInt64 = 0
     /// How far this loop's clock is ahead of the node's.
-    @exclusivity(unchecked) private var ahead: Duration = .zero
+    private var ahead: Duration = .zero
     /// Whether the loop is stopped. `owed` counts the pieces of work that are due in the meantime.
-    @exclusivity(unchecked) private var isHeld = false
-    @exclusivity(unchecked) private var owed = 0
+    private var isHeld = false
+    private var owed = 0
 
     /// Creates a loop for a client or another participant without a clock of its own.
     package convenience init(scheduler: Scheduler, lifetime: ProcessLifetime, latency: ClosedRange<Int64>, seed: UInt64)

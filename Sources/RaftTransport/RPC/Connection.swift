@@ -44,29 +44,29 @@ final class Connection: ChannelInboundHandler, @unchecked Sendable {
     /// Nil unless this side serves a client.
     private let memory: ConnectionMemory?
     /// The bytes that the memory account has for this connection's queue.
-    @exclusivity(unchecked) var countedBytes = 0
+    var countedBytes = 0
     private var admission: RequestAdmission?
     /// Whether the memory account has bytes for any request.
-    @exclusivity(unchecked) private(set) var hasLargeRequests = false
+    private(set) var hasLargeRequests = false
     /// The first frame of a request that waits for memory. Nothing is read meanwhile.
-    @exclusivity(unchecked) private var heldFrame: Frame?
+    private var heldFrame: Frame?
     /// When a part of a large request last arrived.
     private var lastPart = NIODeadline.now()
     /// When the other side stopped reading while bytes were queued; nil if it has not.
-    @exclusivity(unchecked) private var stalledSince: NIODeadline?
+    private var stalledSince: NIODeadline?
     /// The last value of ``stalledSince``.
-    @exclusivity(unchecked) private var lastBacklog = NIODeadline.uptimeNanoseconds(0)
+    private var lastBacklog = NIODeadline.uptimeNanoseconds(0)
     private let side: any ConnectionSide
     @exclusivity(unchecked) private(set) var queue = FrameQueue()
-    @exclusivity(unchecked) private(set) var settings: PeerSettings?
+    private(set) var settings: PeerSettings?
     /// Storage for the service that uses the connection, such as the hello of a peer.
     var attachment: AnyObject?
 
-    @exclusivity(unchecked) private var context: ChannelHandlerContext?
+    private var context: ChannelHandlerContext?
     @exclusivity(unchecked) private var decoder = FrameDecoder()
     @exclusivity(unchecked) private var assembler: MessageAssembler
     private(set) var isReading = false
-    @exclusivity(unchecked) private(set) var isEnded = false
+    private(set) var isEnded = false
     /// Whether the other side refused this side's certificate, with an alert before its first frame.
     private(set) var isRefused = false
     /// Whether the other side has named another cluster.
@@ -76,16 +76,16 @@ final class Connection: ChannelInboundHandler, @unchecked Sendable {
     private(set) var isUnread = false
     /// Whether the connection was lost without a proper close: the other process, its machine or the network failed.
     private(set) var isBroken = false
-    @exclusivity(unchecked) private var isPaused = false
+    private var isPaused = false
     @exclusivity(unchecked) private var commands: [Command] = []
     /// When bytes last arrived.
-    @exclusivity(unchecked) private(set) var lastRead = NIODeadline.now()
+    private(set) var lastRead = NIODeadline.now()
     private let begunAt = NIODeadline.now()
     /// How many messages are handled before what they caused is sent.
     private static let maximumUnsentCount = 128
-    @exclusivity(unchecked) private var pings = PingWatch()
+    private var pings = PingWatch()
     /// The next check whether the other side answers; nil while nothing waits for it.
-    @exclusivity(unchecked) private var answerCheck: Scheduled<Void>?
+    private var answerCheck: Scheduled<Void>?
     private var keepalive: RepeatedTask?
 
     let eventLoop: any EventLoop

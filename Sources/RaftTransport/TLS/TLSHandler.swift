@@ -40,10 +40,10 @@ final class TLSHandler: ChannelDuplexHandler {
     }
 
     private let session: TLSSession
-    // No exclusivity checks at run time: only the channel's event loop uses these, and accesses never overlap.
-    @exclusivity(unchecked) private var phase: Phase
+    private var phase: Phase
     private let deadline: TimeAmount
     private var timer: Scheduled<Void>?
+    // No exclusivity checks at run time: only the channel's event loop uses these, and accesses never overlap.
     @exclusivity(unchecked) private var written: [ByteBuffer] = []
     @exclusivity(unchecked) private var promises: [EventLoopPromise<Void>] = []
     /// Removes the session from those that are checked again after a reload.

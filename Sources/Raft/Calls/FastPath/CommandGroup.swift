@@ -45,7 +45,7 @@ class CommandGroup: @unchecked Sendable {
     @exclusivity(unchecked) private var commands: [Command] = []
     /// The number of commands with an output, plus ``failed`` once the others have failed.
     private let progress = Atomic(0)
-    @exclusivity(unchecked) private var failure: RaftError?
+    private var failure: RaftError?
 
     required init(term: Term?, queue: Unmanaged<AnsweredTasks>?) {
         self.term = term

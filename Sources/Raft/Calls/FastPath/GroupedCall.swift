@@ -29,20 +29,20 @@ actor GroupedCall: SerialExecutor {
     nonisolated let queue: Unmanaged<AnsweredTasks>?
 
     // Only the task uses these. Without a group, the call was refused.
-    @exclusivity(unchecked) nonisolated(unsafe) var group: CommandGroup?
+    nonisolated(unsafe) var group: CommandGroup?
     // The position of the first command in the group.
-    @exclusivity(unchecked) nonisolated(unsafe) var position = 0
+    nonisolated(unsafe) var position = 0
     // Set if there is a timeout.
-    @exclusivity(unchecked) private nonisolated(unsafe) var deadline: Deadline?
+    private nonisolated(unsafe) var deadline: Deadline?
 
     private let isClaimed = Atomic(false)
     private let phase = Atomic(Phase.new)
     // Written by the thread that has claimed the call, before the phase is `ended`.
-    @exclusivity(unchecked) private nonisolated(unsafe) var ownError: RaftError?
+    private nonisolated(unsafe) var ownError: RaftError?
     // Written before the phase is `parked`.
-    @exclusivity(unchecked) private nonisolated(unsafe) var job: UnownedJob?
+    private nonisolated(unsafe) var job: UnownedJob?
     // Written before the phase is `waiting`.
-    @exclusivity(unchecked) private nonisolated(unsafe) var continuation: UnsafeContinuation<Void, Never>?
+    private nonisolated(unsafe) var continuation: UnsafeContinuation<Void, Never>?
 
     init(count: Int, queue: Unmanaged<AnsweredTasks>?) {
         self.count = count

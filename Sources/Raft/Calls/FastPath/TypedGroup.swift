@@ -3,8 +3,8 @@ final class TypedGroup<Output: Sendable>: CommandGroup, @unchecked Sendable {
     // @unchecked: only the Applier writes the variables. Others read the outputs that the group counts as answered.
 
     /// Not an array, whose type would be looked up at run time for each output.
-    @exclusivity(unchecked) private var outputs: UnsafeMutablePointer<Output>?
-    @exclusivity(unchecked) private var outputCount = 0
+    private var outputs: UnsafeMutablePointer<Output>?
+    private var outputCount = 0
 
     deinit { outputs?.deinitialize(count: outputCount).deallocate() }
 

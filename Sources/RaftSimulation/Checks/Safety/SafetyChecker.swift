@@ -42,19 +42,19 @@ final class SafetyChecker: @unchecked Sendable {
     let nodes: [NodeID]
     /// The content of each configuration entry.
     @exclusivity(unchecked) var configurations: [LogID: ClusterConfiguration] = [:]
-    @exclusivity(unchecked) private(set) var violation: Violation?
-    @exclusivity(unchecked) private(set) var hasFailed = false
+    private(set) var violation: Violation?
+    private(set) var hasFailed = false
     @exclusivity(unchecked) var mirrors = NodeTable<Mirror>()
     /// I3: the prefix hash of each entry that was ever stored, by its id.
-    @exclusivity(unchecked) var known: [LogID: UInt64] = [:]
+    var known: [LogID: UInt64] = [:]
     /// I7: all committed entries. Entries are never removed from this list.
     @exclusivity(unchecked) var committed: [(id: LogID, prefix: UInt64)] = []
     /// The term of the node that first showed each entry as committed. No leader of a later term has committed it.
-    @exclusivity(unchecked) var committedBy: [Term] = []
+    var committedBy: [Term] = []
     /// The time when each entry was first seen as committed, in nanoseconds since the start of the run.
-    @exclusivity(unchecked) var committedAt: [Int64] = []
+    var committedAt: [Int64] = []
     /// The id of the newest committed configuration.
-    @exclusivity(unchecked) var committedMembers = LogID.zero
+    var committedMembers = LogID.zero
     /// I1: the leader of each term, and the number of entries that earlier terms had committed when it was first seen.
     @exclusivity(unchecked) private(set) var leaders: [Term: (node: NodeID, committedCount: Int)] = [:]
     /// For each leader, how far its peers have acknowledged its log in its newest term.
@@ -62,60 +62,60 @@ final class SafetyChecker: @unchecked Sendable {
     /// The nodes that store entries without their commands. Their logs are compared by the ids of the entries.
     @exclusivity(unchecked) var witnesses: Set<NodeID> = []
     /// I3, for runs with witnesses: the term of the entry before each entry that a node with data has stored.
-    @exclusivity(unchecked) var predecessors: [LogID: Term] = [:]
+    var predecessors: [LogID: Term] = [:]
     /// I31, I36: what has arrived at each leader, in runs with witnesses or copies in several zones.
     @exclusivity(unchecked) var answers = NodeTable<AnswerLog>()
     /// When each leader has handled what arrived during its last pause.
-    @exclusivity(unchecked) var leadersAwakeAt = NodeTable<Int64>()
+    var leadersAwakeAt = NodeTable<Int64>()
     /// I37: the zones that an operator has named for each node.
-    @exclusivity(unchecked) var namedZones = NodeTable<Set<String>>()
+    var namedZones = NodeTable<Set<String>>()
     /// I35: the fewest zones that the policy has ever asked for, or may be about to; and who has stored each entry, in
     /// runs with a witness.
-    @exclusivity(unchecked) var fewestCopies = 1
-    @exclusivity(unchecked) var storedOn: [LogID: [NodeID]] = [:]
+    var fewestCopies = 1
+    var storedOn: [LogID: [NodeID]] = [:]
     /// The longest election timeout in any configuration so far; zero if none has timers.
-    @exclusivity(unchecked) private(set) var longestTimeout = Duration.zero
+    private(set) var longestTimeout = Duration.zero
     /// I9: the votes that each node has sent.
-    @exclusivity(unchecked) var votesSent = NodeTable<[Term: NodeID]>()
+    var votesSent = NodeTable<[Term: NodeID]>()
     /// I5: the command that was applied at each index, and the state after it.
-    @exclusivity(unchecked) var applied: [LogIndex: (serial: UInt64, state: UInt64)] = [:]
-    @exclusivity(unchecked) var appliedOn = NodeTable<LogIndex>()
+    var applied: [LogIndex: (serial: UInt64, state: UInt64)] = [:]
+    var appliedOn = NodeTable<LogIndex>()
     /// The durable snapshots of each node.
     @exclusivity(unchecked) var snapshots = NodeTable<DurableSnapshots>()
     /// I18: the index at which each command was applied.
-    @exclusivity(unchecked) var appliedSerials: [UInt64: LogIndex] = [:]
+    var appliedSerials: [UInt64: LogIndex] = [:]
     /// I19: the commands that were reported to have no effect.
-    @exclusivity(unchecked) var refusedSerials: Set<UInt64> = []
+    var refusedSerials: Set<UInt64> = []
     /// I15: the first incarnation of each node that another node has heard.
     @exclusivity(unchecked) var incarnations = NodeTable<Incarnation>()
     @exclusivity(unchecked) var met: Set<NodePair> = []
     @exclusivity(unchecked) var withoutMemory: Set<NodeID> = []
     /// The logs of lost disks. What they held was acknowledged correctly, and counted.
-    @exclusivity(unchecked) var lost = NodeTable<Mirror>()
+    var lost = NodeTable<Mirror>()
     /// I22: the settings with the limits to check.
     let limits: Configuration
     /// The settings of nodes that differ from `limits`.
     @exclusivity(unchecked) var ownLimits = NodeTable<Configuration>()
     /// I21: the end of a snapshot that was damaged while its node was down.
-    @exclusivity(unchecked) var damagedAtStart: [NodeID: LogID] = [:]
+    var damagedAtStart: [NodeID: LogID] = [:]
     /// I22: how many snapshots each node has made of each entry, and how often its files were damaged.
-    @exclusivity(unchecked) var builds: [NodeID: [LogIndex: Int]] = [:]
-    @exclusivity(unchecked) private(set) var rotCounts: [NodeID: Int] = [:]
+    var builds: [NodeID: [LogIndex: Int]] = [:]
+    private(set) var rotCounts: [NodeID: Int] = [:]
     /// The nodes with damaged files.
-    @exclusivity(unchecked) private var rotten: Set<NodeID> = []
+    private var rotten: Set<NodeID> = []
     /// The last node that requested votes in each term.
-    @exclusivity(unchecked) var candidates: [Term: NodeID] = [:]
+    var candidates: [Term: NodeID] = [:]
     @exclusivity(unchecked) var before = NodeTable<PreviousStatus>()
-    @exclusivity(unchecked) private(set) var termHighest: Term = 0
+    private(set) var termHighest: Term = 0
 
     /// Checks terms, votes and leaders. Nil if the run starts with terms that no node has begun.
-    @exclusivity(unchecked) var elections: ElectionChecker?
+    var elections: ElectionChecker?
     /// Checks which reads may be served.
     @exclusivity(unchecked) var reads = ReadChecker()
     /// Checks the content of messages. Nil if arrivals are not reported.
     @exclusivity(unchecked) var messages: MessageChecker?
     /// The true time, which no node knows.
-    @exclusivity(unchecked) private(set) var now: () -> Int64 = { 0 }
+    private(set) var now: () -> Int64 = { 0 }
 
     let tally: MarkTally
     /// Receives every entry that a node has made durable.

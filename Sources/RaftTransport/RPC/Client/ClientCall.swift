@@ -10,15 +10,15 @@ final class ClientCall: @unchecked Sendable {
     /// Whether the call ends as soon as the server is in doubt, because the caller can repeat it elsewhere.
     let endsInDoubt: Bool
     /// Moved into the queue when the call is sent.
-    @exclusivity(unchecked) var request: [UInt8]
+    var request: [UInt8]
     /// The stream id; 0 while the call waits for a free slot.
-    @exclusivity(unchecked) var stream: UInt32 = 0
+    var stream: UInt32 = 0
     /// The total size of the small frames queued before this one; nil for a large request.
-    @exclusivity(unchecked) private var position: UInt64?
-    @exclusivity(unchecked) private var completion: Completion?
+    private var position: UInt64?
+    private var completion: Completion?
     /// Whether the caller has cancelled the call, perhaps before the connection received it.
-    @exclusivity(unchecked) private(set) var isAbandoned = false
-    @exclusivity(unchecked) private var hasBegun = false
+    private(set) var isAbandoned = false
+    private var hasBegun = false
 
     init(_ method: Method, _ request: [UInt8], deadline: NIODeadline, endsInDoubt: Bool = false) {
         self.endsInDoubt = endsInDoubt

@@ -15,13 +15,13 @@ final class ClientSide: ConnectionSide {
     // accesses never overlap.
     @exclusivity(unchecked) private var open = StreamTable<Open>()
     @exclusivity(unchecked) private var waiting: Deque<ClientCall> = []
-    @exclusivity(unchecked) private var nextStream: UInt32 = 1
+    private var nextStream: UInt32 = 1
     /// The reason why no new calls are accepted; nil while they are.
-    @exclusivity(unchecked) private var goaway: String?
+    private var goaway: String?
     private var timer: Scheduled<Void>?
-    @exclusivity(unchecked) private var timerDue = NIODeadline.distantFuture
+    private var timerDue = NIODeadline.distantFuture
     /// Streams, and what happened to them, before the server's first frame.
-    @exclusivity(unchecked) private var earlyCommands: [Command] = []
+    private var earlyCommands: [Command] = []
     /// Added to the reason if the server refuses this side's certificate.
     private let refusalHint: String
     /// Called once: with nil when the connection is ready, or with the error if it fails before that.

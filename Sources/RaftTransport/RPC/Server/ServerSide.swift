@@ -18,11 +18,11 @@ final class ServerSide: ConnectionSide {
     /// they count against the limit. Otherwise a client could start and cancel calls without any limit.
     @exclusivity(unchecked) private var abandoned: Set<UInt32> = []
     /// The highest stream id received.
-    @exclusivity(unchecked) private var lastStream: UInt32 = 0
-    @exclusivity(unchecked) private var retiring: String?
+    private var lastStream: UInt32 = 0
+    private var retiring: String?
     /// When the last call arrived or was answered.
-    @exclusivity(unchecked) private var lastUse = NIODeadline.now()
-    @exclusivity(unchecked) private var answerCount = 0
+    private var lastUse = NIODeadline.now()
+    private var answerCount = 0
 
     /// - Parameters:
     ///   - share: the caller's quota over all of its connections; nil for no limit.
