@@ -32,4 +32,16 @@ int raft_pipe(int ends[2]);
 /// standard input, output and error. Returns 0, or an error number.
 int raft_spawn(char *const *arguments, const int streams[3], int *process);
 
+// Faults in mapped files
+
+typedef struct raft_fault_region raft_fault_region;
+
+/// From now on, a fault at these addresses creates the file `flag` unless that is null, prints `message`, and ends the
+/// process with exit code 1. Other faults go to the handlers that were installed before. Null if memory is exhausted.
+/// Without a message the file is dispensable: zeroed memory replaces its mapping, and the process continues.
+raft_fault_region *raft_fault_watch(const void *start, size_t size, const char *message, const char *flag);
+void raft_fault_forget(raft_fault_region *region);
+/// Attributes every fault and abort of this thread to a region, or to none.
+void raft_fault_blame(raft_fault_region *region);
+
 #endif

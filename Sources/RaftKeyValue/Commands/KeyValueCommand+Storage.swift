@@ -1,5 +1,5 @@
+internal import CKeyValueProtos
 internal import CProtobufC
-internal import CRaftProtos
 public import Raft
 internal import RaftKeyValueModel
 

@@ -1,3 +1,4 @@
+internal import CFileSteps
 internal import CLMDB
 
 /// Verifies pages of one version of the index against their ``PageSeals``, before LMDB reads them.

@@ -19,6 +19,9 @@ struct ReleasedMessagesTests {
         var owner = ""
         var fields: Set<String> = []
         for line in try lines(of: path) {
+            if let other = line.wholeMatch(of: /import public "(.+)";/) {
+                fields.formUnion(try Self.fields(of: "Protos/\(other.1)"))
+            }
             if let start = line.prefixMatch(of: /(?:message|enum) (\w+)/) { owner = String(start.1) }
             if let field = line.prefixMatch(of: #/ +([^/;]+ = \d+)/#) { fields.insert("\(owner): \(field.1)") }
         }

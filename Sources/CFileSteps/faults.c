@@ -8,7 +8,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "CIndexPages.h"
+#include "CFileSteps.h"
 
 struct raft_fault_region {
     _Atomic uintptr_t start, size;
