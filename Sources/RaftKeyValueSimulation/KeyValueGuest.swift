@@ -127,8 +127,9 @@ final class KeyValueGuest: SimulationGuest, @unchecked Sendable {
         var endpoints = (nodes ?? runState.world.nodeIDs).map { "simulated:\($0)" }
         endpoints = Array(endpoints[(number % endpoints.count)...] + endpoints[..<(number % endpoints.count)])
         let client = KeyValueClient(
-            endpoints: endpoints, connector: port, options: options, clock: port, random: { jitter.next() },
-            executor: LoopTaskExecutor(loop))
+            CallRouter(
+                endpoints: endpoints, connector: port, options: options, clock: port, random: { jitter.next() },
+                executor: LoopTaskExecutor(loop)))
         return (client, random.next())
     }
 

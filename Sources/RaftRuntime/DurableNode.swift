@@ -1,7 +1,6 @@
 internal import Logging
 internal import Raft
 internal import RaftApplication
-internal import RaftClient
 internal import RaftHosting
 internal import RaftStorage
 internal import RaftTransport

@@ -5,6 +5,5 @@
 @_exported public import RaftCodable
 @_exported public import RaftGroups
 @_exported public import RaftHosting
+@_exported public import RaftRouting
 @_exported public import RaftTransport
-
-@_exported public import struct RaftClient.RaftClientError

@@ -4,14 +4,14 @@ internal import RaftTransport
 extension KeyValueClient {
     /// Returns the permissions of clients. Needs a certificate of role `admin`.
     package func accessRules(timeout: Duration? = nil) async throws(RaftClientError) -> AccessRules {
-        try await call(ClientMethods.readAccess, [], isRead: true, timeout) { bytes throws(RPCStatus) in
+        try await router.call(ClientMethods.readAccess, [], isRead: true, timeout) { bytes throws(RPCStatus) in
             try ReadAccessResponse(decoding: bytes).rules
         }
     }
 
     /// Whether permissions apply. Every client may ask; a node of release 0.3.0 refuses.
     package func enforcesPermissions(timeout: Duration? = nil) async throws(RaftClientError) -> Bool {
-        try await call(ClientMethods.accessStatus, [], isRead: true, timeout) { bytes throws(RPCStatus) in
+        try await router.call(ClientMethods.accessStatus, [], isRead: true, timeout) { bytes throws(RPCStatus) in
             try AccessStatusResponse(decoding: bytes).isEnforced
         }
     }
@@ -20,7 +20,7 @@ extension KeyValueClient {
     package func changeAccess(_ change: AccessChange, timeout: Duration? = nil) async throws(RaftClientError) {
         let request = ChangeAccessRequest(change).encoded()
         do throws(RaftClientError) {
-            try await call(ClientMethods.changeAccess, request, isRead: false, timeout) { _ in }
+            try await router.call(ClientMethods.changeAccess, request, isRead: false, timeout) { _ in }
         } catch {
             // Release 0.3.0 gives no code for this.
             guard error.message.contains("unknown kind") else { throw error }
@@ -32,6 +32,6 @@ extension KeyValueClient {
     package func raiseRevision(to revision: UInt64, timeout: Duration? = nil) async throws(RaftClientError) {
         // `isRead` is true because the call is safe to repeat.
         let request = CompactRequest(revision: revision, forwards: false)
-        try await call(ClientMethods.raiseRevision, request.encoded(), isRead: true, timeout) { _ in }
+        try await router.call(ClientMethods.raiseRevision, request.encoded(), isRead: true, timeout) { _ in }
     }
 }

@@ -12,13 +12,13 @@ extension KeyValueClient {
         _ key: [UInt8], _ value: [UInt8], timeout: Duration? = nil,
         completion: @escaping @Sendable (Result<PutResult, RaftClientError>) -> Void
     ) {
-        guard sessions == nil else {
-            return inTask(completion) { () throws(RaftClientError) in
+        guard !options.usesSessions else {
+            return router.inTask(completion) { () throws(RaftClientError) in
                 try await self.put(key, value, timeout: timeout)
             }
         }
         let request = PutRequest(key: key, value: value, forwards: options.forwardsWrites)
-        begin(ClientMethods.put, request.encoded(), isRead: false, timeout, completion) {
+        router.begin(ClientMethods.put, request.encoded(), isRead: false, timeout, completion) {
             bytes throws(RPCStatus) in try PutResult(decoding: bytes)
         }
     }
@@ -28,14 +28,14 @@ extension KeyValueClient {
         _ key: [UInt8], expecting expectation: KeyExpectation, _ value: [UInt8], timeout: Duration? = nil,
         completion: @escaping @Sendable (Result<SwapResult, RaftClientError>) -> Void
     ) {
-        guard sessions == nil else {
-            return inTask(completion) { () throws(RaftClientError) in
+        guard !options.usesSessions else {
+            return router.inTask(completion) { () throws(RaftClientError) in
                 try await self.compareAndSwap(key, expecting: expectation, value, timeout: timeout)
             }
         }
         let request = CompareAndSwapRequest(
             key: key, expectation: expectation, value: value, forwards: options.forwardsWrites)
-        begin(ClientMethods.compareAndSwap, request.encoded(), isRead: false, timeout, completion) {
+        router.begin(ClientMethods.compareAndSwap, request.encoded(), isRead: false, timeout, completion) {
             bytes throws(RPCStatus) in try SwapResult(decoding: bytes)
         }
     }
@@ -46,53 +46,12 @@ extension KeyValueClient {
         completion: @escaping @Sendable (Result<KeyValue?, RaftClientError>) -> Void
     ) {
         let request = GetRequest(key: key, consistency: consistency)
-        begin(
+        router.begin(
             ClientMethods.get, request.encoded(), isRead: true, needsLeader: consistency.needsLeader,
-            first: nextReadEndpoint, timeout, completion
+            first: router.nextReadEndpoint, timeout, completion
         ) {
             bytes throws(RPCStatus) in try GetResponse(decoding: bytes, key: key).found
         }
     }
 
-    /// Makes one attempt at the node that most likely serves the call, if it is connected. A task does everything else.
-    private func begin<Response: Sendable>(
-        _ method: Method, _ request: [UInt8], isRead: Bool, needsLeader: Bool = true, first: String? = nil,
-        _ timeout: Duration?, _ completion: @escaping @Sendable (Result<Response, RaftClientError>) -> Void,
-        decode: @escaping @Sendable (_ bytes: [UInt8]) throws(RPCStatus) -> Response
-    ) {
-        let begun = clock.now
-        let span = beginSpan(method)
-        @Sendable func tryNext(after failed: FailedAttempt? = nil) {
-            inTask(completion) { () throws(RaftClientError) in
-                try await self.call(
-                    method, request, isRead: isRead, needsLeader: needsLeader, first: first, after: failed,
-                    traced: span,
-                    timeout, decode: decode)
-            }
-        }
-        let total = timeout ?? options.timeout
-        guard span == nil, total > .zero,
-            let place = usualPlace(for: method, isRead: isRead, needsLeader: needsLeader, first: first, now: begun),
-            let direct = place.channel.direct
-        else { return tryNext() }
-        let limit = isRead ? min(total, options.readAttemptTimeout) : total
-        direct.call(method, request, timeout: limit, endsInDoubt: isRead && endpoints.count > 1) { [self] result in
-            do throws(RPCStatus) {
-                let answer = try result.get()
-                note(place, served: method, isRead: isRead)
-                completion(.success(try Self.read(answer, decode)))
-            } catch {
-                tryNext(after: FailedAttempt(endpoint: place.endpoint, status: error, begun: begun))
-            }
-        }
-    }
-
-    private func inTask<Response: Sendable>(
-        _ completion: @escaping @Sendable (Result<Response, RaftClientError>) -> Void,
-        _ body: @escaping @Sendable () async throws(RaftClientError) -> Response
-    ) {
-        Task(executorPreference: executor) {
-            do throws(RaftClientError) { completion(.success(try await body())) } catch { completion(.failure(error)) }
-        }
-    }
 }

@@ -9,7 +9,7 @@ extension KeyValueClient {
     /// - Returns: the id of the lease, which is the revision at which it was created.
     public func grantLease(for time: Duration, timeout: Duration? = nil) async throws(RaftClientError) -> UInt64 {
         let milliseconds = UInt64(min(max(0, time / .milliseconds(1)), 1e15))
-        return try await write(ClientMethods.grantLease, timeout) {
+        return try await router.write(ClientMethods.grantLease, timeout) {
             GrantLeaseRequest(milliseconds: milliseconds, session: $0, forwards: options.forwardsWrites)
                 .encoded()
         } decode: { bytes throws(RPCStatus) in
@@ -40,7 +40,7 @@ extension KeyValueClient {
         _ lease: UInt64, includesKeys: Bool = false, timeout: Duration? = nil
     ) async throws(RaftClientError) -> LeaseStatus? {
         let request = LeaseStatusRequest(lease: lease, includesKeys: includesKeys)
-        return try await call(ClientMethods.leaseStatus, request.encoded(), isRead: true, timeout) {
+        return try await router.call(ClientMethods.leaseStatus, request.encoded(), isRead: true, timeout) {
             bytes throws(RPCStatus) in try LeaseStatusResponse(decoding: bytes).status
         }
     }
@@ -56,7 +56,7 @@ extension KeyValueClient {
     public func keepLeaseAlive(
         _ lease: UInt64, timeout: Duration? = nil
     ) async throws(RaftClientError) -> Duration? {
-        try await call(
+        try await router.call(
             ClientMethods.keepLease, LeaseRequest(lease: lease, forwards: true).encoded(), isRead: true, timeout
         ) {
             bytes throws(RPCStatus) in
@@ -69,7 +69,7 @@ extension KeyValueClient {
     ///
     /// - Returns: the number of removed keys; nil if the lease does not exist.
     public func revokeLease(_ lease: UInt64, timeout: Duration? = nil) async throws(RaftClientError) -> UInt64? {
-        try await write(ClientMethods.revokeLease, timeout) {
+        try await router.write(ClientMethods.revokeLease, timeout) {
             LeaseRequest(lease: lease, session: $0, forwards: options.forwardsWrites).encoded()
         } decode: { bytes throws(RPCStatus) in
             let response = try LeaseResponse(decoding: bytes)
@@ -79,7 +79,7 @@ extension KeyValueClient {
 
     /// Returns all leases, with a linearizable read.
     public func leases(timeout: Duration? = nil) async throws(RaftClientError) -> [LeaseSummary] {
-        try await call(ClientMethods.listLeases, [], isRead: true, first: nextReadEndpoint, timeout) {
+        try await router.call(ClientMethods.listLeases, [], isRead: true, first: router.nextReadEndpoint, timeout) {
             bytes throws(RPCStatus) in try ListLeasesResponse(decoding: bytes).leases
         }
     }

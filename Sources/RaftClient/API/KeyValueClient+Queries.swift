@@ -16,9 +16,9 @@ extension KeyValueClient {
         _ query: KeyQuery, _ consistency: Consistency = .linearizable, timeout: Duration? = nil
     ) async throws(RaftClientError) -> KeyQueryResult {
         let request = QueryRequest(query, consistency: consistency)
-        return try await call(
+        return try await router.call(
             ClientMethods.query, request.encoded(), isRead: true, needsLeader: consistency.needsLeader,
-            first: nextReadEndpoint, timeout
+            first: router.nextReadEndpoint, timeout
         ) { bytes throws(RPCStatus) in try KeyQueryResult(decoding: bytes) }
     }
 
@@ -26,7 +26,9 @@ extension KeyValueClient {
     package func query(_ query: KeyQuery, _ consistency: Consistency, onlyAt endpoint: String)
         async throws(RaftClientError) -> KeyQueryResult
     {
-        try await ask(endpoint, ClientMethods.query, QueryRequest(query, consistency: consistency).encoded(), nil) {
+        try await router.ask(
+            endpoint, ClientMethods.query, QueryRequest(query, consistency: consistency).encoded(), nil
+        ) {
             bytes throws(RPCStatus) in try KeyQueryResult(decoding: bytes)
         }
     }

@@ -21,11 +21,12 @@ extension KeyValueClient {
         _ transaction: KeyValueTransaction, timeout: Duration? = nil
     ) async throws(RaftClientError) -> TransactionResult {
         guard !transaction.isReadOnly else {
-            return try await call(
-                ClientMethods.txn, TxnRequest(transaction).encoded(), isRead: true, first: nextReadEndpoint, timeout
+            return try await router.call(
+                ClientMethods.txn, TxnRequest(transaction).encoded(), isRead: true, first: router.nextReadEndpoint,
+                timeout
             ) { bytes throws(RPCStatus) in try TransactionResult(decoding: bytes) }
         }
-        return try await write(ClientMethods.txn, timeout) {
+        return try await router.write(ClientMethods.txn, timeout) {
             TxnRequest(transaction, session: $0, forwards: options.forwardsWrites).encoded()
         } decode: {
             bytes throws(RPCStatus) in

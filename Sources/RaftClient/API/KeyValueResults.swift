@@ -45,26 +45,6 @@ public enum KeyExpectation: Hashable, Sendable {
     case absent
 }
 
-/// The consistency of a read.
-public enum Consistency: Hashable, Sendable {
-    /// The read includes every write that was acknowledged before the call. Needs a leader and a quorum.
-    case linearizable
-    /// The same as ``linearizable``, provided that the nodes' clocks stay within their configured drift. While the
-    /// leader holds a lease, this needs no messages between nodes; otherwise it costs as much as ``linearizable``.
-    case lease
-    /// The read includes every write that was acknowledged at least this long before the answering node received the
-    /// call. Any node that is recent enough answers, with or without a leader.
-    case noOlderThan(Duration)
-    /// The read includes this revision and all earlier ones. Use it with the revision of a previous write of your own.
-    /// Any node answers, once it has applied the revision.
-    case atLeast(revision: UInt64)
-    /// The read returns what the contacted node has applied, which may be stale. Needs only that node.
-    case local
-
-    /// Whether to ask the leader first.
-    var needsLeader: Bool { self == .linearizable || self == .lease }
-}
-
 /// The result of deleting a range.
 public struct RangeDeletion: Hashable, Sendable {
     /// The revision of the deletion; nil if the range had no keys.

@@ -102,7 +102,7 @@ extension KeyValueClient {
     public func compact(through revision: UInt64, timeout: Duration? = nil) async throws(RaftClientError) -> UInt64 {
         // `isRead` is true because the call is safe to repeat.
         let request = CompactRequest(revision: revision, forwards: options.forwardsWrites)
-        return try await call(ClientMethods.compact, request.encoded(), isRead: true, timeout) {
+        return try await router.call(ClientMethods.compact, request.encoded(), isRead: true, timeout) {
             bytes throws(RPCStatus) in try CompactResponse(decoding: bytes).revision
         }
     }
@@ -128,7 +128,7 @@ final class WatchSession {
     init(_ watch: KeyWatch) {
         self.watch = watch
         position = watch.start
-        finder = NodeFinder(watch.client, .client, .anyMember, first: watch.client.nextReadEndpoint)
+        finder = NodeFinder(watch.client.router, .client, .anyMember, first: watch.client.router.nextReadEndpoint)
     }
 
     deinit { stream?.cancel() }

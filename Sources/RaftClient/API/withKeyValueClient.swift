@@ -1,6 +1,4 @@
 public import NIOCore
-internal import NIOPosix
-internal import Raft
 public import RaftTransport
 
 /// Calls a key-value cluster for as long as `body` takes, and closes the client, whatever came of it.
@@ -26,18 +24,8 @@ public func withKeyValueClient<Value>(
     endpoints: [String], tls: TLSFiles, options: KeyValueClient.Options = .init(), group: (any EventLoopGroup)? = nil,
     _ body: (KeyValueClient) async throws -> Value
 ) async throws -> Value {
-    guard !endpoints.isEmpty else {
-        throw RaftError(.invalidConfiguration, "no endpoints; name at least one member of the cluster as host:port")
-    }
+    try CallRouter.check(endpoints: endpoints)
     let client = KeyValueClient(
-        endpoints: endpoints, tls: try TLSContext(tls), group: group ?? MultiThreadedEventLoopGroup.singleton,
-        options: options)
-    do {
-        let value = try await body(client)
-        await client.close()
-        return value
-    } catch {
-        await client.close()
-        throw error
-    }
+        CallRouter(endpoints: endpoints, tls: try TLSContext(tls), group: group, options: options))
+    return try await withClosing(client, body) { await client.close() }
 }

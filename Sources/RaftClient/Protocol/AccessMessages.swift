@@ -1,3 +1,4 @@
+internal import CKeyValueProtos
 internal import CProtobufC
 internal import CRaftProtos
 internal import Raft

@@ -1,5 +1,5 @@
+internal import CKeyValueProtos
 internal import CProtobufC
-internal import CRaftProtos
 package import Raft
 internal import RaftKeyValueModel
 package import RaftTransport
@@ -262,51 +262,5 @@ package struct RangeRequest: Hashable, Sendable {
                 limit: message.pointee.limit,
                 consistency: try Consistency(message.pointee.consistency, bound: message.pointee.bound))
         }
-    }
-}
-
-extension Consistency {
-    var wire: Raft__Client__V1__Consistency {
-        switch self {
-        case .linearizable: RAFT__CLIENT__V1__CONSISTENCY__LINEARIZABLE
-        case .lease: RAFT__CLIENT__V1__CONSISTENCY__LEASE
-        case .noOlderThan: RAFT__CLIENT__V1__CONSISTENCY__NO_OLDER_THAN
-        case .atLeast: RAFT__CLIENT__V1__CONSISTENCY__AT_LEAST
-        case .local: RAFT__CLIENT__V1__CONSISTENCY__LOCAL
-        }
-    }
-
-    var bound: UInt64 {
-        switch self {
-        case .linearizable, .lease, .local: 0
-        case .noOlderThan(let age): wireNanoseconds(age)
-        case .atLeast(let revision): revision
-        }
-    }
-
-    /// - Throws: for a consistency that this version does not know, because a weaker one must not replace it.
-    init(_ wire: Raft__Client__V1__Consistency, bound: UInt64) throws(RPCStatus) {
-        switch wire {
-        case RAFT__CLIENT__V1__CONSISTENCY__LINEARIZABLE: self = .linearizable
-        case RAFT__CLIENT__V1__CONSISTENCY__LEASE: self = .lease
-        case RAFT__CLIENT__V1__CONSISTENCY__NO_OLDER_THAN: self = .noOlderThan(duration(wireNanoseconds: bound))
-        case RAFT__CLIENT__V1__CONSISTENCY__AT_LEAST: self = .atLeast(revision: bound)
-        case RAFT__CLIENT__V1__CONSISTENCY__LOCAL: self = .local
-        default:
-            throw RPCStatus(.invalidArgument, "this server does not support consistency \(wire.rawValue); update it")
-        }
-    }
-}
-
-/// Calls `body` with two byte fields that refer to the arrays without a copy. They are valid only within `body`;
-/// protobuf-c only reads them while packing.
-func withFields<Result>(
-    _ first: [UInt8], _ second: [UInt8], _ body: (ProtobufCBinaryData, ProtobufCBinaryData) -> Result
-) -> Result {
-    func field(_ bytes: UnsafeBufferPointer<UInt8>) -> ProtobufCBinaryData {
-        ProtobufCBinaryData(len: bytes.count, data: UnsafeMutablePointer(mutating: bytes.baseAddress))
-    }
-    return first.withUnsafeBufferPointer { first in
-        second.withUnsafeBufferPointer { second in body(field(first), field(second)) }
     }
 }

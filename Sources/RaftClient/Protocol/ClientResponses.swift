@@ -1,5 +1,6 @@
+internal import CKeyValueProtos
 internal import CProtobufC
-internal import CRaftProtos
+internal import Raft
 package import RaftKeyValueModel
 package import RaftTransport
 

@@ -1,5 +1,5 @@
+internal import CKeyValueProtos
 internal import CProtobufC
-internal import CRaftProtos
 internal import Raft
 package import RaftKeyValueModel
 package import RaftTransport

@@ -1,6 +1,6 @@
 internal import Logging
 internal import Raft
-internal import RaftClient
+internal import RaftProtocol
 internal import RaftTransport
 
 /// Makes this member's regular backups, whenever the leader gives it the turn.

@@ -1,5 +1,5 @@
 internal import Raft
-internal import RaftClient
+internal import RaftProtocol
 
 /// Decides which member makes the next backup. Pure: the caller passes the time. Only the leader's decision counts.
 ///

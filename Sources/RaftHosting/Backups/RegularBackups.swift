@@ -1,6 +1,6 @@
 internal import Logging
 internal import Raft
-internal import RaftClient
+internal import RaftProtocol
 internal import RaftStorage
 internal import RaftTransport
 

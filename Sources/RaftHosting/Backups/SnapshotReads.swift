@@ -1,5 +1,5 @@
 package import Raft
-package import RaftClient
+package import RaftProtocol
 
 /// Serves snapshots to operators, piece by piece.
 ///

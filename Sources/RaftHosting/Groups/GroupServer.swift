@@ -1,8 +1,8 @@
 package import Logging
 internal import NIOCore
 package import Raft
-package import RaftClient
 package import RaftGroups
+package import RaftProtocol
 internal import RaftStorage
 internal import RaftTransport
 

@@ -1,6 +1,6 @@
 internal import Raft
-internal import RaftClient
 internal import RaftGroups
+internal import RaftProtocol
 internal import RaftTransport
 
 /// Implements the methods of Protos/admin.proto for a host of many groups.

@@ -1,9 +1,8 @@
 internal import CProtobufC
 internal import CRaftProtos
 internal import Raft
-internal import RaftClient
 internal import RaftGroups
-internal import RaftKeyValueModel
+internal import RaftProtocol
 internal import RaftTransport
 
 /// Encodes and decodes the messages of Protos/host.proto.

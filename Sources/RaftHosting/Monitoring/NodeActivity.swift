@@ -1,6 +1,6 @@
+package import CoreMetrics
 internal import Raft
-internal import RaftClient
-internal import RaftKeyValueModel
+internal import RaftProtocol
 internal import RaftStorage
 internal import RaftTransport
 
@@ -26,7 +26,7 @@ final class NodeActivity: Sendable {
     private let syncs = Locked(LatencyCounts())
     let stateSpace = Locked(MemberStatus.Space())
     /// Set on a node with keys and values.
-    let access = Locked<AccessSource?>(nil)
+    let access = Locked<(any AccessSource)?>(nil)
     let scrubbing = Locked<Scrubbing?>(nil)
 
     /// Records the duration of a sync of the log. Can be called from any thread.
@@ -64,7 +64,7 @@ final class NodeActivity: Sendable {
         let space = DiskSpace(of: directory.path)
         (activity.diskBytes, activity.freeDiskBytes) = (space?.byteCount ?? 0, space?.freeByteCount ?? 0)
         activity.space = stateSpace.withLock { $0 }
-        activity.permissions = access.withLock { $0 }?.report()
+        activity.encodedPermissions = access.withLock { $0 }?.encoded() ?? []
         if let counts = scrubbing.withLock({ $0 })?.counts {
             activity.scrubCount = UInt64(counts.passCount)
             activity.damageCount = UInt64(clamping: counts.foundCount - counts.repairedCount)
@@ -73,7 +73,9 @@ final class NodeActivity: Sendable {
     }
 }
 
-/// Provides a node's permissions; nil while it does not know them.
-struct AccessSource: Sendable {
-    let report: @Sendable () -> AccessReport?
+/// Provides a node's permissions for its status and its metrics.
+package protocol AccessSource: Sendable {
+    /// Empty while the node does not know them.
+    func encoded() -> [UInt8]
+    func record(in backend: any MetricsFactory)
 }

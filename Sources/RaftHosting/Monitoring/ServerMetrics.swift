@@ -1,15 +1,14 @@
 internal import CoreMetrics
 internal import Raft
-internal import RaftClient
-internal import RaftKeyValueModel
 internal import RaftMetrics
+internal import RaftProtocol
 internal import RaftTransport
 
 /// All metrics of a server: those of the node, its disk and its certificates, and those that its listeners record.
 final class ServerMetrics: Sendable {
     let backend = PrometheusMetrics()
     /// Set on a node with keys and values.
-    let access = Locked<AccessSource?>(nil)
+    let access = Locked<(any AccessSource)?>(nil)
     /// Nil for a host of many groups.
     private let node: NodeMetrics?
     private let syncs: CoreMetrics.Timer
@@ -116,21 +115,13 @@ final class ServerMetrics: Sendable {
             meters.end.set(end.map(Double.init) ?? .nan)
             meters.days.set(end.map { Double(TLSStatus.days(until: $0, from: now)) } ?? .nan)
         }
-        return backend.text + (access.withLock { $0 }.map { Self.text($0.report()) } ?? "")
+        return backend.text + (access.withLock { $0 }.map(Self.text) ?? "")
     }
 
     /// Each page has a new backend for these, so that removed users and limits disappear.
-    static func text(_ report: AccessReport?) -> String {
+    static func text(_ access: any AccessSource) -> String {
         let backend = PrometheusMetrics()
-        Meter(label: "raft_permissions_enabled", factory: backend).set(report.map { $0.isEnforced ? 1.0 : 0 } ?? .nan)
-        for user in report?.users ?? [] {
-            for (prefix, amounts) in [("raft_user_", user.use), ("raft_user_limit_", user.limits)] {
-                for (resource, amount) in amounts {
-                    Meter(label: prefix + resource.name, dimensions: [("user", user.name)], factory: backend).set(
-                        Double(amount))
-                }
-            }
-        }
+        access.record(in: backend)
         return backend.text
     }
 

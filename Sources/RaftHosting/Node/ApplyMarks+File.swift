@@ -1,4 +1,4 @@
-internal import CIndexPages
+internal import CFileSteps
 internal import Glibc
 internal import Logging
 internal import Raft

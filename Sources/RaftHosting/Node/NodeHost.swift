@@ -1,8 +1,7 @@
 package import Logging
 internal import NIOCore
 package import Raft
-package import RaftClient
-package import RaftKeyValueModel
+package import RaftProtocol
 package import RaftStorage
 package import RaftTransport
 
@@ -238,9 +237,9 @@ package final class NodeHost: Sendable {
     }
 
     /// Sets what the status and the metrics say about permissions.
-    package func reportAccess(_ report: @escaping @Sendable () -> AccessReport?) {
-        activity.access.withLock { $0 = AccessSource(report: report) }
-        listeners.metrics?.metrics.access.withLock { $0 = AccessSource(report: report) }
+    package func reportAccess(_ source: any AccessSource) {
+        activity.access.withLock { $0 = source }
+        listeners.metrics?.metrics.access.withLock { $0 = source }
     }
 
     /// Takes what the status says about the size of the state.

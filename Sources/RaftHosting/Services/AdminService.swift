@@ -1,5 +1,5 @@
 internal import Raft
-internal import RaftClient
+internal import RaftProtocol
 internal import RaftTransport
 
 /// Implements the methods of Protos/admin.proto.

@@ -1,5 +1,5 @@
 package import Raft
-internal import RaftClient
+internal import RaftProtocol
 package import RaftTransport
 
 extension ServiceTable {

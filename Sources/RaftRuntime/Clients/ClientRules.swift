@@ -1,6 +1,5 @@
 public import Raft
 public import RaftApplication
-internal import RaftClient
 internal import RaftCodable
 internal import RaftHosting
 public import RaftTransport

@@ -1,6 +1,5 @@
 public import Raft
 public import RaftApplication
-public import RaftClient
 
 extension ClusterClient where Machine: Application, Machine.Output == CodedOutput<Machine.PlainOutput> {
     /// Replicates a command, and returns what `apply` has returned for it.

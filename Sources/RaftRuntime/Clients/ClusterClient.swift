@@ -1,7 +1,5 @@
-internal import NIOPosix
 public import Raft
 public import RaftApplication
-public import RaftClient
 internal import RaftCodable
 public import RaftTransport
 
@@ -22,7 +20,7 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
         public init() {}
     }
 
-    private let client: KeyValueClient
+    private let client: CallRouter
     private let waits: WaitConnections
     private let timeout: Duration
 
@@ -34,10 +32,8 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
     /// - Throws: ``RaftError/Code/transport`` for a certificate that cannot be used, ``RaftError/Code/invalidConfiguration``
     ///   without endpoints.
     public init(endpoints: [String], tls: TLSFiles, options: Options = Options()) throws(RaftError) {
-        guard !endpoints.isEmpty else {
-            throw RaftError(.invalidConfiguration, "no endpoints; name at least one member of the cluster as host:port")
-        }
-        var all = KeyValueClient.Options()
+        try CallRouter.check(endpoints: endpoints)
+        var all = RaftClientOptions()
         (all.timeout, all.usesSessions, all.spreadsReads) = (
             options.timeout, options.usesSessions, options.spreadsReads
         )
@@ -45,7 +41,7 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
         timeout = options.timeout
         let tls = try TLSContext(tls)
         let connect = { @Sendable [all] in
-            KeyValueClient(endpoints: endpoints, tls: tls, group: MultiThreadedEventLoopGroup.singleton, options: all)
+            CallRouter(endpoints: endpoints, tls: tls, options: all)
         }
         client = connect()
         waits = WaitConnections(connect: connect)
@@ -178,12 +174,5 @@ public func withClusterClient<Machine: StateMachine, Value>(
     _ body: (ClusterClient<Machine>) async throws -> Value
 ) async throws -> Value {
     let client = try ClusterClient<Machine>(endpoints: endpoints, tls: tls, options: options)
-    do {
-        let value = try await body(client)
-        await client.close()
-        return value
-    } catch {
-        await client.close()
-        throw error
-    }
+    return try await withClosing(client, body) { await client.close() }
 }

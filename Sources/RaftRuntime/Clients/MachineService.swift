@@ -1,6 +1,5 @@
 internal import Raft
 internal import RaftApplication
-internal import RaftClient
 internal import RaftCodable
 internal import RaftHosting
 internal import RaftTransport

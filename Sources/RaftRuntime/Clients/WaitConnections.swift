@@ -1,5 +1,4 @@
 internal import Raft
-internal import RaftClient
 
 /// The connections on which a ``ClusterClient`` waits. A connection has a limited number of calls in flight, so idle waits
 /// would keep commands, and further waits, from being sent.
@@ -7,11 +6,11 @@ final class WaitConnections: Sendable {
     /// Below the default of ``TransportLimits/maximumCallsInFlight``.
     static let capacity = 1000
 
-    private let connect: @Sendable () -> KeyValueClient
+    private let connect: @Sendable () -> CallRouter
     /// Nil after ``close()``.
-    private let lanes = Locked<[(client: KeyValueClient, count: Int)]?>([])
+    private let lanes = Locked<[(client: CallRouter, count: Int)]?>([])
 
-    init(connect: @escaping @Sendable () -> KeyValueClient) { self.connect = connect }
+    init(connect: @escaping @Sendable () -> CallRouter) { self.connect = connect }
 
     func ask(_ request: AskRequest, timeout: Duration) async throws(RaftClientError) -> AskResponse {
         guard let client = take() else { throw RaftClientError(.cancelled, "the client is closed") }
@@ -25,7 +24,7 @@ final class WaitConnections: Sendable {
         for lane in lanes.withLock({ $0.take() }) ?? [] { await lane.client.close() }
     }
 
-    private func take() -> KeyValueClient? {
+    private func take() -> CallRouter? {
         lanes.withLock { kept in
             guard var lanes = kept.take() else { return nil }
             defer { kept = lanes }
@@ -37,7 +36,7 @@ final class WaitConnections: Sendable {
     }
 
     /// Returns the clients that are no longer needed. Two idle ones stay, because most waits come back at once.
-    private func giveBack(_ client: KeyValueClient) -> [KeyValueClient] {
+    private func giveBack(_ client: CallRouter) -> [CallRouter] {
         lanes.withLock { kept in
             guard var lanes = kept.take() else { return [] }
             defer { kept = lanes }

@@ -1,5 +1,4 @@
 public import Raft
-internal import RaftClient
 public import RaftGroups
 internal import RaftHosting
 

@@ -207,7 +207,7 @@ public final class NodeService: Sendable {
             placement: placement, watchLoop: loops.watches, largeWork: loops.largeWork, longReads: loops.longReads,
             now: { loop.now })
         relay.set(front)
-        if !isWitness { host.reportAccess { [weak front] in front?.accessReport } }
+        if !isWitness { host.reportAccess(AccessReporter { [weak front] in front?.accessReport }) }
         host.server.serve(.client, isWitness ? Witness.refusing(front.table, of: node) : front.table)
         let keeper = StateKeeper(node: node, budget, configuration, logger: logger, publish: host.noteSpace) {
             [path = host.directory.path] in isWitness ? nil : DiskBudget(of: path)

@@ -1,0 +1,67 @@
+// A fast path for protobuf messages that consist of a few numbers and byte fields. It is used for every call and every
+// command. protobuf-c needs five times as many instructions for the same bytes, because it looks up the description of
+// each message.
+//
+// The reader accepts only the exact encoding of protobuf-c: fields in the order of their numbers, without default
+// values. The caller passes everything else, including damaged messages, to protobuf-c.
+
+extension [UInt8] {
+    /// Appends a number as `field`, 1 to 15, unless it is 0.
+    package mutating func put(plain field: UInt8, _ number: UInt64) {
+        guard number != 0 else { return }
+        append(field << 3)
+        Varint.write(number, to: &self)
+    }
+
+    /// Appends bytes as `field`, 1 to 15, unless they are empty.
+    package mutating func put(plain field: UInt8, _ bytes: [UInt8]) {
+        guard !bytes.isEmpty else { return }
+        append(field << 3 | 2)
+        Varint.write(UInt64(bytes.count), to: &self)
+        append(contentsOf: bytes)
+    }
+}
+
+/// Reads the fields of one message, in the order of their numbers. A missing field is 0 or empty.
+package struct PlainReader {
+    private let bytes: UnsafeRawBufferPointer
+    private var position = 0
+    private var isPlain = true
+
+    /// - Parameter bytes: the message, which must outlive the reader.
+    package init(_ bytes: UnsafeRawBufferPointer) { self.bytes = bytes }
+
+    /// Whether the whole message was read in the expected encoding. Until this is true, the fields must not be used.
+    package var isComplete: Bool { isPlain && position == bytes.count }
+
+    package mutating func number(_ field: UInt8) -> UInt64 {
+        guard take(field << 3) else { return 0 }
+        return varint()
+    }
+
+    /// Reads a byte field without a copy. Copy it once ``isComplete`` is true.
+    package mutating func bytes(_ field: UInt8) -> UnsafeBufferPointer<UInt8> {
+        let none = UnsafeBufferPointer<UInt8>(start: nil, count: 0)
+        guard take(field << 3 | 2) else { return none }
+        let count = varint()
+        guard count <= UInt64(bytes.count - position) else {
+            isPlain = false
+            return none
+        }
+        let start = bytes.baseAddress! + position
+        position += Int(count)
+        return UnsafeBufferPointer(start: start.assumingMemoryBound(to: UInt8.self), count: Int(count))
+    }
+
+    private mutating func take(_ tag: UInt8) -> Bool {
+        guard isPlain, position < bytes.count, bytes[position] == tag else { return false }
+        position += 1
+        return true
+    }
+
+    private mutating func varint() -> UInt64 {
+        if let value = Varint.read(bytes, at: &position) { return value }
+        isPlain = false
+        return 0
+    }
+}

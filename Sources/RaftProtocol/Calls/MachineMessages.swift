@@ -1,0 +1,138 @@
+internal import CProtobufC
+internal import CRaftProtos
+package import Raft
+package import RaftTransport
+
+// The messages for a program's own state machine in Protos/calls.proto.
+
+package struct ProposeRequest: Hashable, Sendable {
+    package var command: [UInt8]
+    package var session: SessionRequest?
+    /// Whether a node that is not the leader forwards the request to it.
+    package var forwards: Bool
+    package init(command: [UInt8], session: SessionRequest?, forwards: Bool) {
+        (self.command, self.session, self.forwards) = (command, session, forwards)
+    }
+
+    package func encoded() -> [UInt8] {
+        withFields(command, []) { command, _ in
+            withSession(session) { session in
+                var message = Raft__Client__V1__ProposeRequest()
+                raft__client__v1__propose_request__init(&message)
+                (message.command, message.session, message.forward) = (command, session, forwards ? 1 : 0)
+                return ProtobufCodec.encode(message)
+            }
+        }
+    }
+
+    package init(decoding bytes: [UInt8]) throws(RPCStatus) {
+        self = try ProtobufCodec.decode(
+            bytes, budget: ClientMethods.unpackBudget, unpack: raft__client__v1__propose_request__unpack
+        ) {
+            ProposeRequest(
+                command: ProtobufCodec.bytes($0.pointee.command), session: SessionRequest($0.pointee.session),
+                forwards: $0.pointee.forward != 0)
+        }
+    }
+}
+
+package struct ProposeResponse: Hashable, Sendable {
+    package var output: [UInt8]
+    package init(output: [UInt8]) { self.output = output }
+
+    package func encoded() -> [UInt8] {
+        var bytes: [UInt8] = []
+        bytes.put(plain: 1, output)
+        return bytes
+    }
+
+    package init(decoding bytes: [UInt8]) throws(RPCStatus) {
+        output = try ProtobufCodec.decode(
+            bytes, budget: ClientMethods.unpackBudget, unpack: raft__client__v1__propose_response__unpack
+        ) { ProtobufCodec.bytes($0.pointee.output) }
+    }
+}
+
+package struct AskRequest: Hashable, Sendable {
+    package var name: String
+    package var query: [UInt8]
+    package var consistency: ReadConsistency
+    /// The answer that the client has; empty if it has none.
+    package var known: [UInt8]
+
+    package init(name: String, query: [UInt8], consistency: ReadConsistency, known: [UInt8] = []) {
+        self.name = name
+        self.query = query
+        self.consistency = consistency
+        self.known = known
+    }
+
+    package func encoded() -> [UInt8] {
+        let consistency = Consistency(consistency)
+        var bytes: [UInt8] = []
+        bytes.put(plain: 1, Array(name.utf8))
+        bytes.put(plain: 2, query)
+        bytes.put(plain: 3, UInt64(consistency.wire.rawValue))
+        bytes.put(plain: 4, consistency.bound)
+        bytes.put(plain: 5, known)
+        return bytes
+    }
+
+    package init(decoding bytes: [UInt8]) throws(RPCStatus) {
+        self = try ProtobufCodec.decode(
+            bytes, budget: ClientMethods.unpackBudget, unpack: raft__client__v1__ask_request__unpack
+        ) { message throws(RPCStatus) in
+            AskRequest(
+                name: ProtobufCodec.string(message.pointee.name), query: ProtobufCodec.bytes(message.pointee.query),
+                consistency: try Consistency(message.pointee.consistency, bound: message.pointee.bound).atNode(),
+                known: ProtobufCodec.bytes(message.pointee.known))
+        }
+    }
+}
+
+package struct AskResponse: Hashable, Sendable {
+    /// Empty if it is still the known one.
+    package var answer: [UInt8]
+    package var index: LogIndex
+
+    package init(answer: [UInt8], index: LogIndex) {
+        self.answer = answer
+        self.index = index
+    }
+
+    package func encoded() -> [UInt8] {
+        var bytes: [UInt8] = []
+        bytes.put(plain: 1, answer)
+        bytes.put(plain: 2, index.rawValue)
+        return bytes
+    }
+
+    package init(decoding bytes: [UInt8]) throws(RPCStatus) {
+        self = try ProtobufCodec.decode(
+            bytes, budget: ClientMethods.unpackBudget, unpack: raft__client__v1__ask_response__unpack
+        ) { AskResponse(answer: ProtobufCodec.bytes($0.pointee.answer), index: LogIndex($0.pointee.index)) }
+    }
+}
+
+extension Consistency {
+    package init(_ consistency: ReadConsistency) {
+        switch consistency {
+        case .linearizable: self = .linearizable
+        case .lease: self = .lease
+        case .noOlderThan(let age): self = .noOlderThan(age)
+        case .atLeast(let index): self = .atLeast(revision: index.rawValue)
+        case .local: self = .local
+        }
+    }
+
+    /// - Parameter offset: by how much revisions are above the indexes of their entries.
+    package func atNode(offset: @autoclosure () -> UInt64 = 0) -> ReadConsistency {
+        switch self {
+        case .linearizable: .linearizable
+        case .lease: .lease
+        case .noOlderThan(let age): .noOlderThan(age)
+        case .atLeast(let revision): .atLeast(LogIndex(revision - min(revision, offset())))
+        case .local: .local
+        }
+    }
+}

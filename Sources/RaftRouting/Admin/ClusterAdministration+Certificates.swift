@@ -1,0 +1,23 @@
+internal import RaftTransport
+
+extension ClusterAdministration {
+    /// Makes one node reload its certificate, key, authorities and revocation lists. Nodes also do so automatically
+    /// when the files change.
+    ///
+    /// Needs a certificate of role `admin`. Safe to repeat.
+    ///
+    /// - Returns: the certificates in use, and the number of connections that the node closed because their peers are
+    ///   no longer accepted.
+    /// - Throws: ``RaftClientError/Code/refused`` with the reason if a file cannot be used. The node keeps the old ones
+    ///   then.
+    public func reloadCertificates(
+        of endpoint: String, timeout: Duration? = nil
+    ) async throws(RaftClientError) -> (certificates: MemberStatus.Certificates, droppedCount: UInt64) {
+        try await router.ask(endpoint, ClientMethods.reloadCertificates, ReloadCertificatesRequest().encoded(), timeout)
+        {
+            bytes throws(RPCStatus) in
+            let answer = try ReloadCertificatesResponse(decoding: bytes)
+            return (answer.certificates, answer.droppedCount)
+        }
+    }
+}

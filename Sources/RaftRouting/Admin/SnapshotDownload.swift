@@ -1,0 +1,68 @@
+public import Raft
+
+/// Reads one snapshot from one node, piece by piece, with as many calls and connections as necessary.
+///
+/// It does not verify the content. The caller must check it against the checksum in the manifest.
+public struct SnapshotDownload {
+    /// The address of the node. Other nodes have other snapshots.
+    public let endpoint: String
+    public let id: SnapshotID
+    private let client: AdminClient
+    private let timeout: Duration
+    /// The manifest in the first piece. All pieces have the same one.
+    private var manifest: SnapshotManifest?
+    private var offset: UInt64 = 0
+
+    /// - Parameters:
+    ///   - client: a client with a certificate of role `admin`.
+    ///   - id: the id of a snapshot on that node, such as one from ``ClusterAdministration/triggerSnapshot(of:timeout:)``.
+    ///   - timeout: the timeout for each piece; nil for that of the client.
+    public init(_ client: AdminClient, of endpoint: String, _ id: SnapshotID, timeout: Duration? = nil) {
+        self.client = client
+        self.endpoint = endpoint
+        self.id = id
+        self.timeout = timeout ?? client.router.options.timeout
+    }
+
+    /// Reads the next piece. Returns nil at the end. A piece is empty only if the whole snapshot is.
+    ///
+    /// - Throws: ``RaftClientError/Code/refused`` if the node is a witness, no longer has the snapshot or cannot read
+    ///   it: start again with another one. ``RaftClientError/Code/unavailable`` if the node did not answer within the
+    ///   timeout: this method may be called again.
+    public mutating func next() async throws(RaftClientError) -> SnapshotPiece? {
+        if let manifest, offset == manifest.byteCount { return nil }
+        let deadline = client.clock.now + timeout
+        var pause = client.router.options.minimumPause
+        while true {
+            do throws(RaftClientError) {
+                let piece = try await client.readSnapshot(
+                    id, at: offset, of: endpoint, timeout: max(deadline - client.clock.now, .milliseconds(1)))
+                try check(piece)
+                manifest = piece.manifest
+                offset = piece.end
+                return piece
+            } catch {
+                guard error.code == .unavailable, client.clock.now + pause < deadline else { throw error }
+            }
+            do { try await client.clock.pause(pause) } catch {
+                throw RaftClientError(.cancelled, "cancelled after \(offset) bytes of snapshot \(id)")
+            }
+            pause = min(pause * 2, client.router.options.maximumPause)
+        }
+    }
+
+    private func check(_ piece: SnapshotPiece) throws(RaftClientError) {
+        guard piece.manifest.id == id, manifest == nil || manifest == piece.manifest else {
+            throw RaftClientError(.refused, "\(endpoint): requested snapshot \(id), but received \(piece.manifest)")
+        }
+        // A witness of an earlier release sends its snapshot.
+        if let reason = piece.manifest.unfitnessAsBackup { throw RaftClientError(.refused, "\(endpoint): \(reason)") }
+        let left = piece.manifest.byteCount - offset
+        guard piece.bytes.count <= left, !piece.bytes.isEmpty || left == 0 else {
+            throw RaftClientError(
+                .refused,
+                "\(endpoint): received \(piece.bytes.count) bytes at offset \(offset) of snapshot \(id), which has \(piece.manifest.byteCount) bytes"
+            )
+        }
+    }
+}

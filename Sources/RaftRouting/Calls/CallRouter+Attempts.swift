@@ -1,0 +1,211 @@
+package import Raft
+package import RaftTransport
+
+// Calls and their attempts. The first one goes to the node that usually serves such a call; a `NodeFinder` finds the
+// others.
+
+extension CallRouter {
+    /// A failed first attempt.
+    struct FailedAttempt {
+        let endpoint: String
+        let status: RPCStatus
+        /// When the whole call began.
+        let begun: Duration
+    }
+
+    /// A larger request may itself keep a slow link so busy that the node seems silent.
+    private static let maximumBytesToRepeatEarly = 64 << 10
+
+    /// Makes a call, and repeats it as long as that is safe and there is time.
+    ///
+    /// - Parameters:
+    ///   - needsLeader: whether the leader serves the call with fewer messages than other nodes, or alone.
+    ///   - first: the node to ask first; nil for the best one.
+    package func call<Response>(
+        _ method: Method, _ request: [UInt8], isRead: Bool, in session: SessionRequest? = nil, needsLeader: Bool = true,
+        first: String? = nil, _ timeout: Duration?, decode: (_ bytes: [UInt8]) throws(RPCStatus) -> Response
+    ) async throws(RaftClientError) -> Response {
+        try await call(
+            method, request, isRead: isRead, in: session, needsLeader: needsLeader, first: first, after: nil,
+            traced: beginSpan(method), timeout, decode: decode)
+    }
+
+    /// - Parameters:
+    ///   - failed: the first attempt of this call, if it has already been made.
+    ///   - span: the span of this call, which ends with it; nil if it is not traced.
+    func call<Response>(
+        _ method: Method, _ request: [UInt8], isRead: Bool, in session: SessionRequest? = nil, needsLeader: Bool,
+        first: String?, after failed: FailedAttempt?, traced span: (any CallSpan)?, _ timeout: Duration?,
+        decode: (_ bytes: [UInt8]) throws(RPCStatus) -> Response
+    ) async throws(RaftClientError) -> Response {
+        var response: Response?
+        do throws(RaftClientError) {
+            try await exchange(
+                method, request, isRead: isRead, in: session, needsLeader: needsLeader, first: first, after: failed,
+                traced: span, timeout
+            ) { bytes throws(RPCStatus) in response = try Self.read(bytes, decode) }
+            guard let response else { throw RaftClientError(.unavailable, "the call has ended without an answer") }
+            span?.end(failure: nil)
+            return response
+        } catch {
+            span?.end(failure: error.message)
+            throw error
+        }
+    }
+
+    /// The implementation of the above. It is not generic, because the compiler needed half a minute to specialize it for
+    /// every type of answer.
+    private func exchange(
+        _ method: Method, _ request: [UInt8], isRead: Bool, in session: SessionRequest?, needsLeader: Bool,
+        first: String?, after failed: FailedAttempt?, traced span: (any CallSpan)?, _ timeout: Duration?,
+        take: (_ answer: [UInt8]) throws(RPCStatus) -> Void
+    ) async throws(RaftClientError) {
+        let isExactlyOnce = session != nil
+        let timeout = timeout ?? options.timeout
+        let begun = failed?.begun ?? clock.now
+        let deadline = begun + withinBudget(timeout)
+        func attempt(_ place: NodeFinder.Place, now: Duration) async throws(RPCStatus) {
+            let isRepeatable = isRead || isExactlyOnce
+            let left = deadline - now
+            let request = place.forwards ? ClientMethods.forwarding(request) : request
+            let bytes = try await place.channel.call(
+                method, span.map { TraceField.adding($0.context, to: request) } ?? request,
+                timeout: isRepeatable ? min(left, attemptTimeout(of: method)) : left,
+                endsInDoubt: isRepeatable && endpoints.count > 1 && request.count <= Self.maximumBytesToRepeatEarly)
+            note(place, served: method, isRead: isRead)
+            try take(bytes)
+        }
+
+        var failed = failed
+        if failed == nil, timeout > .zero,
+            let place = usualPlace(for: method, isRead: isRead, needsLeader: needsLeader, first: first, now: begun)
+        {
+            do throws(RPCStatus) { return try await attempt(place, now: begun) } catch {
+                failed = FailedAttempt(endpoint: place.endpoint, status: error, begun: begun)
+            }
+        }
+
+        let finder = NodeFinder(
+            self, method.purpose, servers(of: method, needsLeader: needsLeader), first: first, until: deadline,
+            maximumReserve: isRead ? .zero : (deadline - begun) / 4)
+        // With a session, an earlier attempt may have had an effect. Then any error means that the outcome is unknown.
+        var mayHaveHappened = false
+        do throws(RaftClientError) {
+            while true {
+                let (endpoint, status): (String, RPCStatus)
+                if let made = failed.take() {
+                    (endpoint, status) = (made.endpoint, made.status)
+                } else {
+                    let place = try await finder.next()
+                    do throws(RPCStatus) { return try await attempt(place, now: clock.now) } catch {
+                        (endpoint, status) = (place.endpoint, error)
+                    }
+                }
+                if isExactlyOnce, CallPolicy.mayHaveHappened(status) { mayHaveHappened = true }
+                if let session, status.detail?.kind == .sessionExpired { sessions?.forget(session.session) }
+                try await finder.failed(status, at: endpoint, isRead: isRead, isExactlyOnce: isExactlyOnce)
+            }
+        } catch {
+            let text =
+                error.code == .unavailable
+                ? "no node served the call within \(timeout): \(error.message)" : error.message
+            guard mayHaveHappened else { throw RaftClientError(error.code, text) }
+            throw RaftClientError(
+                .outcomeUnknown,
+                "\(text); an earlier attempt may have been applied, or may still be: check before repeating it")
+        }
+    }
+
+    static func read<Response>(
+        _ answer: [UInt8], _ decode: (_ bytes: [UInt8]) throws(RPCStatus) -> Response
+    ) throws(RPCStatus) -> Response {
+        do throws(RPCStatus) { return try decode(answer) } catch {
+            // The node has answered, so the request was valid, whatever code the decoding error has.
+            throw RPCStatus(.internal, "the answer cannot be read: \(error.message)")
+        }
+    }
+
+    // MARK: Nodes
+
+    private func servers(of method: Method, needsLeader: Bool) -> Route.Servers {
+        if !needsLeader { return .anyNode }
+        if method.purpose == .admin { return .leaderOnly }
+        guard ClientMethods.canForward(method) else { return .leaderFirst }
+        return options.forwardsWrites ? .anyMember : .leaderOrForwarder
+    }
+
+    /// The node that usually serves such a call, if it is connected and answers. Nearly every call finds its node here.
+    func usualPlace(
+        for method: Method, isRead: Bool, needsLeader: Bool, first: String?, now: Duration
+    ) -> NodeFinder.Place? {
+        let canForward = ClientMethods.canForward(method)
+        let usesNearest = !needsLeader || options.forwardsWrites && canForward
+        let (usual, isSurveyDue) = directory.withLock { directory in
+            // Without a leader, the nearest node serves reads, but a write needs a decision whether it is forwarded.
+            let leader = directory.leader ?? (isRead && !canForward ? directory.nearest : nil)
+            return (usesNearest ? directory.nearest : leader, directory.isSurveyDue(now: now))
+        }
+        if isSurveyDue {
+            _ = survey(method.purpose)
+            for endpoint in directory.withLock({ $0.dials(now: now) }) {
+                pool.prepare(endpoint, purpose: method.purpose)
+            }
+            reportWrites(now: now)
+        }
+        guard let endpoint = first ?? usual,
+            let channel = pool.openChannel(to: endpoint, purpose: method.purpose),
+            !channel.isInDoubt || endpoints.count == 1
+        else { return nil }
+        return NodeFinder.Place(endpoint: endpoint, channel: channel)
+    }
+
+    /// Tells a distant leader which member is nearest to this client. A lost report does not matter.
+    private func reportWrites(now: Duration) {
+        guard let report = directory.withLock({ $0.takeReport(now: now) }),
+            let nearest = pool.openChannel(to: report.nearest, purpose: .client)?.node,
+            let leader = pool.openChannel(to: report.leader, purpose: .client)?.direct
+        else { return }
+        let request = ReportWritesRequest(nearest: nearest, count: report.count).encoded()
+        leader.call(ClientMethods.reportWrites, request, timeout: options.readAttemptTimeout, endsInDoubt: false) {
+            [directory] result in
+            let isUnwanted =
+                switch result {
+                case .success(let answer): (try? ReportWritesResponse(decoding: answer))?.isWanted != true
+                // Nodes of older releases do not have the method.
+                case .failure(let status): status.code == .unimplemented
+                }
+            if isUnwanted { directory.withLock { $0.reports.noteUnwanted(now: now) } }
+        }
+    }
+
+    /// Looks at all connections.
+    func survey(_ purpose: Purpose) -> Route.View {
+        let links = pool.links(to: directory.withLock { $0.endpoints }, purpose: purpose)
+        let now = clock.now
+        return directory.withLock { $0.survey(links, now: now) }
+    }
+
+    /// Remembers the leader. Neither a read nor a forwarded write proves that the node leads.
+    func note(_ place: NodeFinder.Place, served method: Method, isRead: Bool) {
+        let isWrite = ClientMethods.canForward(method)
+        guard !isRead, !place.forwards, !(options.forwardsWrites && isWrite) else { return }
+        directory.withLock { directory in
+            directory.leads(place.endpoint)
+            if isWrite { directory.reports.noteWrite() }
+        }
+    }
+
+    /// Notes what a failed attempt says about its node.
+    func note(_ status: RPCStatus, from endpoint: String, _ purpose: Purpose) {
+        let channel = pool.openChannel(to: endpoint, purpose: purpose)
+        guard channel?.isInDoubt ?? true else { return }
+        let (now, jitter) = (clock.now, status.code == .unauthenticated ? random() : 0)
+        directory.withLock { directory in
+            directory.lost(endpoint, now: now)
+            // The connection was opened before the node refused the certificate.
+            if status.code == .unauthenticated {
+                directory.failedToConnect(to: endpoint, now: now, jitter: jitter)
+            }
+        }
+    }
+}

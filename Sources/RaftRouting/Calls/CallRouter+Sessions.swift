@@ -1,0 +1,77 @@
+package import Raft
+package import RaftTransport
+
+extension CallRouter {
+    /// Makes a write. With sessions, it is repeated until its result is known.
+    package func write<Response>(
+        _ method: Method, _ timeout: Duration?, _ encode: (SessionRequest?) -> [UInt8],
+        decode: (_ bytes: [UInt8]) throws(RPCStatus) -> Response
+    ) async throws(RaftClientError) -> Response {
+        guard let sessions else {
+            return try await call(method, encode(nil), isRead: false, timeout, decode: decode)
+        }
+        let deadline = clock.now + (timeout ?? options.timeout)
+        while true {
+            // The registration is shared, so its timeout must be long enough for callers with more time.
+            let long = max(deadline - clock.now, options.timeout)
+            let request = try await sessions.next(until: deadline, on: clock) { [self] in
+                do throws(RaftClientError) {
+                    // It ends before the caller gives up, so that the caller learns why there is no session.
+                    return .success(try await register(long - long / 50))
+                } catch {
+                    return .failure(error)
+                }
+            }
+            // Whatever the result, this request is not repeated after this call.
+            defer { sessions.answered(request) }
+            do throws(RaftClientError) {
+                return try await call(
+                    method, encode(request), isRead: false, in: request, max(deadline - clock.now, .zero),
+                    decode: decode)
+            } catch {
+                // `.sessionExpired` is thrown only for a first attempt, which certainly had no effect. After any other
+                // attempt the error is an unknown outcome.
+                guard error.code == .sessionExpired else { throw error }
+            }
+        }
+    }
+
+    /// Registers a session. It is safe to repeat: an unused session expires.
+    private func register(_ timeout: Duration) async throws(RaftClientError) -> SessionID {
+        let request = RegisterSessionRequest(forwards: options.forwardsWrites).encoded()
+        return try await call(ClientMethods.registerSession, request, isRead: true, timeout) {
+            bytes throws(RPCStatus) in try RegisterSessionResponse(decoding: bytes).session
+        }
+    }
+
+    package func keepSessionsAlive(timeout: Duration?) async throws(RaftClientError) {
+        for numbers in sessions?.all ?? [] {
+            let request = KeepSessionRequest(
+                session: numbers.session, lowestUnanswered: numbers.lowestUnanswered, forwards: options.forwardsWrites)
+            do throws(RaftClientError) {
+                try await call(ClientMethods.keepSession, request.encoded(), isRead: true, timeout) {
+                    bytes throws(RPCStatus) in _ = try SessionResponse(decoding: bytes)
+                }
+            } catch {
+                guard error.code == .sessionExpired else { throw error }
+                sessions?.forget(numbers.session)
+            }
+        }
+    }
+
+    func closeSessions() async {
+        for numbers in sessions?.all ?? [] {
+            sessions?.forget(numbers.session)
+            let request = CloseSessionRequest(session: numbers.session, forwards: options.forwardsWrites)
+                .encoded()
+            do throws(RaftClientError) {
+                try await call(ClientMethods.closeSession, request, isRead: true, .milliseconds(500)) {
+                    bytes throws(RPCStatus) in _ = try SessionResponse(decoding: bytes)
+                }
+            } catch {
+                return  // The sessions expire.
+            }
+        }
+    }
+
+}

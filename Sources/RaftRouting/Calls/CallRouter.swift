@@ -1,0 +1,118 @@
+internal import NIOPosix
+package import Raft
+package import RaftTransport
+
+package import protocol NIOCore.EventLoopGroup
+
+/// The part that all clients share: it keeps connections and sessions, chooses the node for each call, and repeats calls.
+package final class CallRouter: Sendable {
+    package let endpoints: [String]
+    package let options: RaftClientOptions
+    /// The client's sessions; nil without ``RaftClientOptions/usesSessions``.
+    let sessions: ClientSessions?
+    let pool: ConnectionPool
+    let directory: Locked<EndpointDirectory>
+    let leaderSearch: LeaderSearch
+    package let clock: any ClientClock
+    let random: @Sendable () -> Double
+    /// Runs the client's own tasks; nil for the default executor.
+    let executor: (any TaskExecutor)?
+    /// The position of the endpoint that was used for the last read, with ``RaftClientOptions/spreadsReads``.
+    private let turn = Locked(0)
+    private let hasClosed = Locked(false)
+
+    /// - Parameter name: for hosts of many groups, the group that gets the calls.
+    package convenience init(
+        endpoints: [String], inGroup name: String? = nil, tls: TLSContext, group: (any EventLoopGroup)? = nil,
+        options: RaftClientOptions
+    ) {
+        var connector: any Connector = TLSConnector(
+            tls: tls, group: group ?? MultiThreadedEventLoopGroup.singleton, reloads: options.reloadsCertificates)
+        if let name { connector = GroupConnector(group: name, base: connector) }
+        self.init(
+            endpoints: endpoints, connector: connector, options: options, clock: SystemClock(),
+            random: { .random(in: 0..<1) })
+    }
+
+    /// - Parameter executor: runs the client's own tasks; nil for the default executor.
+    package init(
+        endpoints: [String], connector: any Connector, options: RaftClientOptions, clock: any ClientClock,
+        random: @escaping @Sendable () -> Double, executor: (any TaskExecutor)? = nil
+    ) {
+        precondition(!endpoints.isEmpty, "a client needs at least one endpoint")
+        self.endpoints = endpoints
+        self.options = options
+        self.clock = clock
+        self.random = random
+        self.executor = executor
+        let directory = Locked(EndpointDirectory(endpoints: endpoints, usesAll: options.spreadsReads))
+        self.directory = directory
+        leaderSearch = LeaderSearch(on: executor)
+        pool = ConnectionPool(connector, clock: clock, timeout: options.connectTimeout, on: executor) {
+            endpoint, time in
+            let (now, jitter) = (clock.now, time == nil ? random() : 0)
+            directory.withLock { directory in
+                if let time {
+                    directory.connected(to: endpoint, in: time)
+                } else {
+                    directory.failedToConnect(to: endpoint, now: now, jitter: jitter)
+                }
+            }
+        }
+        sessions = options.usesSessions ? ClientSessions(maximumOpen: 64) : nil
+    }
+
+    package static func check(endpoints: [String]) throws(RaftError) {
+        guard !endpoints.isEmpty else {
+            throw RaftError(.invalidConfiguration, "no endpoints; name at least one member of the cluster as host:port")
+        }
+    }
+
+    package func close() async {
+        await closeSessions()
+        hasClosed.withLock { $0 = true }
+        await pool.close()
+    }
+
+    package var isClosed: Bool { hasClosed.withLock { $0 } }
+
+    /// Makes a single attempt of a call at one node.
+    package func ask<Response>(
+        _ endpoint: String, _ method: Method, _ request: [UInt8], _ timeout: Duration?,
+        decode: (_ bytes: [UInt8]) throws(RPCStatus) -> Response
+    ) async throws(RaftClientError) -> Response {
+        let timeout = withinBudget(timeout ?? options.timeout)
+        let deadline = clock.now + timeout
+        do throws(RPCStatus) {
+            let channel = try await pool.channel(to: endpoint, purpose: method.purpose, within: timeout)
+            let left = max(deadline - clock.now, .milliseconds(1))
+            return try decode(try await channel.call(method, request, timeout: left))
+        } catch {
+            if case .give(let refusal) = CallPolicy.judge(error, isRead: true, endpoint: endpoint) { throw refusal }
+            let code: RaftClientError.Code =
+                switch error.code {
+                case .unauthenticated: .notAuthorized
+                // Damaged data stays damaged, and no other node can help here.
+                case .dataLoss: .refused
+                default: .unavailable
+                }
+            throw RaftClientError(code, error.message(from: endpoint))
+        }
+    }
+
+    /// Begins the span of a call, if it is traced. Administrative calls are not: their requests have no field for it.
+    func beginSpan(_ method: Method) -> (any CallSpan)? {
+        guard let tracer = options.tracer, method.purpose == .client else { return nil }
+        return tracer.begin(method.name)
+    }
+
+    /// The first endpoint for the next read with ``RaftClientOptions/spreadsReads``; nil without that option.
+    package var nextReadEndpoint: String? {
+        guard options.spreadsReads else { return nil }
+        return endpoints[
+            turn.withLock { turn in
+                turn = (turn + 1) % endpoints.count
+                return turn
+            }]
+    }
+}

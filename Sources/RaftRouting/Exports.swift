@@ -1,0 +1,2 @@
+// The results of administrative calls.
+@_exported public import RaftProtocol
