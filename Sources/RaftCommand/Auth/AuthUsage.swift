@@ -38,7 +38,7 @@ extension ClusterStatus {
     /// The report of the node with the newest state, with the most watches that each user has at one node.
     var permissions: AccessReport? {
         let reports = nodes.compactMap(\.status).filter { !$0.isRemoved }.sorted { $0.applied > $1.applied }
-            .compactMap { $0.activity?.permissions }
+            .compactMap { try? AccessReport(decoding: $0.activity?.encodedPermissions[...] ?? []) }
         guard var report = reports.first else { return nil }
         let watches = Dictionary(
             reports.flatMap(\.users).map { ($0.name, $0.use[.watches] ?? 0) }, uniquingKeysWith: max)

@@ -1,6 +1,7 @@
 internal import Raft
 internal import RaftClient
 internal import RaftEtcd
+internal import RaftEtcdClient
 internal import RaftKeyValue
 internal import RaftKeyValueModel
 internal import RaftTransport

@@ -1,6 +1,7 @@
 internal import Raft
 internal import RaftClient
 internal import RaftEtcd
+internal import RaftEtcdClient
 internal import RaftKeyValueModel
 internal import RaftTransport
 

@@ -3,6 +3,7 @@ internal import FoundationEssentials
 internal import NIOPosix
 internal import Raft
 internal import RaftEtcd
+internal import RaftEtcdClient
 internal import RaftTransport
 
 /// How to reach an etcd cluster.

@@ -1,5 +1,6 @@
 internal import RaftClient
 internal import RaftEtcd
+internal import RaftEtcdClient
 internal import RaftKeyValueModel
 internal import RaftTransport
 

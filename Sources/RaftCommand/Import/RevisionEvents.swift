@@ -1,4 +1,5 @@
 internal import RaftEtcd
+internal import RaftEtcdClient
 
 /// Collects the events of a watch into whole revisions. A large response of etcd comes in fragments, and a revision can
 /// continue in the next one.

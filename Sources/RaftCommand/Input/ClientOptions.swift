@@ -144,12 +144,8 @@ struct ClientOptions: ParsableArguments {
         options.tracer = tracer
         options.reloadsCertificates = true
         if let connectTimeout { options.connectTimeout = connectTimeout }
-        if let inGroup {
-            return KeyValueClient(
-                inGroup: inGroup, endpoints: context.endpoints, tls: tls, group: group, options: options)
-        }
         return KeyValueClient(
-            endpoints: context.endpoints, tls: tls, group: group, options: options)
+            CallRouter(endpoints: context.endpoints, inGroup: inGroup, tls: tls, group: group, options: options))
     }
 }
 

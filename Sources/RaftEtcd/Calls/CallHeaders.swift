@@ -45,7 +45,7 @@ struct CallHeaders: Equatable {
 }
 
 /// The encoding of the `grpc-message` field: bytes that are not printable ASCII, and the percent sign, become `%XX`.
-enum PercentEncoding {
+package enum PercentEncoding {
     private static let digits = Array("0123456789ABCDEF".utf8)
 
     static func encode(_ text: String) -> String {

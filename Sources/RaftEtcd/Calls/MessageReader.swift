@@ -1,8 +1,8 @@
-internal import NIOCore
-internal import RaftTransport
+package import NIOCore
+package import RaftTransport
 
 /// Splits the body of a gRPC request into its messages. Each one begins with a byte for compression and its length.
-struct MessageReader {
+package struct MessageReader {
     private static let headSize = 5
     private var bytes = ByteBuffer()
     private let maximumBytes: Int
@@ -10,7 +10,7 @@ struct MessageReader {
     /// Set if the client has said that it compresses messages.
     var gzip: Gzip?
 
-    init(maximumBytes: Int) { self.maximumBytes = maximumBytes }
+    package init(maximumBytes: Int) { self.maximumBytes = maximumBytes }
 
     /// The number of bytes that wait for the rest of their message.
     var byteCount: Int { bytes.readableBytes }
@@ -31,7 +31,7 @@ struct MessageReader {
     /// The size of the storage that the reader keeps.
     var capacity: Int { bytes.capacity }
 
-    mutating func append(_ more: inout ByteBuffer) {
+    package mutating func append(_ more: inout ByteBuffer) {
         guard bytes.readableBytes > 0 else {
             bytes = more
             return
@@ -42,7 +42,7 @@ struct MessageReader {
     }
 
     /// Returns the next message; nil if it is not complete.
-    mutating func next() throws(RPCStatus) -> [UInt8]? {
+    package mutating func next() throws(RPCStatus) -> [UInt8]? {
         guard let isCompressed = bytes.getInteger(at: bytes.readerIndex, as: UInt8.self),
             let length = bytes.getInteger(at: bytes.readerIndex + 1, as: UInt32.self)
         else { return nil }
@@ -74,7 +74,7 @@ struct MessageReader {
     }
 
     /// Returns a message with its head, ready to be sent.
-    static func framed(_ message: [UInt8], _ allocator: ByteBufferAllocator) -> ByteBuffer {
+    package static func framed(_ message: [UInt8], _ allocator: ByteBufferAllocator) -> ByteBuffer {
         var buffer = allocator.buffer(capacity: headSize + message.count)
         buffer.writeInteger(0, as: UInt8.self)
         buffer.writeInteger(UInt32(message.count))

@@ -1,10 +1,10 @@
-internal import NIOCore
+package import NIOCore
 
 /// Joins what is written between two flushes. TLS makes a record of each buffer, and HTTP writes several small ones for
 /// every response.
-final class WriteJoiner: ChannelOutboundHandler {
-    typealias OutboundIn = IOData
-    typealias OutboundOut = ByteBuffer
+package final class WriteJoiner: ChannelOutboundHandler {
+    package typealias OutboundIn = IOData
+    package typealias OutboundOut = ByteBuffer
 
     /// More than this does not wait for a flush. The channel then says when it is full, and HTTP/2 keeps the rest.
     private static let maximumBytes = 128 << 10
@@ -12,7 +12,9 @@ final class WriteJoiner: ChannelOutboundHandler {
     private var joined: ByteBuffer?
     private var promises: [EventLoopPromise<Void>] = []
 
-    func write(context: ChannelHandlerContext, data: NIOAny, promise: EventLoopPromise<Void>?) {
+    package init() {}
+
+    package func write(context: ChannelHandlerContext, data: NIOAny, promise: EventLoopPromise<Void>?) {
         if let promise { promises.append(promise) }
         guard case .byteBuffer(var bytes) = unwrapOutboundIn(data) else { return }
         if joined == nil { joined = context.channel.allocator.buffer(capacity: max(1024, bytes.readableBytes)) }
@@ -20,7 +22,7 @@ final class WriteJoiner: ChannelOutboundHandler {
         if let joined, joined.readableBytes >= Self.maximumBytes { send(context) }
     }
 
-    func flush(context: ChannelHandlerContext) {
+    package func flush(context: ChannelHandlerContext) {
         send(context)
         // Only now: the writer may be between two parts of a frame during a write, and whoever waits may write too.
         let promises = self.promises
@@ -34,12 +36,12 @@ final class WriteJoiner: ChannelOutboundHandler {
         context.writeAndFlush(wrapOutboundOut(joined), promise: nil)
     }
 
-    func close(context: ChannelHandlerContext, mode: CloseMode, promise: EventLoopPromise<Void>?) {
+    package func close(context: ChannelHandlerContext, mode: CloseMode, promise: EventLoopPromise<Void>?) {
         if joined != nil { send(context) }
         context.close(mode: mode, promise: promise)
     }
 
-    func handlerRemoved(context: ChannelHandlerContext) {
+    package func handlerRemoved(context: ChannelHandlerContext) {
         for promise in promises { promise.fail(ChannelError.ioOnClosedChannel) }
         promises = []
     }

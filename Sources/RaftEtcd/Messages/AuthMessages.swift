@@ -1,5 +1,5 @@
+internal import CEtcdProtos
 internal import CProtobufC
-internal import CRaftProtos
 package import RaftKeyValueModel
 internal import RaftTransport
 

@@ -1,5 +1,5 @@
+internal import CEtcdProtos
 internal import CProtobufC
-internal import CRaftProtos
 internal import RaftTransport
 
 // The messages for leases, members and maintenance in Protos/etcd.proto.

@@ -1,5 +1,5 @@
+internal import CEtcdProtos
 internal import CProtobufC
-internal import CRaftProtos
 internal import RaftTransport
 
 // The requests for keys in Protos/etcd.proto.

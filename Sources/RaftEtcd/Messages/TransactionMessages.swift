@@ -1,5 +1,5 @@
+internal import CEtcdProtos
 internal import CProtobufC
-internal import CRaftProtos
 internal import RaftTransport
 
 // Transactions in Protos/etcd.proto.

@@ -1,5 +1,5 @@
+internal import CEtcdProtos
 internal import CProtobufC
-internal import CRaftProtos
 internal import RaftTransport
 
 // The messages of a Watch stream in Protos/etcd.proto.
@@ -65,9 +65,9 @@ extension WatchCreation {
 }
 
 /// One response of a stream of watches.
-struct WatchResponse: Hashable {
+package struct WatchResponse: Hashable {
     /// The number of no watch: for watches that could not be created, and for the progress of all.
-    static let noWatch: Int64 = -1
+    package static let noWatch: Int64 = -1
 
     var id: Int64
     var isCreated = false

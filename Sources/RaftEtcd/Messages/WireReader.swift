@@ -1,12 +1,12 @@
 internal import Raft
 
 /// Reads the fields of a protobuf message, without knowing what they mean.
-struct WireReader {
-    struct Field {
-        var number: UInt32
-        var value: Value
+package struct WireReader {
+    package struct Field {
+        package var number: UInt32
+        package var value: Value
     }
-    enum Value {
+    package enum Value {
         case varint(UInt64)
         case fixed(UInt64)
         case bytes(ArraySlice<UInt8>)
@@ -14,15 +14,15 @@ struct WireReader {
 
     private var rest: ArraySlice<UInt8>
 
-    init(_ bytes: ArraySlice<UInt8>) { rest = bytes }
+    package init(_ bytes: ArraySlice<UInt8>) { rest = bytes }
 
     /// Whether all fields have been read.
-    var isAtEnd: Bool { rest.isEmpty }
+    package var isAtEnd: Bool { rest.isEmpty }
 
     /// Returns the next field; nil at the end of the message, and if the rest is not a message.
     ///
     /// A field with number 0 is unknown like any other, as in protobuf-c, so that both read the same message.
-    mutating func next() -> Field? {
+    package mutating func next() -> Field? {
         guard !rest.isEmpty, let tag = varint(), let number = UInt32(exactly: tag >> 3) else { return nil }
         switch tag & 7 {
         case 0:

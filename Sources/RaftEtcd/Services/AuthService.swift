@@ -1,4 +1,4 @@
-internal import CRaftProtos
+internal import CEtcdProtos
 internal import RaftKeyValueModel
 internal import RaftTransport
 

@@ -1,4 +1,4 @@
-internal import CRaftProtos
+internal import CEtcdProtos
 internal import RaftTransport
 
 /// `etcdserverpb.Cluster`: the members.

@@ -1,4 +1,4 @@
-internal import CRaftProtos
+internal import CEtcdProtos
 internal import RaftTransport
 
 /// `v3electionpb.Election`: elections, whose leaders proclaim a value.

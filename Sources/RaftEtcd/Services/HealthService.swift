@@ -1,4 +1,4 @@
-internal import CRaftProtos
+internal import CEtcdProtos
 internal import RaftTransport
 
 /// `grpc.health.v1.Health`, which load balancers and probes ask. As in etcd, a node that answers is serving.

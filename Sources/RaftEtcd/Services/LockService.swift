@@ -1,4 +1,4 @@
-internal import CRaftProtos
+internal import CEtcdProtos
 internal import RaftTransport
 
 /// `v3lockpb.Lock`: locks, which are held until they are released or their lease ends.

@@ -1,4 +1,4 @@
-internal import CRaftProtos
+internal import CEtcdProtos
 internal import RaftTransport
 
 /// `etcdserverpb.Maintenance`: the state of a node, and what operators do with it.

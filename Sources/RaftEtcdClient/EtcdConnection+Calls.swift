@@ -1,5 +1,6 @@
 internal import NIOCore
 internal import Raft
+package import RaftEtcd
 package import RaftTransport
 
 extension EtcdConnection {

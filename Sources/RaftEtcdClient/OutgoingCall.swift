@@ -1,6 +1,7 @@
 internal import NIOCore
 internal import NIOHPACK
 internal import NIOHTTP2
+internal import RaftEtcd
 internal import RaftTransport
 
 /// The client's end of a gRPC call. It sits in the channel of an HTTP/2 stream. One task at a time reads its messages.

@@ -1,3 +1,4 @@
+internal import RaftEtcd
 package import RaftKeyValueModel
 package import RaftTransport
 

@@ -2,6 +2,7 @@ package import NIOCore
 internal import NIOHPACK
 internal import NIOHTTP2
 internal import Raft
+internal import RaftEtcd
 package import RaftTransport
 
 /// A connection to a member of an etcd cluster, for any number of concurrent gRPC calls.

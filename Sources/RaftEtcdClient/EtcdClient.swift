@@ -1,5 +1,6 @@
 package import NIOCore
 internal import Raft
+internal import RaftEtcd
 package import RaftTransport
 
 /// Finds a member of an etcd cluster that answers.
