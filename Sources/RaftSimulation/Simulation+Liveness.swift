@@ -2,7 +2,7 @@ internal import Raft
 
 /// What a cluster must achieve after all faults have ended (L1 to L9).
 extension Simulation {
-    func conclude() throws(Violation) {
+    package func conclude() throws(Violation) {
         if profile.isQuietAtEnd {
             // No new calls. Calls in progress continue, and so do the faults.
             rest()
@@ -181,7 +181,7 @@ extension Simulation {
     }
 
     /// The single leader that all of these nodes follow, or nil.
-    func leader(of core: [SimulatedNode]) -> SimulatedNode? {
+    package func leader(of core: [SimulatedNode]) -> SimulatedNode? {
         let leaders = core.filter { $0.role == .leader }
         guard leaders.count == 1, let status = leaders[0].node?.status else { return nil }
         let isFollowed = core.allSatisfy {
@@ -191,7 +191,7 @@ extension Simulation {
     }
 
     /// L4: all nodes have the same log, have applied all of it, and are in the same term and configuration.
-    func converge(_ core: [SimulatedNode], _ invariant: String, _ what: String) throws(Violation) {
+    package func converge(_ core: [SimulatedNode], _ invariant: String, _ what: String) throws(Violation) {
         try wait(until: backlogDeadline(core), invariant, what) {
             let statuses = core.compactMap { $0.node?.status }
             guard statuses.count == core.count, statuses.filter({ $0.role == .leader }).count == 1,
@@ -297,7 +297,7 @@ extension Simulation {
     }
 
     /// Checks all outcomes (L3, I7, I18, I19 and I23), and linearizability (I16) over every call of the run.
-    func checkHistory(isCutShort: Bool = false) throws(Violation) {
+    package func checkHistory(isCutShort: Bool = false) throws(Violation) {
         if let guest {
             guest.judge(isCutShort: isCutShort)
             if let violation = checker.violation { throw violation }
@@ -318,7 +318,7 @@ extension Simulation {
 
     // MARK: Waiting
 
-    func run(for duration: Duration) throws(Violation) {
+    package func run(for duration: Duration) throws(Violation) {
         let end = scheduler.now + duration
         // Time must also pass while every node is down.
         scheduler.schedule(after: duration.nanoseconds) {}
@@ -334,7 +334,7 @@ extension Simulation {
         }
     }
 
-    func failed(_ invariant: String, _ what: String) -> Violation {
+    package func failed(_ invariant: String, _ what: String) -> Violation {
         Violation(invariant: invariant, text: what + nodes.map { "\n  " + $0.line }.joined())
     }
 }

@@ -5,7 +5,7 @@ internal import Raft
 
 extension SimulationProfile {
     /// What becomes slower for good at the end of a run.
-    enum Slowdown: String, Sendable {
+    package enum Slowdown: String, Sendable {
         case nothing, network, disks
     }
 

@@ -7,18 +7,18 @@ public import Raft
 public final class Simulation {
     public let seed: UInt64
     public let profile: SimulationProfile
-    let scheduler: Scheduler
-    let network: SimulatedNetwork
+    package let scheduler: Scheduler
+    package let network: SimulatedNetwork
     /// Checks the safety invariants of the cluster. After a recovery, this is the checker of the recovered cluster.
-    private(set) var checker: SafetyChecker
+    package private(set) var checker: SafetyChecker
     /// The checkers of the clusters that were left behind by recoveries.
     private var earlier: [SafetyChecker] = []
-    let nodes: [SimulatedNode]
+    package let nodes: [SimulatedNode]
     let majority: MajorityChecker
     /// The longest election timeout in the settings of any node.
     let longestTimeout: Duration
-    let workload: Workload
-    let tally: MarkTally
+    package let workload: Workload
+    package let tally: MarkTally
     /// Another state machine with its clients, or nil. With a guest, the simulation's own clients make no calls.
     let guest: (any SimulationGuest)?
     private var plan: FaultPlan
@@ -173,7 +173,7 @@ public final class Simulation {
     }
 
     /// Starts all nodes and clients.
-    func begin() {
+    package func begin() {
         for node in nodes { node.start() }
         if let guest { return guest.begin() }
         for _ in 0..<profile.workload.clientCount { workload.addClient() }
@@ -181,7 +181,7 @@ public final class Simulation {
     }
 
     /// Releases everything. Waiting callbacks and the simulation refer to each other.
-    func end() {
+    package func end() {
         lastLines = nodes.map(\.line)
         guest?.end()
         scheduler.end()
@@ -198,7 +198,7 @@ public final class Simulation {
     public var nodeLines: [String] { lastLines.isEmpty ? nodes.map(\.line) : lastLines }
     private var lastLines: [String] = []
 
-    func step() throws(Violation) {
+    package func step() throws(Violation) {
         guard scheduler.step() else {
             throw Violation(invariant: "L1", text: "no events are left: the cluster is stuck")
         }
@@ -254,7 +254,7 @@ public final class Simulation {
 
     private func mix(_ value: UInt64) { trace = (trace ^ value) &* 0x0000_0100_0000_01B3 }
 
-    func say(_ line: @autoclosure () -> String) { onLine?("\(Fault.text(scheduler.nanoseconds)): \(line())") }
+    package func say(_ line: @autoclosure () -> String) { onLine?("\(Fault.text(scheduler.nanoseconds)): \(line())") }
 
     // MARK: Faults
 
@@ -277,7 +277,7 @@ public final class Simulation {
         }
     }
 
-    func node(_ id: NodeID) -> SimulatedNode? { nodes.first { $0.id == id } }
+    package func node(_ id: NodeID) -> SimulatedNode? { nodes.first { $0.id == id } }
 
     /// Whether this node may lose its data permanently while every committed entry keeps an intact copy.
     private func isExpendable(_ id: NodeID) -> Bool {
@@ -352,6 +352,15 @@ public struct SimulationReport: Sendable, Hashable {
     public var trace: UInt64
     /// Why the run has ended without the checks of liveness; nil if it had them.
     public var excuse: Excuse?
+
+    package init(
+        events: Int, virtualTime: Duration, acknowledged: Int, reads: Int, unknown: Int, committed: Int, faults: Int,
+        highestTerm: Term, marks: MarkSet, trace: UInt64, excuse: Excuse? = nil
+    ) {
+        (self.events, self.virtualTime, self.faults) = (events, virtualTime, faults)
+        (self.acknowledged, self.reads, self.unknown, self.committed) = (acknowledged, reads, unknown, committed)
+        (self.highestTerm, self.marks, self.trace, self.excuse) = (highestTerm, marks, trace, excuse)
+    }
 
     /// A reason why no cluster could have continued.
     public enum Excuse: String, Sendable, CaseIterable {

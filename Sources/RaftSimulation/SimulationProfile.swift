@@ -114,10 +114,10 @@ public struct SimulationProfile: Sendable {
     public var workload = WorkloadProfile()
     public var configuration: Configuration
     /// Where the nodes are, and which one is a witness.
-    var layout = ClusterLayout()
+    package var layout = ClusterLayout()
     /// The nodes that play an older release until the repair: one bit per node, in order of id.
     var olderNodes = 0
-    var slowdown = Slowdown.nothing
+    package var slowdown = Slowdown.nothing
     /// If not 0, each node has its own settings, drawn from this seed.
     public var variation: UInt64 = 0
     /// How the run ends.

@@ -4,10 +4,10 @@ internal import Raft
 /// ``SimulationHooks``.
 ///
 /// A coverage mark is a place in the code, or a situation, that some runs should reach.
-final class MarkTally: SimulationHooks, @unchecked Sendable {
+package final class MarkTally: SimulationHooks, @unchecked Sendable {
     // @unchecked: used only by the thread that runs the scheduler.
     /// The coverage marks that were reached.
-    private(set) var marks = MarkSet()
+    package private(set) var marks = MarkSet()
     private let armed: Set<UInt8>
     private var random: RandomSource
     var isDisturbing = true
@@ -21,7 +21,7 @@ final class MarkTally: SimulationHooks, @unchecked Sendable {
     ///
     /// - Parameter probesEmptily: Whether half of the runs have empty probes, even without other disturbances. Only
     ///   these reveal a follower that commits entries that were not compared with the leader's.
-    init(seed: UInt64, isArmed: Bool, probesEmptily: Bool = false) {
+    package init(seed: UInt64, isArmed: Bool, probesEmptily: Bool = false) {
         var random = RandomSource(seed: seed)
         var armed: Set<UInt8> = []
         for point in Disturbance.allCases where random.next() % 4 == 0 { armed.insert(point.rawValue) }
@@ -62,6 +62,8 @@ final class MarkTally: SimulationHooks, @unchecked Sendable {
 public struct MarkSet: Hashable, Sendable {
     /// One bit for every possible raw value.
     private var words = SIMD4<UInt64>.zero
+
+    package init() {}
 
     mutating func insert(_ mark: Mark) { words[Int(mark.rawValue / 64)] |= 1 << (mark.rawValue % 64) }
 

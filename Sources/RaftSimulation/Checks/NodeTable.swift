@@ -1,12 +1,12 @@
-internal import Raft
+package import Raft
 
 /// A dictionary with a value for each node of a simulated cluster.
 ///
 /// Node ids are small numbers from 1, so it uses an array. It is read after every event, and avoids hashing.
-struct NodeTable<Value> {
+package struct NodeTable<Value> {
     private var places: [Value?] = []
 
-    subscript(_ id: NodeID) -> Value? {
+    package subscript(_ id: NodeID) -> Value? {
         @inline(__always) get {
             let place = Int(clamping: id.rawValue)
             return place < places.count ? places[place] : nil

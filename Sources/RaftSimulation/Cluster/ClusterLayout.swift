@@ -4,7 +4,7 @@ internal import Raft
 ///
 /// With zones, no node chooses its timers: the leader derives them from the round trips that it measures. Without zones,
 /// all nodes are in one place, and each has the timers of its own settings.
-struct ClusterLayout: Hashable, Sendable {
+package struct ClusterLayout: Hashable, Sendable {
     /// 0 for a run without zones. The nodes are spread over the zones in order of id.
     var zoneCount = 0
     /// How long a message takes from one zone to another, in nanoseconds, in addition to its time inside a zone: between
@@ -30,6 +30,8 @@ struct ClusterLayout: Hashable, Sendable {
     /// Whether the first configuration says all this. Otherwise the leader learns it from the nodes.
     var isRecorded = true
 
+    package init() {}
+
     func zone(of node: NodeID) -> Int { zoneCount == 0 ? 0 : Int(node.rawValue - 1) % zoneCount + 1 }
 
     /// The name that the configuration has for a zone, or nil for zone 0.
@@ -49,7 +51,7 @@ struct ClusterLayout: Hashable, Sendable {
 }
 
 extension ClusterLayout: CustomStringConvertible {
-    var description: String {
+    package var description: String {
         let rate = bytesPerSecond > 0 ? ", \(bytesPerSecond) bytes a second" : ""
         let ways = delays.prefix(zoneCount == 2 ? 1 : 3).map { Fault.text($0) }.joined(separator: ", ")
         let preferred = preferredZone > 0 ? ", preferably led from zone \(preferredZone)" : ""

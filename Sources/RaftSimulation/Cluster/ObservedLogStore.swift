@@ -1,4 +1,4 @@
-internal import Raft
+package import Raft
 
 /// A log store that reports to the checker what has become durable.
 final class ObservedLogStore: LogStore, @unchecked Sendable {
@@ -59,7 +59,7 @@ final class ObservedLogStore: LogStore, @unchecked Sendable {
 }
 
 extension LogStore {
-    func entries(of log: RecoveredLog) throws -> [Entry] {
+    package func entries(of log: RecoveredLog) throws -> [Entry] {
         var entries: [Entry] = []
         var next = log.purged.index.next
         while next <= log.last.index {

@@ -1,7 +1,7 @@
-internal import Raft
+package import Raft
 
 /// A snapshot store that reports to the checker what has become durable.
-final class ObservedSnapshotStore: SnapshotStore, @unchecked Sendable {
+package final class ObservedSnapshotStore: SnapshotStore, @unchecked Sendable {
     // @unchecked: used only by the thread that runs the scheduler.
     private let inner: any SnapshotStore
     private let node: NodeID
@@ -12,7 +12,9 @@ final class ObservedSnapshotStore: SnapshotStore, @unchecked Sendable {
     private(set) var hasReceived = false
 
     /// - Parameter report: Runs a function with the node's checker, now or once that is known.
-    init(_ inner: any SnapshotStore, node: NodeID, report: @escaping (@escaping (SafetyChecker) -> Void) -> Void) {
+    package init(
+        _ inner: any SnapshotStore, node: NodeID, report: @escaping (@escaping (SafetyChecker) -> Void) -> Void
+    ) {
         self.inner = inner
         self.node = node
         self.report = report
@@ -27,13 +29,13 @@ final class ObservedSnapshotStore: SnapshotStore, @unchecked Sendable {
         return hasReceived
     }
 
-    func open() throws -> RecoveredSnapshots {
+    package func open() throws -> RecoveredSnapshots {
         let found = try inner.open()
         report { [node] in $0.recoveredSnapshots(found, on: node) }
         return found
     }
 
-    func begin(_ origin: SnapshotOrigin) throws -> any SnapshotWriter {
+    package func begin(_ origin: SnapshotOrigin) throws -> any SnapshotWriter {
         ObservedSnapshotWriter(try inner.begin(origin)) { [self] manifest in
             guard !isFailing else { return }
             if origin == .own { report { [node] in $0.snapshotBuilt(manifest, on: node) } } else { hasReceived = true }
@@ -41,13 +43,13 @@ final class ObservedSnapshotStore: SnapshotStore, @unchecked Sendable {
         }
     }
 
-    func reader(of id: SnapshotID) throws -> any SnapshotReader { try inner.reader(of: id) }
-    func setAside(_ id: SnapshotID) throws {
+    package func reader(of id: SnapshotID) throws -> any SnapshotReader { try inner.reader(of: id) }
+    package func setAside(_ id: SnapshotID) throws {
         try inner.setAside(id)
         report { [node] in $0.snapshotSetAside(id, on: node) }
     }
-    func prune(endingBefore index: LogIndex) throws { try inner.prune(endingBefore: index) }
-    func close() { inner.close() }
+    package func prune(endingBefore index: LogIndex) throws { try inner.prune(endingBefore: index) }
+    package func close() { inner.close() }
 }
 
 private final class ObservedSnapshotWriter: SnapshotWriter, @unchecked Sendable {

@@ -1,14 +1,14 @@
 internal import Logging
-internal import Raft
+package import Raft
 
 /// Passes the log lines of a simulated node to the observer of the run.
-struct SimulatedLog: LogHandler {
+package struct SimulatedLog: LogHandler {
     let node: NodeID
     let write: @Sendable (String) -> Void
     var metadata: Logger.Metadata = [:]
     var logLevel = Logger.Level.info
 
-    init(node: NodeID, _ write: @escaping @Sendable (String) -> Void) {
+    package init(node: NodeID, _ write: @escaping @Sendable (String) -> Void) {
         self.node = node
         self.write = write
     }

@@ -18,7 +18,7 @@ extension SimulatedNode {
     }
 
     /// Flips one bit of a file. ``damageableFiles`` lists the files.
-    func damage(_ file: String, at offset: Int, bit: Int) {
+    package func damage(_ file: String, at offset: Int, bit: Int) {
         isRotten = true
         checker.rotted(id)
         if file == newestSnapshotFile, !isUp { checker.damagedSnapshot(of: id) }
@@ -26,7 +26,7 @@ extension SimulatedNode {
     }
 
     /// The names and sizes of the log, vote and snapshot files.
-    var damageableFiles: [(name: String, byteCount: Int)] {
+    package var damageableFiles: [(name: String, byteCount: Int)] {
         let snapshots = ((try? fileSystem.list("\(path)/snapshots")) ?? []).map { "snapshots/\($0)" }
         return (files + snapshots).compactMap { name in
             fileSystem.contents(of: "\(path)/\(name)").map { (name, $0.count) }
@@ -45,7 +45,7 @@ extension SimulatedNode {
     }
 
     /// The files that can be damaged, in order.
-    var files: [String] {
+    package var files: [String] {
         let names = ((try? fileSystem.list("\(path)/log")) ?? []).map { "log/\($0)" }
         return ["vote", "identity", "peers"].filter { fileSystem.contents(of: "\(path)/\($0)") != nil } + names
     }

@@ -1,4 +1,4 @@
-internal import Raft
+package import Raft
 
 // Actions of an operator.
 
@@ -55,7 +55,7 @@ extension SimulatedNode {
     }
 
     /// Asks for a change of the members, or of what the configuration says about places.
-    func change(_ request: ConfigurationRequest, guardedBy guarding: MemberGuard = .nothing) {
+    package func change(_ request: ConfigurationRequest, guardedBy guarding: MemberGuard = .nothing) {
         guard let node else { return }
         let status = node.status
         let seen: LogID? =

@@ -1,19 +1,19 @@
 internal import Logging
-internal import Raft
+package import Raft
 internal import RaftStorage
 
 /// A node of a simulated cluster: its disk, and the process that currently runs on it, if any.
-final class SimulatedNode: @unchecked Sendable {
+package final class SimulatedNode: @unchecked Sendable {
     // @unchecked: used only by the thread that runs the scheduler.
-    let id: NodeID
+    package let id: NodeID
     let scheduler: Scheduler
     private let network: SimulatedNetwork
-    private(set) var checker: SafetyChecker
-    var settings: Configuration
+    package private(set) var checker: SafetyChecker
+    package var settings: Configuration
     /// The initial members, or nil for a node that joins.
     var members: ClusterConfiguration?
     /// The data directory.
-    private(set) var path = "/data"
+    package private(set) var path = "/data"
     let segmentBytes: Int
     /// The time of a disk write without faults, in nanoseconds.
     private let usualLatency: ClosedRange<Int64>
@@ -23,7 +23,7 @@ final class SimulatedNode: @unchecked Sendable {
     private let seed: UInt64
     private let log: @Sendable (String) -> Void
     let clock: NodeClock
-    let fileSystem = SimulatedFileSystem()
+    package let fileSystem = SimulatedFileSystem()
 
     private(set) var lifetime: ProcessLifetime?
     private var store: ObservedLogStore?
@@ -35,7 +35,7 @@ final class SimulatedNode: @unchecked Sendable {
     private(set) var disk: SimulatedLoop?
     /// All loops of the current process. The first one is the node's own.
     private(set) var loops: [SimulatedLoop] = []
-    private(set) var node: (any RunningNode)?
+    package private(set) var node: (any RunningNode)?
     /// The same node, if it runs the simulation's own state machine.
     private(set) var storeNode: RaftNode<SimulatedStore>?
     /// Provides another state machine for the node, or nil.
@@ -44,8 +44,8 @@ final class SimulatedNode: @unchecked Sendable {
     /// process ends.
     private var isExcused = false
     /// Whether a bit of the node's files has flipped. Such a node may refuse to start permanently.
-    var isRotten = false
-    private(set) var stopReason: RaftError?
+    package var isRotten = false
+    package private(set) var stopReason: RaftError?
     private var machineFails = false
     /// A crash to happen during the next write, and whether the node then restarts at once.
     private var crashInWrite: (losingPower: Bool, changes: Int, restarts: Bool)?
@@ -116,11 +116,11 @@ final class SimulatedNode: @unchecked Sendable {
         self.checker = checker
     }
 
-    var isUp: Bool { node != nil }
+    package var isUp: Bool { node != nil }
     var isPaused: Bool { lifetime?.isPaused ?? false }
     /// Whether its disk is busy, or has data waiting for room.
-    var isWriting: Bool { disk?.isBusy == true || store?.underWay.isEmpty == false }
-    var role: NodeRole { node?.withStatus(\.role) ?? .stopped }
+    package var isWriting: Bool { disk?.isBusy == true || store?.underWay.isEmpty == false }
+    package var role: NodeRole { node?.withStatus(\.role) ?? .stopped }
     /// The term that the node leads; nil if it does not lead.
     var termAsLeader: Term? { node?.withStatus { $0.role == .leader ? $0.currentTerm : nil } ?? nil }
 
@@ -130,7 +130,7 @@ final class SimulatedNode: @unchecked Sendable {
         RandomSource(seed: seed ^ UInt64(bitPattern: scheduler.nanoseconds) &* 0x9E37_79B9_7F4A_7C15 ^ purpose)
     }
 
-    func start() {
+    package func start() {
         guard node == nil else {
             crashInWrite?.restarts = true
             return
@@ -212,7 +212,7 @@ final class SimulatedNode: @unchecked Sendable {
     /// With `losingPower`, the disk loses any part of what was not synced. With `afterChanges`, the next waiting disk
     /// write is started first, and is interrupted after this many changes to files. If no write is waiting, the process
     /// ends during the next one.
-    func crash(losingPower: Bool, afterChanges changes: Int? = nil) {
+    package func crash(losingPower: Bool, afterChanges changes: Int? = nil) {
         guard lifetime != nil, let disk, let store else { return }
         if let changes, !disk.isBusy, !loops.dropFirst(3).contains(where: \.isBusy) {
             crashInWrite = (losingPower, changes, false)

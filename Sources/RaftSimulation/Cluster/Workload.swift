@@ -1,7 +1,7 @@
 internal import Raft
 
 /// Clients that change and read a few keys, and a record of all their calls.
-final class Workload: @unchecked Sendable {
+package final class Workload: @unchecked Sendable {
     // @unchecked: used only by the thread that runs the scheduler.
     let scheduler: Scheduler
     private(set) var nodes: [SimulatedNode]
@@ -26,10 +26,10 @@ final class Workload: @unchecked Sendable {
     var trial = (writes: 0, refusals: 0)
     /// The last entry that is known to be acknowledged.
     var acknowledgedThrough: LogIndex = 0
-    var acknowledgedCount = 0
-    private(set) var readCount = 0
-    var unknownCount = 0
-    var isActive = true
+    package var acknowledgedCount = 0
+    package private(set) var readCount = 0
+    package var unknownCount = 0
+    package var isActive = true
 
     /// A call and its result. The serial number of a call is its position plus one.
     struct Call {
@@ -342,10 +342,10 @@ final class Workload: @unchecked Sendable {
     /// The remaining calls of the audit: writes and reads that must succeed after all faults are repaired.
     private var audit: [(kind: HistoryOperation.Kind?, key: String)] = []
     private var auditAttempts = 0
-    var auditIsDone: Bool { audit.isEmpty }
+    package var auditIsDone: Bool { audit.isEmpty }
 
     /// Makes `writes` writes and reads every key, through any of these nodes (L2, L3).
-    func beginAudit(writes: Int, through nodes: [SimulatedNode]) {
+    package func beginAudit(writes: Int, through nodes: [SimulatedNode]) {
         var keys: [String] = []
         for call in calls where !keys.contains(call.operation.key) { keys.append(call.operation.key) }
         audit = (0..<writes).map { _ in (nil, "audit") } + keys.sorted().map { (.get, $0) }

@@ -1,5 +1,5 @@
 /// The parts of the data without a sync that survive a power failure.
-struct CrashSurvivors: Hashable, CustomStringConvertible {
+package struct CrashSurvivors: Hashable, CustomStringConvertible {
     /// What survives of one write. Ranges are positions in its bytes.
     enum WriteOutcome: Hashable {
         case kept
@@ -17,7 +17,7 @@ struct CrashSurvivors: Hashable, CustomStringConvertible {
     /// For each change of a name in a directory without a sync, in order: whether it survives.
     var names: [Bool]
 
-    var description: String {
+    package var description: String {
         let writes = writes.map { "\($0)" }.joined(separator: ", ")
         let names = names.map { $0 ? "kept" : "lost" }.joined(separator: ", ")
         return "writes [\(writes)], names [\(names)]"
@@ -38,7 +38,7 @@ extension SimulatedDisk {
     /// Of everything without a sync, these survive: all or nothing; only one write or name change; all but one; all
     /// before a certain one. In addition, the last write of each file is torn, survives in parts, or leaves zeros in a
     /// file that has grown. Every choice for writes is combined with every choice for names.
-    var survivors: [CrashSurvivors] {
+    package var survivors: [CrashSurvivors] {
         let names = Self.choices(pendingNameCount)
         return writeOutcomes.flatMap { writes in names.map { CrashSurvivors(writes: writes, names: $0) } }
     }
@@ -93,7 +93,7 @@ extension SimulatedDisk {
     }
 
     /// The hashes of the files that a crash at this moment does not change.
-    var settledHashes: [Int: Int] {
+    package var settledHashes: [Int: Int] {
         var hashes: [Int: Int] = [:]
         for (position, inode) in inodes.enumerated() where inode.pending.isEmpty {
             hashes[position] = Self.hash(inode.durable)
@@ -104,7 +104,7 @@ extension SimulatedDisk {
     /// A hash that is equal for two disks that look the same to a process that starts.
     ///
     /// - Parameter settled: The value of ``settledHashes`` at the time of the crash.
-    func imageHash(_ settled: [Int: Int]) -> Int {
+    package func imageHash(_ settled: [Int: Int]) -> Int {
         var hasher = Hasher()
         for (path, inode) in paths {
             hasher.combine(path)

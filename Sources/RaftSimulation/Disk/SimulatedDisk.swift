@@ -2,7 +2,7 @@ internal import Raft
 internal import RaftStorage
 
 /// The state of a ``SimulatedFileSystem``. It has the current content of each file and directory, and the durable one.
-struct SimulatedDisk {
+package struct SimulatedDisk {
     struct Write {
         var offset: Int
         var bytes: [UInt8]
@@ -17,7 +17,7 @@ struct SimulatedDisk {
         var lockHolder: (lifetime: Int, file: ObjectIdentifier)?
     }
 
-    enum EmptySyncs: CaseIterable { case ofFiles, ofDirectories }
+    package enum EmptySyncs: CaseIterable { case ofFiles, ofDirectories }
 
     /// A change of a name in a directory.
     enum NameChange {
@@ -47,7 +47,7 @@ struct SimulatedDisk {
     /// The state before each change, or nil if no history is recorded.
     private(set) var history: [SimulatedDisk]?
     /// A description of the last change. Set only while a history is recorded.
-    private(set) var lastChange = "nothing"
+    package private(set) var lastChange = "nothing"
 
     private var names: [String: Int] = ["/": 0]
     private var durableNames: [String: Int] = ["/": 0]
@@ -55,6 +55,8 @@ struct SimulatedDisk {
     private var pendingNames: [(directory: String, change: NameChange)] = []
 
     // MARK: Reading
+
+    package init() {}
 
     func node(_ path: String) -> Inode? { names[path].map { inodes[$0] } }
 
@@ -349,7 +351,7 @@ struct SimulatedDisk {
     }
 
     /// Simulates a power failure after which exactly these parts survive.
-    mutating func crash(leaving survivors: CrashSurvivors) {
+    package mutating func crash(leaving survivors: CrashSurvivors) {
         var outcomes = survivors.writes.makeIterator()
         for inode in inodes.indices {
             for write in inodes[inode].pending { keep(outcomes.next() ?? .lost, of: write, in: inode) }
@@ -384,7 +386,7 @@ struct SimulatedDisk {
     }
 
     /// Starts with a new process. Clears all faults that the last one was waiting for, and invalidates its open files.
-    mutating func beginLifetime() {
+    package mutating func beginLifetime() {
         lifetime += 1
         isStopped = false
         remainingChanges = nil

@@ -67,7 +67,7 @@ public final class SimulatedFileSystem: FileSystem {
     }
 
     /// Makes everything durable that was written.
-    func settle() { disk.withLock { $0.settle() } }
+    package func settle() { disk.withLock { $0.settle() } }
 
     /// Starts to record the state of the disk before each change.
     func beginHistory() { disk.withLock { $0.beginHistory() } }
@@ -76,7 +76,7 @@ public final class SimulatedFileSystem: FileSystem {
     func endHistory() -> [SimulatedDisk] { disk.withLock { $0.endHistory() } }
 
     /// Releases the content of all files.
-    func erase() { disk.withLock { $0.erase() } }
+    package func erase() { disk.withLock { $0.erase() } }
 
     /// Whether the capacity is limited.
     public var isLimited: Bool { disk.withLock { $0.capacity != nil } }

@@ -20,12 +20,12 @@ public struct NetworkProfile: Sendable {
 }
 
 /// The network between simulated nodes. It can delay, lose, duplicate and reorder messages, and cut connections.
-final class SimulatedNetwork: @unchecked Sendable {
+package final class SimulatedNetwork: @unchecked Sendable {
     // @unchecked: used only by the thread that runs the scheduler.
     typealias Pair = NodePair
 
     let scheduler: Scheduler
-    var profile: NetworkProfile
+    package var profile: NetworkProfile
     /// Where the nodes are.
     var layout = ClusterLayout()
     /// The additional time of a message in each direction, in nanoseconds. Scenarios set it in place of a layout.

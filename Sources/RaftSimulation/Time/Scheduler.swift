@@ -45,7 +45,7 @@ public final class Scheduler: @unchecked Sendable {
     /// The number of events so far.
     @exclusivity(unchecked) public private(set) var eventCount = 0
     /// The node that ran in the last event, or nil if only the simulation did.
-    private(set) var lastNode: NodeID?
+    package private(set) var lastNode: NodeID?
 
     /// - Parameter seed: Determines the order of events with the same time.
     public init(seed: UInt64) { ties = RandomSource(seed: seed) }
@@ -64,10 +64,10 @@ public final class Scheduler: @unchecked Sendable {
     }
 
     /// Discards all events.
-    func end() { heap = Heap() }
+    package func end() { heap = Heap() }
 
     /// Runs the next event. Returns false if there is none.
-    func step() -> Bool {
+    package func step() -> Bool {
         while let event = heap.popMin() {
             if let lifetime = event.lifetime {
                 if !lifetime.isAlive { continue }
@@ -90,15 +90,15 @@ public final class Scheduler: @unchecked Sendable {
 package final class ProcessLifetime: @unchecked Sendable {
     // @unchecked: used only by the thread that runs the scheduler.
     package let node: NodeID
-    @exclusivity(unchecked) package internal(set) var isAlive = true
+    @exclusivity(unchecked) package var isAlive = true
     /// Whether the process is suspended. Its events wait until it continues.
-    fileprivate(set) var isPaused = false
+    package fileprivate(set) var isPaused = false
     fileprivate var deferred: [Scheduler.Body] = []
     package init(node: NodeID) { self.node = node }
 }
 
 extension Scheduler {
-    func pause(_ lifetime: ProcessLifetime, nanoseconds: Int64) {
+    package func pause(_ lifetime: ProcessLifetime, nanoseconds: Int64) {
         guard !lifetime.isPaused else { return }
         lifetime.isPaused = true
         schedule(after: nanoseconds) { [self] in resume(lifetime) }
@@ -116,7 +116,7 @@ extension Scheduler {
 }
 
 /// The clock of a node. It continues through crashes, may be slightly fast or slow, and never goes back.
-final class NodeClock: @unchecked Sendable {
+package final class NodeClock: @unchecked Sendable {
     // @unchecked: used only by the thread that runs the scheduler.
     private let scheduler: Scheduler
     private var partsPerMillion: Int64 = 0
@@ -124,7 +124,7 @@ final class NodeClock: @unchecked Sendable {
     private var ownStart: Int64
 
     /// - Parameter offset: The value of the clock at the start of the simulation.
-    init(scheduler: Scheduler, offset: Int64) {
+    package init(scheduler: Scheduler, offset: Int64) {
         self.scheduler = scheduler
         realStart = scheduler.nanoseconds
         ownStart = offset
@@ -136,7 +136,7 @@ final class NodeClock: @unchecked Sendable {
             + elapsed % 1_000_000 * partsPerMillion / 1_000_000
     }
 
-    func drift(partsPerMillion: Int) {
+    package func drift(partsPerMillion: Int) {
         ownStart = nanoseconds
         realStart = scheduler.nanoseconds
         self.partsPerMillion = Int64(partsPerMillion)
@@ -187,7 +187,9 @@ public final class SimulatedLoop: Loop, @unchecked Sendable {
             seed: seed)
     }
 
-    init(scheduler: Scheduler, lifetime: ProcessLifetime, clock: NodeClock, latency: ClosedRange<Int64>, seed: UInt64) {
+    package init(
+        scheduler: Scheduler, lifetime: ProcessLifetime, clock: NodeClock, latency: ClosedRange<Int64>, seed: UInt64
+    ) {
         self.scheduler = scheduler
         self.lifetime = lifetime
         self.clock = clock
@@ -262,7 +264,7 @@ public final class SimulatedLoop: Loop, @unchecked Sendable {
     }
 
     /// Delays all new work by this time.
-    func hang(nanoseconds: Int64) { busyUntil = max(busyUntil, scheduler.nanoseconds) + nanoseconds }
+    package func hang(nanoseconds: Int64) { busyUntil = max(busyUntil, scheduler.nanoseconds) + nanoseconds }
 
     public func checkIsolated() { precondition(isCurrent, "not on the simulated loop of node \(lifetime.node)") }
     public func isIsolatingCurrentContext() -> Bool? { isCurrent }

@@ -1,10 +1,10 @@
-internal import Raft
+package import Raft
 
 // Checks the incarnations of nodes. Only one of them is the member, and it does not know what another has promised.
 
 extension SafetyChecker {
     /// Records that the node restarts with an empty disk, as a new incarnation.
-    func lostDisk(_ node: NodeID) {
+    package func lostDisk(_ node: NodeID) {
         rotted(node)
         reached(.diskLost)
         forget(node)
@@ -12,7 +12,7 @@ extension SafetyChecker {
 
     /// Records a new incarnation of a removed member. Every node that it contacts either knows about the removal or
     /// rejects its messages.
-    func beganAnew(_ node: NodeID) {
+    package func beganAnew(_ node: NodeID) {
         reached(.memberBeganAnew)
         forget(node)
         incarnations[node] = nil

@@ -31,7 +31,7 @@ extension SafetyChecker {
     }
 
     /// The durable snapshots of one node.
-    struct DurableSnapshots {
+    package struct DurableSnapshots {
         /// In the order in which they became durable.
         private(set) var manifests: [SnapshotManifest] = []
         /// The highest index that a snapshot includes, or 0 if there is none.

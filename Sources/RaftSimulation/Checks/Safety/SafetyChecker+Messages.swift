@@ -1,9 +1,9 @@
-internal import Raft
+package import Raft
 
 // Checks what nodes tell each other against what is on their disks.
 
 extension SafetyChecker {
-    func sending(_ request: PeerRequest) {
+    package func sending(_ request: PeerRequest) {
         let node = request.sender
         if case .vote(let vote) = request { elections?.asked(vote) }
         // A node may pass on what its leader says before the leader's term is on its own disk.
@@ -32,7 +32,7 @@ extension SafetyChecker {
         }
     }
 
-    func replying(_ reply: PeerReply, from node: NodeID, to asker: NodeID) {
+    package func replying(_ reply: PeerReply, from node: NodeID, to asker: NodeID) {
         acknowledged(reply, by: node, to: asker)
         if case .heartbeat(let heartbeat) = reply { messages?.sent(heartbeat, by: node) }
         guard let mirror = mirrors[node] else { return }

@@ -1,10 +1,10 @@
-internal import Raft
+package import Raft
 
 // Checks which nodes can continue without the others, and what a leader must know before it changes the voters.
 
 extension SafetyChecker {
     /// The newest committed configuration, even if no node knows yet that it is committed.
-    var committedConfiguration: ClusterConfiguration? {
+    package var committedConfiguration: ClusterConfiguration? {
         configurations[committedMembers] ?? configurations[LogID(term: 0, index: 1)]
     }
 

@@ -1,4 +1,4 @@
-internal import Raft
+package import Raft
 
 extension SafetyChecker {
     /// Creates the checker of a cluster that was made by a recovery (``RecoveryPlan``).
@@ -11,7 +11,7 @@ extension SafetyChecker {
     /// Nodes that stay in the old cluster are checked by the old checker as long as they run.
     ///
     /// - Parameter spares: The nodes that belong to no cluster yet.
-    convenience init(after old: SafetyChecker, _ plan: RecoveryPlan, spares: [NodeID]) {
+    package convenience init(after old: SafetyChecker, _ plan: RecoveryPlan, spares: [NodeID]) {
         let node = plan.survivor.node
         old.survived(through: plan.survivor.last, on: node)
         self.init(voters: [node], spares: spares, limits: old.limits, tally: old.tally)

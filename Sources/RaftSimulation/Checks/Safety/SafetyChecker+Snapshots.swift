@@ -1,4 +1,4 @@
-internal import Raft
+package import Raft
 
 // Checks snapshots, and logs that were purged or replaced by a snapshot.
 
@@ -78,7 +78,7 @@ extension SafetyChecker {
     }
 
     /// The last index of the newest durable snapshot of this node, or 0 if it has none.
-    func snapshotEnd(of node: NodeID) -> LogIndex { snapshots[node]?.end ?? 0 }
+    package func snapshotEnd(of node: NodeID) -> LogIndex { snapshots[node]?.end ?? 0 }
 
     /// The prefix hash of an entry that is part of a durable snapshot. It counts as stored even before the log is reset
     /// to the end of the snapshot, because a restart would complete that.

@@ -1,4 +1,4 @@
-internal import Raft
+package import Raft
 
 /// A violated invariant.
 public struct Violation: Error, Hashable, Sendable, CustomStringConvertible {
@@ -17,20 +17,20 @@ public struct Violation: Error, Hashable, Sendable, CustomStringConvertible {
 ///
 /// It observes what is durable, what is sent, what is applied, and the status of each node. From this it derives which
 /// entries are committed, independently of any node.
-final class SafetyChecker: @unchecked Sendable {
+package final class SafetyChecker: @unchecked Sendable {
     // @unchecked and unchecked: used only by the thread that runs the scheduler.
 
     /// The durable log of one node, as its disk has acknowledged it.
-    final class Mirror {
-        var hardState: HardState
+    package final class Mirror {
+        package var hardState: HardState
         /// For each entry, by index − 1: its term, a hash over the log through it, and the size of its command.
-        var entries: [(term: Term, prefix: UInt64, bytes: Int)] = []
+        package var entries: [(term: Term, prefix: UInt64, bytes: Int)] = []
         /// The ids of the configuration entries in the log, in order.
         var configurations: [LogID] = []
         /// The writes in progress when the node crashed. They may survive in part.
         var torn: [LogOperation] = []
 
-        init(hardState: HardState = HardState()) { self.hardState = hardState }
+        package init(hardState: HardState = HardState()) { self.hardState = hardState }
 
         func prefix(at index: LogIndex) -> UInt64? {
             let position = Int(clamping: index.rawValue) - 1
@@ -41,20 +41,20 @@ final class SafetyChecker: @unchecked Sendable {
     /// All nodes, with the founding members first.
     let nodes: [NodeID]
     /// The content of each configuration entry.
-    @exclusivity(unchecked) var configurations: [LogID: ClusterConfiguration] = [:]
-    private(set) var violation: Violation?
-    private(set) var hasFailed = false
-    @exclusivity(unchecked) var mirrors = NodeTable<Mirror>()
+    @exclusivity(unchecked) package var configurations: [LogID: ClusterConfiguration] = [:]
+    package private(set) var violation: Violation?
+    package private(set) var hasFailed = false
+    @exclusivity(unchecked) package var mirrors = NodeTable<Mirror>()
     /// I3: the prefix hash of each entry that was ever stored, by its id.
     var known: [LogID: UInt64] = [:]
     /// I7: all committed entries. Entries are never removed from this list.
-    @exclusivity(unchecked) var committed: [(id: LogID, prefix: UInt64)] = []
+    @exclusivity(unchecked) package var committed: [(id: LogID, prefix: UInt64)] = []
     /// The term of the node that first showed each entry as committed. No leader of a later term has committed it.
     var committedBy: [Term] = []
     /// The time when each entry was first seen as committed, in nanoseconds since the start of the run.
     var committedAt: [Int64] = []
     /// The id of the newest committed configuration.
-    var committedMembers = LogID.zero
+    package var committedMembers = LogID.zero
     /// I1: the leader of each term, and the number of entries that earlier terms had committed when it was first seen.
     @exclusivity(unchecked) private(set) var leaders: [Term: (node: NodeID, committedCount: Int)] = [:]
     /// For each leader, how far its peers have acknowledged its log in its newest term.
@@ -81,7 +81,7 @@ final class SafetyChecker: @unchecked Sendable {
     var applied: [LogIndex: (serial: UInt64, state: UInt64)] = [:]
     var appliedOn = NodeTable<LogIndex>()
     /// The durable snapshots of each node.
-    @exclusivity(unchecked) var snapshots = NodeTable<DurableSnapshots>()
+    @exclusivity(unchecked) package var snapshots = NodeTable<DurableSnapshots>()
     /// I18: the index at which each command was applied.
     var appliedSerials: [UInt64: LogIndex] = [:]
     /// I19: the commands that were reported to have no effect.
@@ -91,7 +91,7 @@ final class SafetyChecker: @unchecked Sendable {
     @exclusivity(unchecked) var met: Set<NodePair> = []
     @exclusivity(unchecked) var withoutMemory: Set<NodeID> = []
     /// The logs of lost disks. What they held was acknowledged correctly, and counted.
-    var lost = NodeTable<Mirror>()
+    package var lost = NodeTable<Mirror>()
     /// I22: the settings with the limits to check.
     let limits: Configuration
     /// The settings of nodes that differ from `limits`.
@@ -106,7 +106,7 @@ final class SafetyChecker: @unchecked Sendable {
     /// The last node that requested votes in each term.
     var candidates: [Term: NodeID] = [:]
     @exclusivity(unchecked) var before = NodeTable<PreviousStatus>()
-    private(set) var termHighest: Term = 0
+    package private(set) var termHighest: Term = 0
 
     /// Checks terms, votes and leaders. Nil if the run starts with terms that no node has begun.
     var elections: ElectionChecker?
@@ -121,14 +121,14 @@ final class SafetyChecker: @unchecked Sendable {
     /// Receives every entry that a node has made durable.
     weak var guest: (any SimulationGuest)?
 
-    init(voters: [NodeID], spares: [NodeID] = [], limits: Configuration, tally: MarkTally) {
+    package init(voters: [NodeID], spares: [NodeID] = [], limits: Configuration, tally: MarkTally) {
         nodes = voters + spares
         self.limits = limits
         self.tally = tally
         for id in nodes { mirrors[id] = Mirror() }
     }
 
-    func fail(_ invariant: String, _ text: String) {
+    package func fail(_ invariant: String, _ text: String) {
         take(Violation(invariant: invariant, text: text))
     }
 
@@ -157,7 +157,7 @@ final class SafetyChecker: @unchecked Sendable {
 
     // MARK: Disks
 
-    func wrote(_ operations: [LogOperation], on node: NodeID) {
+    package func wrote(_ operations: [LogOperation], on node: NodeID) {
         elections?.wrote(on: node, now: now())
         for operation in operations {
             switch operation {
@@ -275,7 +275,7 @@ final class SafetyChecker: @unchecked Sendable {
     }
 
     /// Records a crash with these writes in progress.
-    func crashed(_ node: NodeID, during operations: [LogOperation]) {
+    package func crashed(_ node: NodeID, during operations: [LogOperation]) {
         elections?.ended(node)
         // The process may have ended before it opened the disk that an earlier one left behind. Keep both writes.
         mirrors[node]!.torn += operations
@@ -284,7 +284,7 @@ final class SafetyChecker: @unchecked Sendable {
     }
 
     /// I21: after a crash the disk returns everything that was acknowledged, and some prefix of the writes in progress.
-    func recovered(_ log: RecoveredLog, _ entries: [Entry], on node: NodeID) {
+    package func recovered(_ log: RecoveredLog, _ entries: [Entry], on node: NodeID) {
         elections?.recovered(log.hardState, on: node)
         let old = mirrors[node]!
         var required = old.entries.count
@@ -333,7 +333,7 @@ final class SafetyChecker: @unchecked Sendable {
     /// - Parameters:
     ///   - isWriting: Whether the node's disk is busy.
     ///   - pausedUntil: The end of the node's last pause.
-    func look(at status: NodeStatus, isWriting: Bool, pausedUntil: Int64) {
+    package func look(at status: NodeStatus, isWriting: Bool, pausedUntil: Int64) {
         let node = status.id
         let position = Int(clamping: status.commitIndex.rawValue) - 1
         take(

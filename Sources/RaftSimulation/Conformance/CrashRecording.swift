@@ -1,13 +1,13 @@
-internal import Raft
+package import Raft
 internal import RaftStorage
 
 /// Performs operations on a data directory, and records what a start after a crash may find at every moment.
 ///
 /// A moment is the number of changes of the disk since the start of the recording. Changes are writes, syncs, and the
 /// creation, renaming and removal of files.
-final class CrashRecording {
+package final class CrashRecording {
     /// The other members, whose incarnations may be stored.
-    static let members: ClosedRange<UInt64> = 2...4
+    package static let members: ClosedRange<UInt64> = 2...4
 
     private let disk: SimulatedFileSystem
     private let firstChange: Int
@@ -20,13 +20,13 @@ final class CrashRecording {
     private var snapshotCount: UInt64 = 0
 
     /// The state that the store has confirmed.
-    private(set) var expected: ExpectedStore
+    package private(set) var expected: ExpectedStore
 
     /// - Parameters:
     ///   - disk: The disk after a crash.
     ///   - states: The possible states of its content. Not empty.
     ///   - isRecorded: Whether ``moments()`` will be called.
-    init(
+    package init(
         _ disk: SimulatedDisk, finding states: [ExpectedStore], segmentBytes: Int, seed: UInt64, isRecorded: Bool
     ) {
         self.disk = SimulatedFileSystem(disk)
@@ -41,7 +41,7 @@ final class CrashRecording {
     private var moment: Int { disk.changeCount - firstChange }
 
     /// Returns for every moment the disk, the possible states, and the number of the span with these states.
-    func moments() -> [(disk: SimulatedDisk, span: Int, states: [ExpectedStore])] {
+    package func moments() -> [(disk: SimulatedDisk, span: Int, states: [ExpectedStore])] {
         var span = 0
         return disk.endHistory().enumerated().map { moment, disk in
             while span + 1 < spans.count, spans[span + 1].from <= moment { span += 1 }
@@ -71,7 +71,7 @@ final class CrashRecording {
     // MARK: Operations of a node
 
     /// Starts a node for the first time, in a new directory.
-    func found(at path: String) throws {
+    package func found(at path: String) throws {
         store?.close()
         disk.settle()
         expected = ExpectedStore(path: path)
@@ -80,7 +80,7 @@ final class CrashRecording {
     }
 
     /// Opens the directory, reads all data, and checks that it is one of the possible states.
-    func start() throws {
+    package func start() throws {
         let states = spans.last?.states ?? [expected]
         try change(states) {
             let isMade = !states.contains { $0.incarnation == nil }
@@ -110,13 +110,13 @@ final class CrashRecording {
     }
 
     /// Ends the process, but not the machine, and starts the node again.
-    func restart() throws {
+    package func restart() throws {
         store?.close()
         disk.killProcess()
         try start()
     }
 
-    func write(_ operations: [LogOperation]) throws {
+    package func write(_ operations: [LogOperation]) throws {
         try change(expected.states(during: operations)) {
             try running.log.write(operations)
             var after = expected
@@ -126,7 +126,7 @@ final class CrashRecording {
     }
 
     /// Performs a write during which a sync fails. The process must then end, and starts again.
-    func writeFailing(_ operations: [LogOperation]) throws {
+    package func writeFailing(_ operations: [LogOperation]) throws {
         let during = expected.states(during: operations)
         let before = moment
         disk.failNext(.sync, at: ".segment")
@@ -140,7 +140,7 @@ final class CrashRecording {
     }
 
     /// Writes a snapshot with this number of bytes.
-    func snapshot(_ origin: SnapshotOrigin, through last: LogID, byteCount: Int) throws {
+    package func snapshot(_ origin: SnapshotOrigin, through last: LogID, byteCount: Int) throws {
         snapshotCount += 1
         let number = snapshotCount
         let state = (0..<byteCount).map { UInt8(truncatingIfNeeded: UInt64($0) &* 31 &+ number &* 7) | 1 }
@@ -159,7 +159,7 @@ final class CrashRecording {
         }
     }
 
-    func prune(endingBefore index: LogIndex) throws {
+    package func prune(endingBefore index: LogIndex) throws {
         var after = expected
         after.prune(endingBefore: index)
         var during = after
@@ -172,7 +172,7 @@ final class CrashRecording {
     }
 
     /// Stores the incarnation of another member.
-    func meet(_ node: NodeID, _ lifetime: Incarnation) throws {
+    package func meet(_ node: NodeID, _ lifetime: Incarnation) throws {
         try change([expected]) {
             try running.peers.remember(lifetime, of: node)
             var after = expected

@@ -1,30 +1,32 @@
-internal import Raft
+package import Raft
 
 /// The expected content of a node's data directory, according to what the store has confirmed.
-struct ExpectedStore: Sendable {
+package struct ExpectedStore: Sendable {
     var path: String
     /// Nil until the directory was created.
     var incarnation: Incarnation?
-    var hardState = HardState()
+    package var hardState = HardState()
     /// The last entry before the start of the log, after a reset.
     var base = LogID.zero
     /// The last entry that may be purged.
     var purged = LogID.zero
     /// All entries after `base`.
-    var entries: [HeldEntry] = []
+    package var entries: [HeldEntry] = []
     /// The snapshots, newest first.
     var snapshots: [SnapshotManifest] = []
     /// Snapshots that may still exist.
     var leftovers: [SnapshotManifest] = []
     var peers: [NodeID: Incarnation] = [:]
 
-    var last: LogID { entries.last?.id ?? base }
+    package var last: LogID { entries.last?.id ?? base }
 
-    func id(_ index: LogIndex) -> LogID {
+    package init() {}
+
+    package func id(_ index: LogIndex) -> LogID {
         index == base.index ? base : entries[index.distance(above: base.index) - 1].id
     }
 
-    mutating func perform(_ operation: LogOperation) {
+    package mutating func perform(_ operation: LogOperation) {
         switch operation {
         case .hardState(let state): hardState = state
         case .truncate(let id): entries.removeLast(last.index.distance(above: id.index))
