@@ -1,4 +1,5 @@
 import Raft
+import RaftCampaigns
 import RaftSimulation
 
 extension LongRun {

@@ -150,7 +150,8 @@ final class FakeCluster: Connector, ClientClock {
         options.spreadsReads = spreadsReads
         options.forwardsWrites = forwardsWrites
         options.timeout = timeout
-        return KeyValueClient(endpoints: endpoints, connector: self, options: options, clock: self, random: { 0.5 })
+        return KeyValueClient(
+            CallRouter(endpoints: endpoints, connector: self, options: options, clock: self, random: { 0.5 }))
     }
 }
 

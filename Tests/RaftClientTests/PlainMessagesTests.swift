@@ -1,5 +1,5 @@
+import CKeyValueProtos
 import CProtobufC
-import CRaftProtos
 import Raft
 import RaftKeyValueModel
 import RaftTransport

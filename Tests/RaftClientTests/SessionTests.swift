@@ -4,6 +4,7 @@ import TestSupport
 import Testing
 
 @testable import RaftClient
+@testable import RaftRouting
 
 @Suite("The key-value client with sessions", .live, .timeLimit(.minutes(20)))
 struct SessionTests {
@@ -15,7 +16,7 @@ struct SessionTests {
         options.timeout = timeout
         options.usesSessions = true
         return KeyValueClient(
-            endpoints: endpoints, connector: cluster, options: options, clock: cluster, random: { 0.5 })
+            CallRouter(endpoints: endpoints, connector: cluster, options: options, clock: cluster, random: { 0.5 }))
     }
 
     /// The session request of every put that arrived, and the number of registered sessions.
@@ -223,7 +224,7 @@ struct SessionTests {
         try await client.keepSessionsAlive()
         await client.close()
         #expect(cluster.asked.count == 4)
-        #expect(client.sessions?.all.isEmpty == true)
+        #expect(client.router.sessions?.all.isEmpty == true)
     }
 
     @Test("Session messages survive encoding and decoding")

@@ -28,7 +28,7 @@ struct TracingTests {
         var options = KeyValueClient.Options()
         options.tracer = tracer
         return KeyValueClient(
-            endpoints: ["a", "b"], connector: cluster, options: options, clock: cluster, random: { 0.5 })
+            CallRouter(endpoints: ["a", "b"], connector: cluster, options: options, clock: cluster, random: { 0.5 }))
     }
 
     private func note(_ request: [UInt8]) {

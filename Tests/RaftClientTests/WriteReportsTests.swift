@@ -3,6 +3,7 @@ import RaftTransport
 import Testing
 
 @testable import RaftClient
+@testable import RaftRouting
 
 @Suite("Reports of a client's writes", .timeLimit(.minutes(20)))
 struct WriteReportsTests {
@@ -87,7 +88,7 @@ struct WriteReportsTests {
         let (client, _, _) = try await reportingClient(answer)
         let later = client.clock.now + .seconds(2)
         try await until {
-            var reports = client.directory.withLock { $0.reports }
+            var reports = client.router.directory.withLock { $0.reports }
             reports.noteWrite()
             return reports.take(now: later) == nil
         }

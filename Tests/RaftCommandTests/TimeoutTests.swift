@@ -35,7 +35,8 @@ struct CommandTimeoutTests {
         var options = KeyValueClient.Options()
         options.timeout = .seconds(20)
         options.budget = TimeBudget(options.timeout, clock: node)
-        let client = KeyValueClient(endpoints: ["a:1"], connector: node, options: options, clock: node, random: { 0 })
+        let client = KeyValueClient(
+            CallRouter(endpoints: ["a:1"], connector: node, options: options, clock: node, random: { 0 }))
         let context = ClusterContext(cluster: "x", endpoints: client.endpoints, ca: "")
 
         client.budget?.allowReport()

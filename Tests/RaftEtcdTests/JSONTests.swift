@@ -1,4 +1,4 @@
-import CRaftProtos
+import CEtcdProtos
 import Testing
 
 @testable import RaftEtcd

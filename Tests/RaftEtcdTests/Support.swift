@@ -1,5 +1,5 @@
+import CEtcdProtos
 import CProtobufC
-import CRaftProtos
 import Raft
 import RaftTransport
 

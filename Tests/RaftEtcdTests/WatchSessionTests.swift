@@ -1,4 +1,4 @@
-import CRaftProtos
+import CEtcdProtos
 import Raft
 import Testing
 

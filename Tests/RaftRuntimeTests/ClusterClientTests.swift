@@ -1,7 +1,6 @@
 import Foundation
 import NIOCore
 import NIOPosix
-import RaftClient
 import RaftRuntime
 import RaftStorage
 import TestSupport
@@ -225,7 +224,7 @@ struct ClusterClientTests {
             #expect(try await client.propose(.init(amount: 5)) == 5)
             #expect(try await client.read(Total(), .atLeast(reached.index)) == 5)
             await client.close()
-            try await withKeyValueClient(endpoints: [addresses[0]], tls: files(.admin, "ops")) { admin in
+            try await withAdminClient(endpoints: [addresses[0]], tls: files(.admin, "ops")) { admin in
                 try await eventually("a backup is reported") {
                     try await admin.status(of: addresses[0], timeout: .seconds(60)).backups?.count ?? 0 > 0
                 }
@@ -257,7 +256,7 @@ struct ClusterClientTests {
                     }
                 }
                 try await eventually("all wait", limit: .seconds(200)) { answerCount.withLock { $0 >= count } }
-                try await withKeyValueClient(endpoints: [addresses[0]], tls: files(.admin, "ops")) { admin in
+                try await withAdminClient(endpoints: [addresses[0]], tls: files(.admin, "ops")) { admin in
                     try await eventually("commands, waits and this call have four connections") {
                         try await admin.status(of: addresses[0], timeout: .seconds(60)).activity?.connectionCount ?? 0
                             >= 4
@@ -294,10 +293,10 @@ struct ClusterClientTests {
         try await run(skipping: [entry]) { node in
             async let _ = node.performEffects { name, _ in if name == "last" { throw Unexpected("no route") } }
             let timeout = Duration.seconds(120)
-            try await withKeyValueClient(endpoints: [addresses[0]], tls: files(.client, "app")) { other in
+            try await withAdminClient(endpoints: [addresses[0]], tls: files(.client, "app")) { other in
                 #expect(await code { try await other.repair(.init(.resumeAllTimers), timeout: .seconds(2)) } != nil)
             }
-            try await withKeyValueClient(endpoints: [addresses[0]], tls: files(.admin, "ops")) { admin in
+            try await withAdminClient(endpoints: [addresses[0]], tls: files(.admin, "ops")) { admin in
                 @Sendable func status() async throws -> ApplicationStatus? {
                     try await admin.status(of: addresses[0], timeout: timeout).application
                 }

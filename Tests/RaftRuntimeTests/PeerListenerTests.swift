@@ -5,8 +5,6 @@ import RaftTransport
 import TestSupport
 import Testing
 
-@testable import RaftClient
-
 @Suite("Embedded nodes and hosts with a listener for members", .serialized, .timeLimit(.minutes(20)))
 struct PeerListenerTests {
     private static let patience = Duration.seconds(200)

@@ -1,4 +1,5 @@
 import Foundation
+import RaftCampaigns
 import RaftSimulation
 import TestSupport
 import Testing

@@ -1,4 +1,5 @@
 import RaftEtcd
+import RaftEtcdClient
 import RaftKeyValue
 import RaftKeyValueModel
 import Testing

@@ -2,6 +2,7 @@ import NIOPosix
 import Raft
 import RaftClient
 import RaftEtcd
+import RaftEtcdClient
 import RaftKeyValueModel
 import RaftTransport
 import TestSupport

@@ -6,6 +6,7 @@ import Raft
 import RaftTransport
 
 @testable import RaftEtcd
+@testable import RaftEtcdClient
 
 /// A small etcd with a history, which tests can disturb. It listens on the loopback interface.
 final class ScriptedEtcd: Sendable {

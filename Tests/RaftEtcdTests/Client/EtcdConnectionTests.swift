@@ -6,6 +6,7 @@ import TestSupport
 import Testing
 
 @testable import RaftEtcd
+@testable import RaftEtcdClient
 
 /// A server with certificates, and clients that treat it like any etcd.
 private final class TLSLab: Sendable {

@@ -1,11 +1,10 @@
-import RaftClient
+import RaftProtocol
 import RaftTransport
 import TestSupport
 import Testing
 
 @testable import RaftEtcd
 @testable import RaftHosting
-@testable import RaftServer
 
 @Suite("What a node reports about its work", .live, .timeLimit(.minutes(20)))
 struct NodeActivityTests {

@@ -7,6 +7,7 @@ import TestSupport
 import Testing
 
 @testable import RaftClient
+@testable import RaftRouting
 @testable import RaftServer
 
 /// Three nodes in this process over real mTLS, and clients that reach only one of them.
@@ -102,10 +103,11 @@ struct ForwardingServiceTests {
         options.timeout = .seconds(60)
         change(&options)
         return KeyValueClient(
-            endpoints: [endpoint],
-            connector: OneWay(
-                endpoint: endpoint, inner: TLSConnector(tls: tls, group: MultiThreadedEventLoopGroup.singleton)),
-            options: options, clock: SystemClock(), random: { 0.5 })
+            CallRouter(
+                endpoints: [endpoint],
+                connector: OneWay(
+                    endpoint: endpoint, inner: TLSConnector(tls: tls, group: MultiThreadedEventLoopGroup.singleton)),
+                options: options, clock: SystemClock(), random: { 0.5 }))
     }
 
     @Test("A client that reaches only a follower can write through it, also in a session")

@@ -3,6 +3,7 @@ import NIOPosix
 import Raft
 import RaftClient
 import RaftEtcd
+import RaftEtcdClient
 import RaftStorage
 import RaftTransport
 import TestSupport

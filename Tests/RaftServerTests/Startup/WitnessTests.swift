@@ -1,6 +1,7 @@
 import NIOPosix
 import Raft
 import RaftEtcd
+import RaftEtcdClient
 import RaftTransport
 import TestSupport
 import Testing

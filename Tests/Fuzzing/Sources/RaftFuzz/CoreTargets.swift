@@ -1,4 +1,5 @@
 internal import Logging
+import TestSupport
 
 @testable internal import Raft
 @testable internal import RaftTransport

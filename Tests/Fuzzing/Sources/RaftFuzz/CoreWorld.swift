@@ -1,3 +1,5 @@
+import TestSupport
+
 @testable internal import Raft
 @testable internal import RaftTransport
 
