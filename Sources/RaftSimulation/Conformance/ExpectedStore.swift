@@ -20,7 +20,7 @@ package struct ExpectedStore: Sendable {
 
     package var last: LogID { entries.last?.id ?? base }
 
-    package init() {}
+    package init(path: String, incarnation: Incarnation? = nil) { (self.path, self.incarnation) = (path, incarnation) }
 
     package func id(_ index: LogIndex) -> LogID {
         index == base.index ? base : entries[index.distance(above: base.index) - 1].id

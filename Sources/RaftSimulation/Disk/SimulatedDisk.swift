@@ -43,7 +43,7 @@ package struct SimulatedDisk {
     var capacity: Int?
     var faults: [(operation: SimulatedFileSystem.Operation, text: String)] = []
     /// Syncs that report success but do nothing, as with a disk that lies.
-    var emptySyncs: EmptySyncs?
+    package var emptySyncs: EmptySyncs?
     /// The state before each change, or nil if no history is recorded.
     private(set) var history: [SimulatedDisk]?
     /// A description of the last change. Set only while a history is recorded.
