@@ -1,0 +1,25 @@
+version: 1
+builder:
+  configs:
+    - platform: linux
+      # The products, then the modules that they re-export. .ci/checks/docc builds the same list.
+      documentation_targets:
+        - Raft
+        - RaftRuntime
+        - RaftApplication
+        - RaftCodable
+        - RaftSimulation
+        - RaftStorage
+        - RaftTransport
+        - RaftLifecycle
+        - RaftMetrics
+        - RaftTracing
+        - RaftClient
+        - RaftKeyValueModel
+        - RaftKeyValue
+        - RaftServer
+        - RaftGroups
+        - RaftHistory
+        - RaftHosting
+        - RaftProtocol
+        - RaftRouting
