@@ -72,6 +72,7 @@ public final class KeyValueMachine: StateMachine {
     /// process uses it.
     ///
     /// - Parameters:
+    ///   - directory: the folder of the state's files.
     ///   - initialMapBytes: the initial size of the index, which is allocated on the disk immediately and doubles when it
     ///     is full. Up to four times as much is tolerated in files that are no longer needed.
     ///   - maximumMapBytes: the maximum size of the index, and of the keys and values. A command that needs more stops

@@ -35,9 +35,10 @@ public final class Simulation {
     public private(set) var trace: UInt64 = 0xCBF2_9CE4_8422_2325
 
     /// - Parameters:
+    ///   - seed: Determines every random choice, so the same seed repeats a run.
     ///   - nodeCount: 1 to 7. If nil, it is drawn from the seed.
     ///   - name: The kind of run, which limits what is drawn.
-    ///   - profile: The settings of the run. If nil, they are drawn from the seed.
+    ///   - given: The settings of the run. If nil, they are drawn from the seed.
     ///   - faults: The faults to repeat. If nil, faults are drawn from the seed.
     ///   - onLine: Receives a line with a time stamp for each notable event.
     public convenience init(

@@ -152,7 +152,7 @@ public struct SimulationProfile: Sendable {
     /// Whether the nodes run an application with timers and effects. Only with the faults of ``Name/keyvalue``.
     package var runsApplication = false
 
-    /// - Parameter nodeCount: 1 to 7. If nil, it is drawn from the seed.
+    /// `nodeCount` is 1 to 7. If nil, it is drawn from the seed.
     public init(seed: UInt64, nodeCount given: Int? = nil, name: Name = .swarm) {
         var random = RandomSource(seed: seed)
         func chance(_ percent: UInt64) -> Bool { random.next() % 100 < percent }

@@ -311,10 +311,7 @@ public struct EntryBatch: Sendable {
         private var nextIndex: LogIndex
         private var flags: UInt8 = 0
 
-        /// - Parameters:
-        ///   - first: The index of the first entry.
-        ///   - bytes: The number of bytes to reserve memory for.
-        ///   - count: The number of entries to reserve memory for.
+        /// Begins a batch at the index `first`, and reserves memory for `count` entries of `bytes` bytes in all.
         public init(first: LogIndex, term: Term, group: UInt32 = 0, reservingBytes bytes: Int = 0, count: Int = 0) {
             nextIndex = first
             self.term = term

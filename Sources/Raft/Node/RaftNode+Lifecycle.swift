@@ -36,7 +36,7 @@ extension RaftNode {
 ///
 /// If the node stops on its own, for example because its disk fails, the task of `body` is cancelled.
 ///
-/// - Parameter node: A node that has not been started.
+/// The node must not have been started.
 /// - Returns: The result of `body`.
 /// - Throws: The reason why the node could not start or why it stopped on its own, or the error that `body` throws.
 public func withRaftNode<Machine: StateMachine, Value: Sendable>(

@@ -23,6 +23,8 @@ extension RaftNode {
         /// The node must be new. A node that was removed can return only with an empty data directory.
         ///
         /// - Parameters:
+        ///   - id: The id of the new node.
+        ///   - address: Its address, as the transport expects it.
         ///   - blocking: Whether to wait until the learner can be promoted, that is, until it lags at most
         ///     ``Configuration/maximumReplicationLag`` entries.
         ///   - promotedWhenReady: Whether this leader or a later one promotes the learner automatically once it has
@@ -133,9 +135,8 @@ extension RaftNode {
         /// After a voter has heard from a leader, it votes for nobody else during `window`, measured on its own clock.
         /// A voter that has just started also waits that long before it votes.
         ///
-        /// - Parameter window: Above zero, and at most the lower bound of every node's
-        ///   ``Configuration/electionTimeout``. After subtracting the allowed clock drift, it must be longer than a
-        ///   heartbeat interval. Nil disables leases.
+        /// `window` must be above zero, and at most the lower bound of every node's ``Configuration/electionTimeout``.
+        /// After subtracting the allowed clock drift, it must be longer than a heartbeat interval. Nil disables leases.
         /// - Throws: ``RaftError/Code/invalidConfiguration``, or the same errors as
         ///   ``add(_:at:blocking:promotedWhenReady:ifUnchangedSince:timeout:)``.
         public func allowLeases(
@@ -192,9 +193,9 @@ extension RaftNode {
 
         /// Performs any of these changes, given as a value.
         ///
-        /// - Parameter forced: Make the change even if too few of the new voters or of the zones answer, instead of
-        ///   throwing ``RaftError/Code/quorumAtRisk``. If the voters stay silent, the leader undoes the change before it
-        ///   would have to step down. If the zones do, writes wait for them.
+        /// With `forced`, the change is made even if too few of the new voters or of the zones answer, instead of
+        /// throwing ``RaftError/Code/quorumAtRisk``. If the voters stay silent, the leader undoes the change before it
+        /// would have to step down. If the zones do, writes wait for them.
         public func perform(
             _ request: MembershipRequest, blocking: Bool = false, forced: Bool = false,
             ifUnchangedSince seen: LogID? = nil, timeout: Duration? = nil

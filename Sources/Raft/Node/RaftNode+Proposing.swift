@@ -46,8 +46,9 @@ extension RaftNode {
     /// The commands are independent: other callers' commands may come between them, and a later one may succeed after
     /// an earlier one was refused.
     ///
-    /// - Parameter options: The timeout is for all commands together. If a leader refuses one command because of the term, it
-    ///   also refuses all that follow. With a session or forwarding, all fail with ``RaftError/Code/invalidConfiguration``.
+    /// The timeout in `options` is for all commands together. If a leader refuses one command because of the term, it
+    /// also refuses all that follow. With a session or forwarding, all fail with
+    /// ``RaftError/Code/invalidConfiguration``.
     @inlinable
     public func propose(
         all commands: [Machine.Command], options: ProposalOptions

@@ -122,8 +122,7 @@ extension RaftNode {
 
     /// Waits until this node knows that a configuration is committed, or that a later one has replaced it.
     ///
-    /// - Parameter entry: The entry that holds the configuration; see ``NodeStatus/configurationID`` and
-    ///   ``Membership/currentID``.
+    /// `entry` holds the configuration; see ``NodeStatus/configurationID`` and ``Membership/currentID``.
     /// - Throws: ``RaftError/Code/membershipChanged`` if the configuration can no longer be committed, because another
     ///   leader has overwritten its entry. Otherwise the same errors as ``until(within:_:)``.
     public func untilCommitted(configuration entry: LogID, within timeout: Duration? = nil) async throws(RaftError) {

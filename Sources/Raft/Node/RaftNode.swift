@@ -46,6 +46,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
     ///     original caller. Returns the reason to refuse the write, or nil to accept it. An empty reason is not logged.
     ///     Called on any thread. The
     ///     default accepts every write, which suits a cluster where only the program itself calls its nodes.
+    ///   - logger: Receives the node's log messages.
     /// - Throws: ``RaftError/Code/invalidConfiguration``.
     public init(
         configuration: Configuration, machine: sending Machine, store: any LogStore, transport: any Transport,

@@ -24,6 +24,7 @@ public struct RecoveryPlan: Hashable, Sendable {
     public let configuration: ClusterConfiguration
 
     /// - Parameters:
+    ///   - survivor: The data to continue from.
     ///   - others: The data of all other members whose directories are available, so that none with more data is
     ///     overlooked.
     ///   - address: The new address of the node; nil if it has not changed.

@@ -26,12 +26,10 @@ public struct RestorePlan: Hashable, Sendable {
     /// The generation id of the new cluster. All members have the same one.
     public let mark: UInt64
 
-    /// - Parameters:
-    ///   - members: The members of the new cluster, with their addresses.
-    ///   - incarnation: A random incarnation.
-    ///   - attempt: Must differ between clusters that are created from the same snapshot with the same name and
-    ///     members, so
-    ///     that ids which clients got from one of them are not valid in the next. All members must use the same value.
+    /// Plans a new cluster of `members`. `incarnation` must be random.
+    ///
+    /// `attempt` must differ between clusters that are created from the same snapshot with the same name and members,
+    /// so that ids which clients got from one of them are not valid in the next. All members must use the same value.
     /// - Throws: ``RaftError/Code/invalidConfiguration`` if `node` is not in the list, if a member of the list has no
     ///   vote or is bound to an incarnation, if a witness has built the snapshot, or if there is no index or term after it.
     public init(

@@ -7,7 +7,7 @@ public protocol NodeTracer: AnyObject, Sendable {
     var currentSpan: TraceContext? { get }
     /// Notes a step that has ended. Called on the loop of the node or of its state machine, so it must not block.
     ///
-    /// - Parameter now: The current time, on the clock of ``TracedStep/ended``.
+    /// `now` is the current time, on the clock of ``TracedStep/ended``.
     func record(_ step: TracedStep, now: Instant)
 }
 

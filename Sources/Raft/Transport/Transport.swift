@@ -88,7 +88,7 @@ public struct LinkFailure: Error, Hashable, Sendable, CustomStringConvertible {
     public var reason: String
     /// Whether the peer said that this node was removed from the cluster.
     public var isRemoval: Bool
-    /// - Parameter reason: A message for the log that also says what to do.
+    /// `reason` is a message for the log that also says what to do.
     public init(_ reason: String, isRemoval: Bool = false) {
         self.reason = reason
         self.isRemoval = isRemoval

@@ -51,6 +51,7 @@ public struct ReplicatedState<Machine>: Sendable where Machine: SendableMetatype
     /// - Parameters:
     ///   - consistency: how recent the first state must be. If that needs a leader, the call waits for one.
     ///   - timeout: the longest time to wait; nil waits as long as the node runs.
+    ///   - condition: returns true for a state that ends the wait.
     /// - Returns: the last entry that was applied to that state.
     /// - Throws: ``RaftError/Code/deadlineExceeded``, ``RaftError/Code/stopped``, ``RaftError/Code/cancelled``.
     @discardableResult

@@ -5,7 +5,7 @@ internal import RaftTransport
 extension KeyValueClient {
     /// Creates a lease. If it is not kept alive for `time`, all keys that were put with it are removed atomically.
     ///
-    /// - Parameter time: from one second to one year, with a precision of milliseconds.
+    /// `time` is from one second to one year, with a precision of milliseconds.
     /// - Returns: the id of the lease, which is the revision at which it was created.
     public func grantLease(for time: Duration, timeout: Duration? = nil) async throws(RaftClientError) -> UInt64 {
         let milliseconds = UInt64(min(max(0, time / .milliseconds(1)), 1e15))
@@ -24,7 +24,7 @@ extension KeyValueClient {
     ///
     /// Every member must have a version that knows ``RaftKeyValueModel/NestedTransaction``.
     ///
-    /// - Parameter time: as in ``grantLease(for:timeout:)``.
+    /// `time` is as in ``grantLease(for:timeout:)``.
     public func grantLease(
         _ lease: UInt64, for time: Duration, timeout: Duration? = nil
     ) async throws(RaftClientError) {
@@ -35,7 +35,7 @@ extension KeyValueClient {
 
     /// Returns how long a lease lasts; nil if it does not exist.
     ///
-    /// - Parameter includesKeys: whether to return the keys of the lease, too.
+    /// With `includesKeys`, the result also has the keys of the lease.
     public func leaseStatus(
         _ lease: UInt64, includesKeys: Bool = false, timeout: Duration? = nil
     ) async throws(RaftClientError) -> LeaseStatus? {

@@ -14,7 +14,7 @@ extension KeyValueClient {
     ///         else: [.get(left), .get(right)]))
     /// ```
     ///
-    /// - Parameter timeout: the timeout of the whole call; nil for ``Options/timeout``.
+    /// `timeout` is the timeout of the whole call; nil for ``Options/timeout``.
     /// - Throws: ``RaftClientError/Code/refused`` if the transaction or its result is too large, or if a list changes
     ///   the same key twice. Nothing has changed then. Also throws the errors of every write.
     public func txn(
@@ -51,7 +51,7 @@ extension KeyValueClient {
 
     /// Sets a key, and returns its previous value.
     ///
-    /// - Parameter lease: the lease to which the key is attached; nil for none.
+    /// `lease` is the lease to which the key is attached; nil for none.
     /// - Returns: the result of the put, and the previous state of the key; nil if it was absent.
     public func exchange(
         _ key: [UInt8], _ value: [UInt8], lease: UInt64? = nil, timeout: Duration? = nil
@@ -67,7 +67,7 @@ extension KeyValueClient {
 
     /// Deletes all keys of a range atomically.
     ///
-    /// - Parameter returningPrevious: whether to return the deleted keys and values. They must fit into one message.
+    /// With `returningPrevious`, the result has the deleted keys and values. They must fit into one message.
     public func delete(
         _ range: KeyRange, returningPrevious: Bool = false, timeout: Duration? = nil
     ) async throws(RaftClientError) -> RangeDeletion {

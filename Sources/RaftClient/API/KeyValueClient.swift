@@ -32,6 +32,7 @@ public final class KeyValueClient: ClusterAdministration {
     ///   - tls: a certificate of role `client` for key-value calls, or of role `admin` for administrative calls such as
     ///     ``status(of:timeout:)`` and ``changeMembership(_:waiting:forced:ifUnchangedSince:timeout:)``.
     ///   - group: runs the connections. The client does not shut it down.
+    ///   - options: timeouts, sessions and the choice of nodes.
     public convenience init(
         endpoints: [String], tls: TLSContext, group: any EventLoopGroup, options: Options = Options()
     ) {
@@ -52,7 +53,7 @@ public final class KeyValueClient: ClusterAdministration {
 
     /// Sets a key.
     ///
-    /// - Parameter timeout: the timeout of the whole call; nil for ``Options/timeout``.
+    /// `timeout` is the timeout of the whole call; nil for ``Options/timeout``.
     public func put(
         _ key: [UInt8], _ value: [UInt8], timeout: Duration? = nil
     ) async throws(RaftClientError) -> PutResult {
@@ -104,10 +105,8 @@ public final class KeyValueClient: ClusterAdministration {
 
     /// Reads the first entries of a range.
     ///
-    /// - Parameters:
-    ///   - from: the lower bound, included; empty for no lower bound.
-    ///   - upTo: the upper bound, not included; nil for no upper bound.
-    ///   - limit: the maximum number of entries; nil for as many as the server sends in one answer.
+    /// The range includes `from` and excludes `upTo`; by default it has no bounds. Without a `limit`, the page has as
+    /// many entries as the server sends in one answer.
     public func range(
         from: [UInt8] = [], upTo: [UInt8]? = nil, limit: Int? = nil, _ consistency: Consistency = .linearizable,
         timeout: Duration? = nil

@@ -73,8 +73,8 @@ extension KeyValueClient {
     /// }
     /// ```
     ///
-    /// - Parameter revision: the first revision whose changes are delivered, which must still be in the history; nil
-    ///   for only the changes that have not been acknowledged when the watch begins.
+    /// `revision` is the first revision whose changes are delivered, which must still be in the history; nil for only
+    /// the changes that have not been acknowledged when the watch begins.
     public func watch(_ range: KeyRange = KeyRange(), from revision: UInt64? = nil) -> KeyWatch {
         watch(range, from: revision, WatchOptions())
     }
@@ -86,7 +86,7 @@ extension KeyValueClient {
 
     /// Watches a range of keys with options. Nodes of older versions refuse them.
     ///
-    /// - Parameter revision: as in ``watch(_:from:)``.
+    /// `revision` is as in ``watch(_:from:)``.
     public func watch(_ range: KeyRange, from revision: UInt64? = nil, _ options: WatchOptions) -> KeyWatch {
         KeyWatch(client: self, range: range, start: revision.map { ChangePosition(before: $0) }, options: options)
     }

@@ -41,9 +41,8 @@ extension KeyValueMachine {
 
     /// Returns the first entries of a range.
     ///
-    /// - Parameters:
-    ///   - limit: the maximum number of entries. With 0, the result only says whether the range has any.
-    ///   - maximumBytes: the maximum size of the returned keys and values, unless the first entry alone is larger.
+    /// The page has at most `limit` entries; with 0, it only says whether the range has any. Its keys and values take
+    /// at most `maximumBytes`, unless the first entry alone is larger.
     public func range(
         _ range: KeyRange, limit: Int = 1000, maximumBytes: Int = KeyValueLimits.maximumRangeBytes
     ) throws -> KeyValuePage {
@@ -54,7 +53,7 @@ extension KeyValueMachine {
     ///
     /// The result has at most ``KeyValueLimits/maximumRangeCount`` entries, whatever the query says.
     ///
-    /// - Parameter maximumBytes: the maximum size of the returned keys and values, unless the first entry alone is larger.
+    /// `maximumBytes` is the maximum size of the returned keys and values, unless the first entry alone is larger.
     /// - Throws: ``HistoryCompacted`` if the revision is not kept any more, and ``FutureRevision`` if it does not exist yet.
     public func read(
         _ query: KeyQuery, maximumBytes: Int = KeyValueLimits.maximumRangeBytes
@@ -93,8 +92,8 @@ extension KeyValueMachine {
 
     /// Returns the first changes to a range after a position, in order.
     ///
-    /// - Parameter maximumBytes: the approximate maximum size of their keys and values. At least one change is
-    ///   returned, if there is any.
+    /// `maximumBytes` is the approximate maximum size of their keys and values. At least one change is returned, if
+    /// there is any.
     /// - Throws: ``HistoryCompacted`` if some of these changes may have been deleted.
     public func changes(
         after position: ChangePosition, in range: KeyRange = KeyRange(),

@@ -42,7 +42,7 @@ public struct ChangePosition: Hashable, Comparable, Sendable, CustomStringConver
     /// The last change of that revision that is before this position; `UInt32.max` if all of them are.
     public var ordinal: UInt32
 
-    /// - Parameter ordinal: the default is the position after all changes of the revision.
+    /// Without an `ordinal`, this is the position after all changes of the revision.
     public init(revision: UInt64, ordinal: UInt32 = .max) {
         self.revision = revision
         self.ordinal = ordinal

@@ -69,7 +69,7 @@ public struct KeyQueryResult: Hashable, Sendable {
     /// The last revision that the answering node had applied. It differs from ``revision`` if a past one was requested.
     public var current: UInt64
 
-    /// - Parameter current: nil means `revision`.
+    /// `current` defaults to `revision`.
     public init(entries: [KeyValue], hasMore: Bool, count: UInt64? = nil, revision: UInt64, current: UInt64? = nil) {
         self.entries = entries
         self.hasMore = hasMore

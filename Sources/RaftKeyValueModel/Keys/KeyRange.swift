@@ -49,9 +49,7 @@ public struct KeyValue: Hashable, Sendable {
     /// The lease to which the key is attached; nil for none.
     public var lease: UInt64?
 
-    /// - Parameters:
-    ///   - created: the revision at which the key was created; nil means `revision`.
-    ///   - version: how often the key has been set since it was created.
+    /// `created` defaults to `revision`. `version` counts how often the key has been set since it was created.
     public init(
         key: [UInt8], value: [UInt8], revision: UInt64, created: UInt64? = nil, version: UInt64 = 1,
         lease: UInt64? = nil

@@ -88,6 +88,7 @@ public struct NestedTransaction: Hashable, Sendable {
         /// Sets a key.
         ///
         /// - Parameters:
+        ///   - key: the key, which must not be empty.
         ///   - value: the new value; nil keeps the current one, and then the key must exist.
         ///   - lease: attaches the key to an existing lease; nil detaches it from any lease.
         ///   - keepsLease: whether the key stays attached to its current lease instead. The key must exist.

@@ -11,10 +11,14 @@ extension ClusterAdministration {
     /// node. Then a second request sets the zone, and a witness is recorded when it says that it is one.
     ///
     /// - Parameters:
+    ///   - id: the id of the new node.
+    ///   - address: its address, as the transport expects it.
     ///   - zone: nil for the zone with which the node is started.
+    ///   - isWitness: whether the node stores only the ids of entries.
     ///   - promotedWhenReady: whether the node gets a vote once it has caught up; nil for the leader's setting.
     ///   - waiting: whether to wait until the node has caught up and can be promoted.
     ///   - seen: makes the change only if the members are still those of this entry.
+    ///   - timeout: the timeout of the whole call; nil for that of the client.
     /// - Throws: ``RaftClientError/Code/outcomeUnknown`` also if the node was added, but its zone could not be set or it
     ///   has not caught up in time.
     public func addMember(
@@ -53,8 +57,8 @@ extension ClusterAdministration {
 
     /// Like ``setZone(of:to:timeout:)``.
     ///
-    /// - Parameter forced: whether to make the change even if too few zones would answer for the copies of each write.
-    ///   Writes then wait for them.
+    /// With `forced`, the change is made even if too few zones would answer for the copies of each write. Writes then
+    /// wait for them.
     public func setZone(
         of member: NodeID, to zone: String?, forced: Bool, timeout: Duration? = nil
     ) async throws(RaftClientError) {
@@ -89,7 +93,7 @@ extension ClusterAdministration {
 
     /// Like ``setDurableZones(_:timeout:)``.
     ///
-    /// - Parameter forced: whether to make the change even if fewer zones answer. Writes then wait for them.
+    /// With `forced`, the change is made even if fewer zones answer. Writes then wait for them.
     public func setDurableZones(_ count: Int, forced: Bool, timeout: Duration? = nil) async throws(RaftClientError) {
         try await change(.durableZones(count), forced: forced, timeout: timeout)
     }

@@ -53,7 +53,7 @@ extension ClusterAdministration {
     ///
     /// Needs a certificate of role `admin`. A witness refuses, because it holds no data.
     ///
-    /// - Parameter offset: the position in the snapshot at which the piece begins.
+    /// `offset` is the position in the snapshot at which the piece begins.
     public func readSnapshot(
         _ id: SnapshotID, at offset: UInt64, of endpoint: String, timeout: Duration? = nil
     ) async throws(RaftClientError) -> SnapshotPiece {
@@ -68,11 +68,13 @@ extension ClusterAdministration {
     /// Needs a certificate of role `admin`. If another change is in progress, the call is repeated until `timeout`.
     ///
     /// - Parameters:
+    ///   - request: the change to make.
     ///   - waiting: for an added learner, whether to wait until it has caught up and can be promoted.
     ///   - forced: whether to make the change even if no majority of the new voters answers, or too few zones for the
     ///     copies of each write. Otherwise it is refused.
     ///   - seen: makes the change only if the members are still those of this entry: see
     ///     ``MemberStatus/configuration``.
+    ///   - timeout: the timeout of the whole call; nil for that of the client.
     public func changeMembership(
         _ request: MembershipRequest, waiting: Bool = false, forced: Bool = false, ifUnchangedSince seen: LogID? = nil,
         timeout: Duration? = nil

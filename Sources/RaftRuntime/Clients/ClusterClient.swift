@@ -29,6 +29,7 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
     /// - Parameters:
     ///   - endpoints: `host:port` of some members; any one of them is enough.
     ///   - tls: a certificate of role `client`, or `client-read` for queries. Changed files are read again.
+    ///   - options: timeouts, sessions and the choice of nodes.
     /// - Throws: ``RaftError/Code/transport`` for a certificate that cannot be used, ``RaftError/Code/invalidConfiguration``
     ///   without endpoints.
     public init(endpoints: [String], tls: TLSFiles, options: Options = Options()) throws(RaftError) {
@@ -78,7 +79,7 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
 
     /// Waits until the answer to a query meets a condition. The node sends an answer only when it has changed.
     ///
-    /// - Parameter timeout: the longest time to wait. With nil the call also outlasts any time without a cluster.
+    /// `timeout` is the longest time to wait. With nil the call also outlasts any time without a cluster.
     /// - Throws: ``RaftClientError/Code/unavailable`` after the timeout, ``RaftClientError/Code/cancelled``, or a refusal.
     @discardableResult
     public func until<Asked: Query>(

@@ -33,7 +33,7 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
     /// Creates a group, unless it exists, and waits until it has a leader. For a new group, all of `hosts` must answer, and
     /// a majority of all the hosts that this one has met.
     ///
-    /// - Parameter name: 1 to 128 ASCII letters, digits and signs.
+    /// `name` has 1 to 128 ASCII letters, digits and signs.
     /// - Throws: ``RaftError/Code/alreadyInitialized`` if the group was deleted, or created on other hosts.
     public func create(_ name: String, on hosts: [NodeID], timeout: Duration = .seconds(30)) async throws(RaftError) {
         try await make(.create(name, on: hosts), timeout)
@@ -50,7 +50,7 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
 
     /// Ends a group and removes its data. Its name can never be used again. Hosts that are down learn it when they return.
     ///
-    /// - Parameter force: whether to delete it without a leader, for a group that has lost its majority.
+    /// With `force`, it needs no leader. That is for a group that has lost its majority.
     public func delete(_ name: String, force: Bool = false, timeout: Duration = .seconds(30)) async throws(RaftError) {
         try await make(.delete(name, force: force), timeout)
     }

@@ -7,9 +7,7 @@ internal import RaftTransport
 public enum KeyValueRecovery {
     /// Applies a recovery. The state is rebuilt in a temporary directory inside the new one.
     ///
-    /// - Parameters:
-    ///   - path: the data directory of the recovered node. It must not exist or be empty.
-    ///   - progress: called from time to time.
+    /// `path` becomes the data directory, and must not exist or be empty. `progress` is called from time to time.
     /// - Throws: the errors of ``OfflineRecovery/apply(into:settings:machine:progress:)``.
     public static func apply(
         _ recovery: OfflineRecovery, into path: String,
@@ -35,9 +33,7 @@ public enum KeyValueRecovery {
     /// Creates the data directory of a member that begins with a saved snapshot. The node itself builds the key-value
     /// state when it starts.
     ///
-    /// - Parameters:
-    ///   - path: the data directory of the node. It must not exist or be empty.
-    ///   - progress: called from time to time.
+    /// `path` becomes the data directory, and must not exist or be empty. `progress` is called from time to time.
     /// - Throws: the errors of ``OfflineRestore/apply(into:machine:progress:)``.
     public static func apply(
         _ restore: OfflineRestore, into path: String,

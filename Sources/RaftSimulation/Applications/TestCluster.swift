@@ -32,6 +32,7 @@ public final class TestCluster<Machine: StateMachine> {
     }
 
     /// - Parameters:
+    ///   - seed: determines every random choice, so the same seed repeats a run.
     ///   - nodeCount: 1 to 7. The nodes have the ids from 1 on.
     ///   - configure: changes the settings of all nodes.
     ///   - machine: returns the state before the first command, for each start of a node.
@@ -243,7 +244,7 @@ public final class TestCluster<Machine: StateMachine> {
 
     /// Runs with random crashes, power cuts, partitions, pauses and changes of leaders. Then heals the cluster.
     ///
-    /// - Parameter command: called about ten times a second. Its command goes to a leader, and may be lost; nil sends none.
+    /// `command` is called about ten times a second. Its command goes to a leader, and may be lost; nil sends none.
     /// - Returns: the commands that were acknowledged, with their outputs.
     @discardableResult
     public func runWithFaults(

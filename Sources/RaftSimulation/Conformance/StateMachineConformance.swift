@@ -76,7 +76,7 @@ public struct StateMachineConformance<Machine: StateMachine>: Sendable {
     /// Creates the checks for a state machine in memory. The other parameters are those of
     /// ``init(command:state:isSameOutput:place:)``.
     ///
-    /// - Parameter machine: Returns a new state machine.
+    /// `machine` returns a new state machine.
     public init<State: Equatable & Sendable>(
         command: @escaping @Sendable (inout RandomSource) -> Machine.Command,
         state: @escaping @Sendable (borrowing Machine) throws -> State,

@@ -359,7 +359,7 @@ extension Fault: CustomStringConvertible {
 public struct TimedFault: Hashable, Sendable, CustomStringConvertible {
     public var time: Int64
     public var fault: Fault
-    /// - Parameter time: Nanoseconds since the start of the run.
+    /// `time` is in nanoseconds since the start of the run.
     public init(at time: Int64, _ fault: Fault) {
         self.time = time
         self.fault = fault

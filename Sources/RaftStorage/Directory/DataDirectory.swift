@@ -111,8 +111,7 @@ public final class DataDirectory: Sendable {
 
     /// Opens or creates the directory of one node. A directory that is refused is not changed.
     ///
-    /// - Parameters:
-    ///   - generator: the random source for a new directory's incarnation.
+    /// `generator` is the random source for a new directory's incarnation.
     /// - Throws: `.wrongDirectory` when the directory belongs to another node or cluster, has a newer format, is in use
     ///   by another process, is not a data directory, or, with ``Mode/existing``, is empty. `.corrupt` when its
     ///   identity file is damaged or lost. `.invalidConfiguration` for an invalid path, cluster name or node id. `.storage`.

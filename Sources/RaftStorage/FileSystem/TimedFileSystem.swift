@@ -5,7 +5,7 @@ public struct TimedFileSystem: FileSystem {
     private let base: any FileSystem
     private let onSync: @Sendable (Duration) -> Void
 
-    /// - Parameter onSync: called after each sync of a log segment, on the thread that synced; it must not block.
+    /// `onSync` is called after each sync of a log segment, on the thread that synced; it must not block.
     public init(_ base: any FileSystem, onSync: @escaping @Sendable (Duration) -> Void) {
         self.base = base
         self.onSync = onSync

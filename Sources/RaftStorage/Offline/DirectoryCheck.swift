@@ -31,7 +31,7 @@ public struct DirectoryCheck: Sendable {
     /// Whether nothing is damaged.
     public var isWhole: Bool { !findings.contains { $0.state == .damaged } }
 
-    /// - Parameter progress: called from time to time with the last index read so far and the last index of the log.
+    /// `progress` is called from time to time with the last index read so far and the last index of the log.
     /// - Throws: `.wrongDirectory`, `.corrupt` and `.storage` as ``OfflineLog/init(_:fileSystem:)``, when the directory
     ///   cannot be checked at all.
     public init(

@@ -19,6 +19,7 @@ public final class OfflineRecovery: Sendable {
     ///   - data: the directory to recover from.
     ///   - others: the data directories of all other members that are still available. They fill the gaps that damage has left.
     ///   - address: the node's new address; nil keeps the old one.
+    ///   - fileSystem: the file system of these directories.
     ///   - generator: the random source for the new incarnation and the new cluster generation id.
     /// - Throws: as ``OfflineDirectory/init(_:fileSystem:)`` and
     ///   ``RecoveryPlan/init(of:comparing:address:incarnation:mark:)``.

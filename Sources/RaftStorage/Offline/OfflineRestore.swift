@@ -12,10 +12,8 @@ public final class OfflineRestore: Sendable {
 
     /// Reads the snapshot's manifest. Changes nothing.
     ///
-    /// - Parameters:
-    ///   - attempt: distinguishes clusters that are restored from the same file with the same name and members: use a
-    ///     different number for each.
-    ///   - generator: the random source for the new incarnation.
+    /// Use a different `attempt` for each cluster that is restored from the same file with the same name and members.
+    /// `generator` is the random source for the new incarnation.
     /// - Throws: as ``SavedSnapshot/init(_:fileSystem:)`` and
     ///   ``RestorePlan/init(of:cluster:node:members:incarnation:attempt:)``.
     public convenience init(

@@ -42,7 +42,7 @@ public final class SavedSnapshot: Sendable {
     /// Returns a writer for a new file. The file gets its name once it is complete and durable. Until then it is called
     /// `PATH.tmp`, and another call starts it over.
     ///
-    /// - Parameter replacing: whether to replace an existing file, once the new one is complete.
+    /// With `replacing`, an existing file is replaced once the new one is complete.
     /// - Throws: `.storage` when `path` already exists, when its directory does not, or when another process is writing
     ///   the same file.
     public static func write(

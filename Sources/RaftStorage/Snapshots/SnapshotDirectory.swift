@@ -142,7 +142,7 @@ extension SnapshotDirectory {
     /// Reads the manifests of the snapshots in a data directory, newest first. Changes nothing; the node may be
     /// running.
     ///
-    /// - Parameter verifies: whether to also read every byte and verify its checksum.
+    /// With `verifies`, it also reads every byte and verifies its checksum.
     /// - Returns: for each file its manifest, or the error that makes it unusable.
     /// - Throws: `.wrongDirectory` when the path is not a data directory; `.storage` when it cannot be read.
     public static func inspect(

@@ -32,6 +32,7 @@ extension CertificateAuthority {
     ///
     /// - Parameters:
     ///   - certificates: paths of PEM files. The first certificate in each is revoked. Empty to only renew the list.
+    ///   - file: the path of the revocation list.
     ///   - validity: how long the list is valid, from now on; above zero.
     /// - Throws: ``RaftError/Code/transport`` for a certificate that this authority did not issue, or a file that
     ///   cannot be used. Nothing is changed then.

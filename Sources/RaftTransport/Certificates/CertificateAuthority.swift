@@ -60,6 +60,7 @@ public final class CertificateAuthority: Sendable {
     /// A peer's certificate can be used as server and as client, any other only as client.
     ///
     /// - Parameters:
+    ///   - principal: The holder's cluster, role and name.
     ///   - hosts: DNS names and IP addresses to add to the certificate. Nodes ignore them.
     ///   - validity: how long the certificate is valid, from now on; above zero.
     /// - Throws: ``RaftError/Code/transport`` for a host that is neither a DNS name nor an IP address.

@@ -55,6 +55,7 @@ public final class TLSTransport: Transport, @unchecked Sendable {
     ///   - tls: the node's certificate for outgoing connections.
     ///   - loop: the node's loop.
     ///   - bulk: the event loop for snapshot connections; nil for the node's loop.
+    ///   - limits: the sizes and timeouts of connections.
     public convenience init(
         server: RPCServer, tls: TLSContext, loop: NIOLoop, bulk: (any EventLoop)? = nil,
         limits: TransportLimits = TransportLimits()

@@ -63,9 +63,7 @@ public struct RPCStatus: Error, Hashable, Sendable, CustomStringConvertible {
     static let maximumMessageBytes = 1024
     static let maximumDetailBytes = 4096
 
-    /// - Parameters:
-    ///   - details: an encoded `ErrorDetail`, or empty.
-    ///   - wasSent: false only when the request certainly never left this side.
+    /// `details` is an encoded `ErrorDetail`, or empty. `wasSent` is false only if the request certainly never left.
     public init(_ code: Code, _ message: String, details: [UInt8] = [], wasSent: Bool = true) {
         self.code = code
         self.message = message

@@ -52,7 +52,7 @@ public final class RPCStream: @unchecked Sendable {
 
     /// Sends a message. An urgent message overtakes the others and needs no credit.
     ///
-    /// - Parameter isUrgent: only has an effect for messages up to 32 KiB.
+    /// `isUrgent` only has an effect for messages up to 32 KiB.
     /// - Returns: false when the message was not accepted: it is larger than 4 MiB, the stream has ended, or 16 MiB are
     ///   already waiting.
     @discardableResult

@@ -23,7 +23,7 @@ public final class CertificateWatcher: Sendable {
     private let logger: Logger
     private let state: Locked<State>
 
-    /// - Parameter interval: the time between two checks of the files. A change is loaded after two checks.
+    /// `interval` is the time between two checks of the files. A change is loaded after two checks.
     public init(_ tls: TLSContext, on loop: any Loop, every interval: Duration = .milliseconds(500), logger: Logger) {
         self.tls = tls
         self.loop = loop

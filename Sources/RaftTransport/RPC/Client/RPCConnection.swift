@@ -51,10 +51,13 @@ public final class RPCConnection: Sendable {
     ///
     /// - Parameters:
     ///   - endpoint: `host:port`, or `[v6]:port`.
+    ///   - tls: this side's certificate, and the authorities that it trusts.
+    ///   - purpose: selects the protocol of the connection.
     ///   - expecting: checks the server's identity; returns nil to accept it, or the reason to refuse it. The server
     ///     must always be a peer of this side's own cluster.
     ///   - group: the event loops to choose from; the connection uses one of them.
     ///   - timeout: the time limit for everything together: name lookup, TCP connection, handshake and first frame.
+    ///   - limits: the sizes and timeouts of connections.
     /// - Throws: ``RPCStatus``, always with `wasSent` false: `unavailable`, `deadlineExceeded`, `cancelled`, or
     ///   `unauthenticated` with the reason when one side does not accept the other.
     public static func connect(
@@ -99,7 +102,7 @@ public final class RPCConnection: Sendable {
 
     /// Makes a call; `completion` is called once, on the connection's event loop.
     ///
-    /// - Parameter timeout: is sent with the call; the call fails with `deadlineExceeded` when it has passed.
+    /// `timeout` is sent with the call, which fails with `deadlineExceeded` when it has passed.
     public func call(
         _ method: Method, _ request: [UInt8], timeout: Duration,
         completion: @escaping @Sendable (Result<[UInt8], RPCStatus>) -> Void

@@ -57,11 +57,13 @@ public final class RPCServer: Sendable {
     /// Binds `endpoint` (`host:port`) and listens, but accepts no connection until ``start()``.
     ///
     /// - Parameters:
+    ///   - endpoint: the node's address, as `host:port`.
     ///   - tls: must use a peer's certificate, because callers accept no other server.
     ///   - group: the event loops of the connections.
     ///   - handshakes: the event loops that accept connections and perform handshakes; nil for `group`. A handshake
     ///     costs a hundred times as much as a call, and anybody can start one. On threads of their own, handshakes
     ///     delay nothing else.
+    ///   - limits: the sizes and timeouts of connections.
     ///   - metrics: receives the counters `raft_refused_connections` by rule and `raft_requests` by method and status,
     ///     and the timer `raft_request_seconds` by method.
     ///   - label: the label of its logger.
@@ -115,7 +117,7 @@ public final class RPCServer: Sendable {
 
     /// Serves one page over HTTP/1.1 (``Purpose/metrics``) to holders of the given roles.
     ///
-    /// - Parameter text: generates the page. Called on the event loop of the connection; it must not block for long.
+    /// `text` generates the page. It is called on the event loop of the connection, and must not block for long.
     public func servePage(_ path: String, to roles: Set<Role>, text: @escaping @Sendable () -> String) {
         servePage(path, to: roles, also: [], text: text)
     }
