@@ -15,12 +15,12 @@ public import Raft
 /// }
 /// ```
 ///
-/// It lives in memory, and is as deterministic as any ``StateMachine``. Its timers and effects are replicated with it, and
+/// It lives in memory, and is as deterministic as any `StateMachine`. Its timers and effects are replicated with it, and
 /// are part of its snapshots. So their types must stay decodable, like the commands.
 public protocol Application: StateMachine where Output: ReplicatedOutput {
     override associatedtype Command
     override associatedtype Output = CodedOutput<PlainOutput>
-    /// What `apply` returns: a ``ReplicatedOutput``, any `Codable` value, or nothing. The compiler infers it.
+    /// What `apply` returns: a `ReplicatedOutput`, any `Codable` value, or nothing. The compiler infers it.
     associatedtype PlainOutput: Sendable = Output
     /// What a timer is for. Equal values are the same timer.
     associatedtype Timer: Codable & Hashable & Sendable = Never
@@ -31,17 +31,17 @@ public protocol Application: StateMachine where Output: ReplicatedOutput {
 
     /// Applies one committed command.
     ///
-    /// - Throws: Only if the application cannot continue, as for ``StateMachine/apply(_:at:)``.
+    /// - Throws: Only if the application cannot continue, as for `StateMachine.apply(_:at:)`.
     mutating func apply(_ command: Command, in context: inout ApplicationContext<Self>) throws -> Output
 
-    /// The same method, for a result that is no ``ReplicatedOutput``. An application has only one `apply`.
+    /// The same method, for a result that is no `ReplicatedOutput`. An application has only one `apply`.
     @_disfavoredOverload
     mutating func apply(_ command: Command, in context: inout ApplicationContext<Self>) throws -> PlainOutput
 
     /// Called once for a timer that is due, on every member at the same entry. Timers fire in the order of their times.
     mutating func fire(_ timer: Timer, in context: inout ApplicationContext<Self>) throws
 
-    /// The ``Configuration/applicationVersion`` in which a plain state machine became this application; 0 (the default) if
+    /// The `Configuration.applicationVersion` in which a plain state machine became this application; 0 (the default) if
     /// it always was one.
     ///
     /// Until every member has that version, commands and snapshots are written as before. So a command that existed before

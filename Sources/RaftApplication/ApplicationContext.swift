@@ -15,7 +15,7 @@ public struct ApplicationContext<Machine: Application>: Sendable {
         }
         set { time = newValue }
     }
-    /// The ``Configuration/applicationVersion`` that the cluster had when the entry was written. It is the same on every
+    /// The `Configuration.applicationVersion` that the cluster had when the entry was written. It is the same on every
     /// member and in every replay, so `if context.version >= 2` changes what a command does for new entries only.
     ///
     /// A new cluster has version 0 until the leader has heard from all members.
@@ -54,7 +54,7 @@ public struct ApplicationContext<Machine: Application>: Sendable {
     public func dueTime(of timer: Machine.Timer) -> LeaderTime? { timers.dueTime(of: timer) }
 
     /// Asks for work outside the cluster. The leader does it at least once, with
-    /// ``ApplicationNode/performEffects(maximumConcurrent:timeout:_:)``.
+    /// `ApplicationNode.performEffects(maximumConcurrent:timeout:_:)`.
     ///
     /// - Returns: the id that every attempt gets.
     @discardableResult

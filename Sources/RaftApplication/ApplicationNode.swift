@@ -53,7 +53,7 @@ public final class ApplicationNode<Machine: Application>: Sendable {
     /// The current status of the node.
     public var status: NodeStatus { raft.status }
 
-    /// Waits until this node knows a leader, which may be itself: see ``RaftNode/untilLeader(within:)``.
+    /// Waits until this node knows a leader, which may be itself: see `RaftNode.untilLeader(within:)`.
     @discardableResult
     public func untilLeader(within timeout: Duration? = nil) async throws(RaftError) -> LeaderHint {
         try await raft.untilLeader(within: timeout)
@@ -62,9 +62,9 @@ public final class ApplicationNode<Machine: Application>: Sendable {
     // MARK: Commands
 
     /// Replicates a command, and returns its output once it is committed and applied. A follower forwards it, unless
-    /// the options say ``Forwarding/never``, or name a term in which this node must lead.
+    /// the options say `Forwarding.never`, or name a term in which this node must lead.
     ///
-    /// - Throws: the errors of ``RaftNode/propose(_:options:)``.
+    /// - Throws: the errors of `RaftNode.propose(_:options:)`.
     @discardableResult
     public func propose(
         _ command: Machine.Command, options: ProposalOptions = ProposalOptions(forwarding: .toLeader())
@@ -98,7 +98,7 @@ public final class ApplicationNode<Machine: Application>: Sendable {
 
     // MARK: The state
 
-    /// Reads the application: see ``RaftNode/read(_:timeout:_:)``.
+    /// Reads the application: see `RaftNode.read(_:timeout:_:)`.
     public func read<Value: Sendable>(
         _ consistency: ReadConsistency = .linearizable, timeout: Duration? = nil,
         _ body: @escaping @Sendable (borrowing Machine) throws -> Value
@@ -122,7 +122,7 @@ public final class ApplicationNode<Machine: Application>: Sendable {
         state.changes(consistency, of: part)
     }
 
-    /// Runs a task whenever this node leads and has caught up: see ``RaftNode/whileLeader(_:)``.
+    /// Runs a task whenever this node leads and has caught up: see `RaftNode.whileLeader(_:)`.
     public func whileLeader(_ body: @escaping @Sendable (Term) async throws -> Void) async throws {
         try await endingAtShutdown { [raft] in try await raft.whileLeader(body) }
     }

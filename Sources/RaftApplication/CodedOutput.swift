@@ -1,7 +1,7 @@
 public import Raft
 internal import RaftCodable
 
-/// Makes `Void` or any `Codable` value a ``ReplicatedOutput``.
+/// Makes `Void` or any `Codable` value a `ReplicatedOutput`.
 ///
 /// An ``Application`` whose `apply` returns such a value gets this as its `Output`, and `propose` unwraps it.
 public struct CodedOutput<Value: Sendable>: ReplicatedOutput {

@@ -6,7 +6,7 @@ extension RaftNode {
     /// cancelled or the node has stopped.
     ///
     /// A leader that is cut off needs up to an election timeout to notice it, so the tasks of two members can overlap. Pass
-    /// the term in ``ProposalOptions/term``, or to other systems as a fencing token.
+    /// the term in `ProposalOptions.term`, or to other systems as a fencing token.
     ///
     /// - Throws: the error of `body`, unless the node has lost its leadership by then.
     public func whileLeader(_ body: @escaping @Sendable (Term) async throws -> Void) async throws {

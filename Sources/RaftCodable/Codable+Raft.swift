@@ -55,10 +55,10 @@ private func text(of error: any Error) -> String {
 /// What was written stays in the log, so an older command must stay decodable: add optional properties, and neither rename
 /// nor remove any. One that cannot be encoded, because it holds `Double.nan` or has more than 200
 /// levels perhaps, is refused with
-/// ``RaftError/Code/corrupt`` before it is proposed: nothing happened.
+/// `RaftError.Code.corrupt` before it is proposed: nothing happened.
 ///
 /// A member with an older program does not apply a command without a new property: it stops and names the property. So that no
-/// member has to, a command that uses a new property says so: see ``ReplicatedCommand/requiredVersion``.
+/// member has to, a command that uses a new property says so: see `ReplicatedCommand.requiredVersion`.
 extension ReplicatedCommand where Self: Codable {
     public func encode(into bytes: inout [UInt8]) { write(self, as: .command, into: &bytes) }
     public init(decoding bytes: ArraySlice<UInt8>) throws { self = try read(Self.self, as: .command, from: bytes) }

@@ -17,7 +17,7 @@ public struct HostConfiguration: Sendable {
     public var maximumMemoryBytes = 256 << 20
     /// The rate at which this host sends snapshots, two at a time; nil for no limit.
     public var maximumSnapshotBytesPerSecond: Int?
-    /// The ``Configuration/skippedEntries`` of each group, by its name. Give every host of the group the same.
+    /// The `Configuration.skippedEntries` of each group, by its name. Give every host of the group the same.
     public var skippedEntries: [String: Set<LogID>] = [:]
 
     public init() {}
@@ -62,7 +62,7 @@ public struct HostStatus: Hashable, Sendable {
     public var restingCount = 0
     /// Those for which it knows no leader.
     public var leaderlessCount = 0
-    /// Those whose replica has stopped here; see ``NodeStatus/stopReason``.
+    /// Those whose replica has stopped here; see `NodeStatus.stopReason`.
     public var stoppedCount = 0
     /// The other hosts that do not answer.
     public var unreachableHosts: [NodeID] = []

@@ -7,7 +7,7 @@ internal import RaftKeyValueModel
 /// The stored state is only a cache: it can always be rebuilt from the newest snapshot and the log after it. Commits
 /// are not synced. The state survives a shutdown and a crash of the process. It is discarded and rebuilt after a power
 /// cut or a crash of the operating system, if the file system was unmounted before the state was synced, and after two
-/// crashes in quick succession (see ``CleanShutdownMarker``). Everything that is read is verified. After a failed
+/// crashes in quick succession (see `CleanShutdownMarker`). Everything that is read is verified. After a failed
 /// checksum, commands fail, and the next start rebuilds the state.
 ///
 /// `lastApplied` is written in the same transaction as the values, so no command is applied twice or skipped.
@@ -79,7 +79,7 @@ public final class KeyValueMachine: StateMachine {
     ///     the node.
     ///   - background: a thread that writes the changes of a large index to the disk gradually. Without it, the kernel
     ///     writes the changes of half a minute at once, which delays syncs of a log on the same disk.
-    /// - Throws: ``RaftError/Code/storage`` if the directory cannot be used or the disk is full.
+    /// - Throws: `RaftError.Code.storage` if the directory cannot be used or the disk is full.
     public convenience init(
         directory: String, initialMapBytes: Int = 16 << 20, maximumMapBytes: Int = 1 << 40,
         background: (any Loop)? = nil
@@ -214,7 +214,7 @@ public final class KeyValueMachine: StateMachine {
 
     /// Removes a state and its directory, if they exist. The state must not be in use.
     ///
-    /// - Throws: ``RaftError/Code/storage`` if they cannot be removed, or if the directory contains other files.
+    /// - Throws: `RaftError.Code.storage` if they cannot be removed, or if the directory contains other files.
     public static func erase(directory: String) throws(RaftError) {
         var information = stat()
         guard stat(directory, &information) == 0 else { return }

@@ -3,7 +3,7 @@ public import Raft
 
 /// Reports a node's status as metrics of swift-metrics, to the backend that the embedding program has chosen.
 ///
-/// The node itself measures nothing for this: the values come from ``NodeStatus`` when ``report(_:)`` is called. All
+/// The node itself measures nothing for this: the values come from `NodeStatus` when ``report(_:)`` is called. All
 /// metrics are gauges:
 ///
 /// | label | what |

@@ -24,12 +24,12 @@ public struct InitialMembers: Sendable, ExpressibleByDictionaryLiteral {
     /// Begin a new cluster of these voters, each with the `host:port` where the others reach it. The list must be the
     /// same on each of them.
     ///
-    /// Checked when the node starts: see ``ClusterConfiguration/init(voters:leaseWindow:)``.
+    /// Checked when the node starts: see `ClusterConfiguration.init(voters:leaseWindow:)`.
     public init(_ addresses: [(id: NodeID, address: String)]) {
         start = .begin(addresses.map { .init(id: $0.id, address: $0.address) })
     }
 
-    /// As ``init(_:)``.
+    /// As `init(_:)`.
     public init(dictionaryLiteral addresses: (NodeID, String)...) {
         self.init(addresses.map { (id: $0.0, address: $0.1) })
     }

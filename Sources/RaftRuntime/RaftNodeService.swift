@@ -57,7 +57,7 @@ public final class RaftNodeService<Machine: StateMachine>: Service {
     public func run() async throws { try await durable.runAsService() }
 }
 
-/// Like ``RaftNodeService``, for an ``Application``.
+/// Like ``RaftNodeService``, for an `Application`.
 public final class ApplicationService<Machine: Application>: Service {
     /// The node, for other services.
     public let node: ApplicationNode<Machine>
@@ -65,7 +65,7 @@ public final class ApplicationService<Machine: Application>: Service {
     private let performers = AsyncStream.makeStream(of: (@Sendable () async throws -> Void).self)
 
     /// The parameters and errors are those of
-    /// ``withRaftNode(id:directory:application:listen:tls:members:options:configure:logger:_:)``.
+    /// `withRaftNode(id:directory:application:listen:tls:members:options:configure:logger:_:)`.
     public init(
         id: NodeID, directory: String, application: sending Machine, listen: String, tls: TLSFiles,
         members: InitialMembers,

@@ -2,7 +2,7 @@ public import Raft
 public import RaftApplication
 internal import RaftStorage
 
-/// What this program makes of a node's data: see ``replayRaftDirectory(_:configure:machine:)``.
+/// What this program makes of a node's data: see `replayRaftDirectory(_:configure:machine:)`.
 public struct RaftReplay<Machine: StateMachine> {
     /// The state after the last entry of the log, which need not be committed.
     public let state: Machine
@@ -11,7 +11,7 @@ public struct RaftReplay<Machine: StateMachine> {
     /// The entry after which the state was compared with that of the earlier program. Nil if the directory has no record of
     /// a state that the replay has passed.
     public let comparedEntry: LogID?
-    /// What a start would log, such as a difference that ``Configuration/acceptsChangedReplay`` allows.
+    /// What a start would log, such as a difference that `Configuration.acceptsChangedReplay` allows.
     public let warnings: [String]
     fileprivate var effects: Any?
 }
@@ -30,11 +30,11 @@ extension RaftReplay where Machine: Application {
 ///
 /// - Parameters:
 ///   - directory: that of a stopped node, or a copy of it.
-///   - configure: as for the node. It must set the program's ``Configuration/applicationVersion``.
+///   - configure: as for the node. It must set the program's `Configuration.applicationVersion`.
 ///   - machine: returns the state before the first command. Called up to twice.
-/// - Throws: ``RaftError/Code/stateMachine`` with the snapshot, entry or fields at which the program fails;
-///   ``RaftError/Code/wrongDirectory``, also for a version that is too old; ``RaftError/Code/corrupt``;
-///   ``RaftError/Code/storage``.
+/// - Throws: `RaftError.Code.stateMachine` with the snapshot, entry or fields at which the program fails;
+///   `RaftError.Code.wrongDirectory`, also for a version that is too old; `RaftError.Code.corrupt`;
+///   `RaftError.Code.storage`.
 @discardableResult
 public func replayRaftDirectory<Machine: StateMachine>(
     _ directory: String, configure: (inout Configuration) -> Void = { _ in }, machine: () -> sending Machine
@@ -68,7 +68,7 @@ public func replayRaftDirectory<Machine: StateMachine>(
         comparedEntry: check.compared, warnings: warnings)
 }
 
-/// The same for an ``Application``. No effect runs, and only the timers fire that have fired before.
+/// The same for an `Application`. No effect runs, and only the timers fire that have fired before.
 @discardableResult
 public func replayRaftDirectory<Machine: Application>(
     _ directory: String, configure: (inout Configuration) -> Void = { _ in }, machine: () -> sending Machine

@@ -37,13 +37,13 @@ public import RaftTransport
 ///     is for a node that is added to a running cluster.
 ///   - configure: changes timing, limits and the snapshot policy from their defaults: called once, before anything is opened.
 ///   - logger: hears what the node has to say; warnings need somebody's attention.
-///   - body: gets the node once it takes part. There may be no leader yet: see ``RaftNode/untilLeader(within:)``.
+///   - body: gets the node once it takes part. There may be no leader yet: see `RaftNode.untilLeader(within:)`.
 /// - Returns: what `body` returns.
-/// - Throws: what `body` throws, why the node stopped by itself, or a ``RaftError`` of the start:
-///   ``RaftError/Code/wrongDirectory`` for a directory that is another node's, in use, or unexpectedly empty;
-///   ``RaftError/Code/invalidConfiguration`` for settings or members that cannot be; ``RaftError/Code/transport`` for a
-///   certificate that cannot be used, or an address that cannot be listened on; ``RaftError/Code/corrupt`` and
-///   ``RaftError/Code/storage`` for what is on disk.
+/// - Throws: what `body` throws, why the node stopped by itself, or a `RaftError` of the start:
+///   `RaftError.Code.wrongDirectory` for a directory that is another node's, in use, or unexpectedly empty;
+///   `RaftError.Code.invalidConfiguration` for settings or members that cannot be; `RaftError.Code.transport` for a
+///   certificate that cannot be used, or an address that cannot be listened on; `RaftError.Code.corrupt` and
+///   `RaftError.Code.storage` for what is on disk.
 public func withRaftNode<Machine: StateMachine, Value: Sendable>(
     id: NodeID, directory: String, machine: sending Machine, listen: String, tls: TLSFiles, members: InitialMembers,
     configure: (inout Configuration) -> Void = { _ in }, logger: Logger = Logger(label: "raft"),
@@ -67,7 +67,7 @@ public func withRaftNode<Machine: StateMachine, Value: Sendable>(
     return try await DurableNode.open(settings, machine: machine, options, configure).run(body)
 }
 
-/// Like ``withRaftNode(id:directory:machine:listen:tls:members:configure:logger:_:)``, for an ``Application``: a state machine
+/// Like ``withRaftNode(id:directory:machine:listen:tls:members:configure:logger:_:)``, for an `Application`: a state machine
 /// with time, timers and effects.
 public func withRaftNode<Machine: Application, Value: Sendable>(
     id: NodeID, directory: String, application: sending Machine, listen: String, tls: TLSFiles, members: InitialMembers,

@@ -26,7 +26,7 @@ public final class Simulation {
     private(set) var isFaulty = true
     /// Why the run has ended without the checks of liveness; nil if it had them.
     var excuse: SimulationReport.Excuse?
-    /// Every fault so far, with its time. Pass them to ``init(seed:nodeCount:profile:faults:onLine:)`` to repeat the
+    /// Every fault so far, with its time. Pass them to ``init(seed:nodeCount:name:profile:faults:onLine:)`` to repeat the
     /// run.
     public private(set) var faults: [TimedFault] = []
     /// Receives a line for each notable event. Nil if nobody needs them.

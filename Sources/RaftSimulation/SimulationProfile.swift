@@ -32,7 +32,7 @@ public struct SimulationProfile: Sendable {
         public static let churn = Kinds(rawValue: 8192)
         /// Snapshots that are built and sent at any moment. Not a fault, but rarely so frequent in practice.
         public static let snapshots = Kinds(rawValue: 16384)
-        /// Several faults within moments, of any kind that a cluster must survive. See ``FaultSequences``.
+        /// Several faults within moments, of any kind that a cluster must survive. See `FaultSequences`.
         public static let strokes = Kinds(rawValue: 32768)
         /// Whole zones that are cut off, lose power or become slow, and connections between two zones that break in one
         /// direction. Only in runs with zones.
@@ -127,7 +127,7 @@ public struct SimulationProfile: Sendable {
     public var preparesSegments = false
     /// Whether nodes make snapshots and purge their logs. The configuration says when.
     public var makesSnapshots = false
-    /// The initial value of ``ClusterConfiguration/leaseWindow``.
+    /// The initial value of `ClusterConfiguration.leaseWindow`.
     public var leaseWindow: Duration?
     /// The time of one disk write, in nanoseconds.
     public var diskLatency: ClosedRange<Int64> = 50_000...2_000_000

@@ -10,7 +10,7 @@ public import Tracing
 /// options.tracer = tracer  // a KeyValueClient: a span for each call
 /// ```
 ///
-/// A node creates the spans in ``TracedStep/Name``, as children of the span that proposed the command. Commands that are
+/// A node creates the spans in `TracedStep.Name`, as children of the span that proposed the command. Commands that are
 /// written together share a write, but each has its own span for it. These spans link to the first command among them.
 public final class DistributedTracer: NodeTracer, CallTracer {
     private let tracer: any Tracer

@@ -121,9 +121,9 @@ public protocol StateMachine: SendableMetatype {
     ///   ``Configuration/applicationVersion``. Write only what that version can restore.
     mutating func snapshot(for applicationVersion: UInt32) throws -> StateSnapshot
 
-    /// Replaces the state with that of a snapshot. Afterwards ``lastApplied`` is `last`.
+    /// Replaces the state with that of a snapshot. Afterwards `lastApplied` is `last`.
     ///
-    /// After a crash in the middle, ``lastApplied`` must be either nil or `last`.
+    /// After a crash in the middle, `lastApplied` must be either nil or `last`.
     ///
     /// - Throws: If the snapshot cannot be restored. The node then stops with this error as the reason.
     mutating func restore(_ contents: inout SnapshotContents, through last: LogID) throws

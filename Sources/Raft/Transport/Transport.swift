@@ -1,4 +1,4 @@
-/// The connections between nodes. `TLSTransport` in RaftTransport is for production, ``LocalTransport`` connects nodes
+/// The connections between nodes. `TLSTransport` in RaftTransport is for production, ``LocalNetwork`` connects nodes
 /// in one process, and tests use the simulator's network. A program can provide its own.
 ///
 /// A transport must deliver each request or reply completely and unchanged, or not at all. It must check the identities

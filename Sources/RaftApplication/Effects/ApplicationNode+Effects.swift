@@ -14,7 +14,7 @@ extension ApplicationNode {
     ///   - timeout: after this time an attempt is cancelled, as it is when the node no longer leads. It is then
     ///     repeated, however it ends. If it has not ended five seconds later, it loses its slot.
     ///   - perform: does the work. To give up on an effect, return without an error.
-    /// - Throws: ``RaftError/Code/invalidConfiguration`` for a limit that is not above zero, or a second call at once.
+    /// - Throws: `RaftError.Code.invalidConfiguration` for a limit that is not above zero, or a second call at once.
     public func performEffects(
         maximumConcurrent: Int = 16, timeout: Duration = .seconds(60),
         _ perform: @escaping @Sendable (Machine.Effect, EffectID) async throws -> Void

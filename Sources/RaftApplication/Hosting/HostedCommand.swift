@@ -1,7 +1,7 @@
 public import Raft
 internal import RaftCodable
 
-/// How the commands and outputs of an application begin. No CBOR value does.
+/// The magic prefix of an application's commands and outputs; never the start of valid CBOR.
 enum Envelope {
     static let mark: [UInt8] = [0xFE, 0x52, 0x41, 0xFE]
     enum Kind: UInt8 {

@@ -5,7 +5,7 @@ internal import RaftCodable
 public struct Observed<Value: Sendable>: Sendable {
     /// What was read.
     public let value: Value
-    /// The last entry that was applied to that state. With ``ReadConsistency/atLeast(_:)``, any node reads one as new.
+    /// The last entry that was applied to that state. With `ReadConsistency.atLeast(_:)`, any node reads one as new.
     public let index: LogIndex
 
     package init(_ value: Value, at index: LogIndex) {
@@ -53,7 +53,7 @@ public struct ReplicatedState<Machine>: Sendable where Machine: SendableMetatype
     ///   - timeout: the longest time to wait; nil waits as long as the node runs.
     ///   - condition: returns true for a state that ends the wait.
     /// - Returns: the last entry that was applied to that state.
-    /// - Throws: ``RaftError/Code/deadlineExceeded``, ``RaftError/Code/stopped``, ``RaftError/Code/cancelled``.
+    /// - Throws: `RaftError.Code.deadlineExceeded`, `RaftError.Code.stopped`, `RaftError.Code.cancelled`.
     @discardableResult
     public func until(
         _ consistency: ReadConsistency = .linearizable, within timeout: Duration? = nil,
@@ -97,7 +97,7 @@ public struct ReplicatedState<Machine>: Sendable where Machine: SendableMetatype
 
     /// A part of the state, and then each value of it that differs from the one before. A slow reader gets only the newest.
     ///
-    /// The stream ends when its task is cancelled, and throws ``RaftError/Code/stopped`` when the node stops.
+    /// The stream ends when its task is cancelled, and throws `RaftError.Code.stopped` when the node stops.
     public func changes<Value: Equatable & Sendable>(
         _ consistency: ReadConsistency = .linearizable, of part: @escaping @Sendable (borrowing Machine) -> Value
     ) -> AsyncThrowingStream<Observed<Value>, any Error> {

@@ -7,7 +7,7 @@ internal import RaftTransport
 /// `completion` is called exactly once, and never before the method returns. Usually it runs on the event loop of the
 /// connection, where it must not block or compute for long. If the call had to be repeated, it runs on any thread.
 extension KeyValueClient {
-    /// Does the same as ``put(_:_:timeout:)``, without a task.
+    /// Does the same as ``put(_:_:timeout:)-([UInt8],_,_)``, without a task.
     public func put(
         _ key: [UInt8], _ value: [UInt8], timeout: Duration? = nil,
         completion: @escaping @Sendable (Result<PutResult, RaftClientError>) -> Void
@@ -23,7 +23,7 @@ extension KeyValueClient {
         }
     }
 
-    /// Does the same as ``compareAndSwap(_:expecting:_:timeout:)``, without a task.
+    /// Does the same as ``compareAndSwap(_:expecting:_:timeout:)-([UInt8],_,_,_)``, without a task.
     public func compareAndSwap(
         _ key: [UInt8], expecting expectation: KeyExpectation, _ value: [UInt8], timeout: Duration? = nil,
         completion: @escaping @Sendable (Result<SwapResult, RaftClientError>) -> Void
@@ -40,7 +40,7 @@ extension KeyValueClient {
         }
     }
 
-    /// Does the same as ``get(_:_:timeout:)``, without a task.
+    /// Does the same as ``get(_:_:timeout:)-([UInt8],_,_)``, without a task.
     public func get(
         _ key: [UInt8], _ consistency: Consistency = .linearizable, timeout: Duration? = nil,
         completion: @escaping @Sendable (Result<KeyValue?, RaftClientError>) -> Void

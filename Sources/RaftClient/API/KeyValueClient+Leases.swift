@@ -22,7 +22,7 @@ extension KeyValueClient {
 
     /// Creates a lease with an id of the caller's choice, which no other lease may have.
     ///
-    /// Every member must have a version that knows ``RaftKeyValueModel/NestedTransaction``.
+    /// Every member must have a version that knows `RaftKeyValueModel.NestedTransaction`.
     ///
     /// `time` is as in ``grantLease(for:timeout:)``.
     public func grantLease(
@@ -49,7 +49,7 @@ extension KeyValueClient {
     ///
     /// Measure the time from before the call, because the leader decides when the lease expires.
     ///
-    /// A node that is not the leader forwards the call, whatever ``Options/forwardsWrites`` says. The call is safe to
+    /// A node that is not the leader forwards the call, whatever `Options.forwardsWrites` says. The call is safe to
     /// repeat, and a client that cannot reach the leader must not lose its keys.
     ///
     /// - Returns: the lease's time; nil if the lease and its keys no longer exist, or are about to be removed.
@@ -87,7 +87,7 @@ extension KeyValueClient {
     /// Sets a key and attaches it to a lease: the key is removed when the lease ends.
     ///
     /// - Returns: the revision of the write.
-    /// - Throws: ``RaftClientError/Code/refused`` if the lease does not exist, and the errors of every write.
+    /// - Throws: `RaftClientError.Code.refused` if the lease does not exist, and the errors of every write.
     public func put(
         _ key: [UInt8], _ value: [UInt8], lease: UInt64, timeout: Duration? = nil
     ) async throws(RaftClientError) -> UInt64 {

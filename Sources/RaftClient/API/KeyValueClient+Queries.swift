@@ -8,10 +8,10 @@ extension KeyValueClient {
     /// Reads the keys of a range, as they are now or as they were at a past revision.
     ///
     /// A result has at most 10,000 entries and about 1 MiB. To continue it, read from the last key with a zero byte
-    /// appended, at ``RaftKeyValueModel/KeyQueryResult/revision``: then all parts show the same state.
+    /// appended, at `RaftKeyValueModel.KeyQueryResult.revision`: then all parts show the same state.
     ///
-    /// - Throws: ``RaftClientError/Code/compacted`` if the revision is not kept any more, and
-    ///   ``RaftClientError/Code/refused`` if it does not exist yet.
+    /// - Throws: `RaftClientError.Code.compacted` if the revision is not kept any more, and
+    ///   `RaftClientError.Code.refused` if it does not exist yet.
     public func query(
         _ query: KeyQuery, _ consistency: Consistency = .linearizable, timeout: Duration? = nil
     ) async throws(RaftClientError) -> KeyQueryResult {

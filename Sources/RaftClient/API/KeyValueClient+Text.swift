@@ -34,7 +34,7 @@ extension KeyValueClient {
             Array(key.utf8), expecting: expectation, Array(value.utf8), timeout: timeout)
     }
 
-    /// As ``get(_:_:timeout:)``, with text. ``KeyValue/valueText`` is the value as text.
+    /// As ``get(_:_:timeout:)``, with text. `KeyValue.valueText` is the value as text.
     @_disfavoredOverload
     public func get(
         _ key: String, _ consistency: Consistency = .linearizable, timeout: Duration? = nil

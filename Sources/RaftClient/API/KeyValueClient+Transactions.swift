@@ -14,8 +14,8 @@ extension KeyValueClient {
     ///         else: [.get(left), .get(right)]))
     /// ```
     ///
-    /// `timeout` is the timeout of the whole call; nil for ``Options/timeout``.
-    /// - Throws: ``RaftClientError/Code/refused`` if the transaction or its result is too large, or if a list changes
+    /// `timeout` is the timeout of the whole call; nil for `Options.timeout`.
+    /// - Throws: `RaftClientError.Code.refused` if the transaction or its result is too large, or if a list changes
     ///   the same key twice. Nothing has changed then. Also throws the errors of every write.
     public func txn(
         _ transaction: KeyValueTransaction, timeout: Duration? = nil
@@ -37,7 +37,7 @@ extension KeyValueClient {
     /// Runs a transaction that may compare ranges and leases, and contain other transactions. It is used like
     /// ``txn(_:timeout:)``.
     ///
-    /// Every member must have a version that knows ``RaftKeyValueModel/NestedTransaction``.
+    /// Every member must have a version that knows `RaftKeyValueModel.NestedTransaction`.
     @_disfavoredOverload
     public func txn(
         _ transaction: NestedTransaction, timeout: Duration? = nil

@@ -10,8 +10,8 @@ public import RaftTransport
 /// nearest node, which forwards a write and asks the leader about a read.
 ///
 /// The client repeats a call if that is safe. Reads are always safe to repeat. A write is repeated only if it certainly
-/// had no effect, or with ``Options/usesSessions``, which lets the cluster apply it only once. A write whose result is
-/// lost throws ``RaftClientError/Code/outcomeUnknown``.
+/// had no effect, or with `Options.usesSessions`, which lets the cluster apply it only once. A write whose result is
+/// lost throws `RaftClientError.Code.outcomeUnknown`.
 ///
 /// If a node leaves a ping unanswered for 0.3 s and three round trips, new calls go to other endpoints, if there are
 /// any, and so do pending calls that are safe to repeat. Other pending writes wait until the connection is given up,
@@ -43,7 +43,7 @@ public final class KeyValueClient: ClusterAdministration {
 
     /// Keeps the client's sessions alive while it has nothing to write.
     ///
-    /// Does nothing without ``Options/usesSessions``, or before the first write. If a session has expired, the next
+    /// Does nothing without `Options.usesSessions`, or before the first write. If a session has expired, the next
     /// write registers a new one.
     public func keepSessionsAlive(timeout: Duration? = nil) async throws(RaftClientError) {
         try await router.keepSessionsAlive(timeout: timeout)
@@ -53,7 +53,7 @@ public final class KeyValueClient: ClusterAdministration {
 
     /// Sets a key.
     ///
-    /// `timeout` is the timeout of the whole call; nil for ``Options/timeout``.
+    /// `timeout` is the timeout of the whole call; nil for `Options.timeout`.
     public func put(
         _ key: [UInt8], _ value: [UInt8], timeout: Duration? = nil
     ) async throws(RaftClientError) -> PutResult {

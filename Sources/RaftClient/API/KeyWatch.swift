@@ -14,7 +14,7 @@ public enum WatchEvent: Hashable, Sendable {
 
 /// What a watch delivers.
 public struct WatchOptions: Hashable, Sendable {
-    /// Whether each change has the previous state of its key: ``RaftKeyValueModel/KeyChange/previous``.
+    /// Whether each change has the previous state of its key: `RaftKeyValueModel.KeyChange.previous`.
     public var includesPrevious: Bool
     /// Whether to deliver the changes that set a key.
     public var includesPuts: Bool
@@ -31,7 +31,7 @@ public struct WatchOptions: Hashable, Sendable {
 ///
 /// Any member can serve a watch. If that member fails or loses the leader, the watch continues at another one after the
 /// last delivered event, without gaps or duplicates. To continue in another process, save the revision of the last
-/// progress event and start from the next revision, or save the ``KeyChange/position`` of the last change.
+/// progress event and start from the next revision, or save the `KeyChange.position` of the last change.
 ///
 /// If the consumer is slow, the node sends at most about 128 KiB and one change ahead; the rest stays in the history.
 /// If the consumer accepts nothing for half a minute while data is waiting, the node ends the watch. It is started
@@ -56,10 +56,10 @@ public struct KeyWatch: AsyncSequence, Sendable {
 
         /// Waits for the next event, without a timeout. Never returns nil.
         ///
-        /// - Throws: ``RaftClientError/Code/compacted`` if some of the requested changes have been deleted from the
+        /// - Throws: `RaftClientError.Code.compacted` if some of the requested changes have been deleted from the
         ///   history: read the keys, and watch from the revision after that read. Also
-        ///   ``RaftClientError/Code/notAuthorized``, ``RaftClientError/Code/refused``, and
-        ///   ``RaftClientError/Code/cancelled`` if the task was cancelled or the client closed.
+        ///   `RaftClientError.Code.notAuthorized`, `RaftClientError.Code.refused`, and
+        ///   `RaftClientError.Code.cancelled` if the task was cancelled or the client closed.
         public mutating func next() async throws(RaftClientError) -> WatchEvent? { try await watch.next() }
     }
 }

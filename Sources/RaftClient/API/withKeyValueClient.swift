@@ -18,8 +18,8 @@ public import RaftTransport
 ///   - group: where the connections live; nil for the threads that all of NIO shares.
 ///   - body: gets the client, which must not be used afterwards.
 /// - Returns: what `body` returns.
-/// - Throws: what `body` throws; ``RaftError/Code/transport`` when a certificate cannot be used, naming the file;
-///   ``RaftError/Code/invalidConfiguration`` without endpoints.
+/// - Throws: what `body` throws; `RaftError.Code.transport` when a certificate cannot be used, naming the file;
+///   `RaftError.Code.invalidConfiguration` without endpoints.
 public func withKeyValueClient<Value>(
     endpoints: [String], tls: TLSFiles, options: KeyValueClient.Options = .init(), group: (any EventLoopGroup)? = nil,
     _ body: (KeyValueClient) async throws -> Value

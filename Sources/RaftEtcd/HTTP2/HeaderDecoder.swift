@@ -4,7 +4,7 @@ internal import NIOCore
 struct HeaderField {
     struct Name {
         let text: String
-        /// The number of bytes that were received. A text that is not UTF-8 has others.
+        /// The number of bytes that were received. May differ from `text.utf8.count` for invalid UTF-8.
         let size: Int
         /// Whether the protocol allows such a name (RFC 9113, section 8.2.1).
         let isWellFormed: Bool

@@ -5,7 +5,7 @@ internal import RaftTransport
 final class ServiceWatch: EtcdWatchObserver {
     enum News: Sendable {
         case changed(EtcdEventBatch)
-        /// The last news. Not told after ``cancel()``.
+        /// The final event; not delivered after ``cancel()``.
         case ended(EtcdWatchEnd)
     }
     private struct State {

@@ -76,7 +76,7 @@ final class Link: PeerLink, ReplyPath, @unchecked Sendable {
         guard let line else { return }
         guard port.holdCount == 0 else { return port.held.append((self, message)) }
         switch message {
-        // Whatever keeps its order with entries.
+        // These requests must stay ordered with appends.
         case .request(_, .append), .request(_, .snapshot), .request(_, .forward), .request(_, .timeoutNow):
             let (beat, size) = (port.board.beatCount, message.byteCount)
             if sent.beat != beat {

@@ -119,7 +119,7 @@ extension KeyValueCommand: ReplicatedCommand {
 
     /// Decodes a command.
     ///
-    /// - Throws: ``RaftError/Code/corrupt`` if the bytes are not a command, or contain anything that this version does
+    /// - Throws: `RaftError.Code.corrupt` if the bytes are not a command, or contain anything that this version does
     ///   not know.
     public init(decoding bytes: ArraySlice<UInt8>) throws {
         self = try bytes.withUnsafeBytes { Self.put($0) } ?? Self(decoding: bytes, isInner: false)

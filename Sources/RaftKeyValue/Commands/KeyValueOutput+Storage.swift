@@ -32,7 +32,7 @@ extension KeyValueOutput: ReplicatedOutput {
         }
     }
 
-    /// - Throws: ``RaftError/Code/corrupt`` if the bytes are not an output that this version knows.
+    /// - Throws: `RaftError.Code.corrupt` if the bytes are not an output that this version knows.
     public init(decoding bytes: ArraySlice<UInt8>) throws {
         func revision(_ bytes: ArraySlice<UInt8>) throws -> UInt64? {
             let number = try UInt64(decoding: bytes)

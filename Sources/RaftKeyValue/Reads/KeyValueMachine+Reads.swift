@@ -128,7 +128,7 @@ extension KeyValueMachine {
     /// Returns the approximate size of the history on disk, with the states that its changes have replaced.
     public func historyBytes() throws -> Int { try opened().head.historyBytes }
 
-    /// Executes a transaction that only reads (see ``KeyValueTransaction/isReadOnly``). The result is the same as if it
+    /// Executes a transaction that only reads (see `KeyValueTransaction.isReadOnly`). The result is the same as if it
     /// were applied as a command.
     public func read(_ transaction: KeyValueTransaction) throws -> KeyValueOutput {
         try reader(for: transaction.nested?.earliestRevision).read(transaction)

@@ -136,7 +136,7 @@ public struct MemberStatus: Hashable, Sendable {
     /// The members of the newest configuration in its log, sorted by id.
     public var members: [Member]
     /// The log entry with that configuration. Pass it to
-    /// ``KeyValueClient/changeMembership(_:waiting:forced:ifUnchangedSince:timeout:)``.
+    /// `ClusterAdministration.changeMembership(_:waiting:forced:ifUnchangedSince:timeout:)`.
     public var configuration: LogID
     /// The cluster's timers, and where it should be led and keep its entries.
     public var policy = ClusterConfiguration.Policy()

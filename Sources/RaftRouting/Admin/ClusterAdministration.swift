@@ -73,7 +73,7 @@ extension ClusterAdministration {
     ///   - forced: whether to make the change even if no majority of the new voters answers, or too few zones for the
     ///     copies of each write. Otherwise it is refused.
     ///   - seen: makes the change only if the members are still those of this entry: see
-    ///     ``MemberStatus/configuration``.
+    ///     `MemberStatus.configuration`.
     ///   - timeout: the timeout of the whole call; nil for that of the client.
     public func changeMembership(
         _ request: MembershipRequest, waiting: Bool = false, forced: Bool = false, ifUnchangedSince seen: LogID? = nil,

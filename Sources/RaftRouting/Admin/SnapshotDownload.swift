@@ -15,6 +15,7 @@ public struct SnapshotDownload {
 
     /// - Parameters:
     ///   - client: a client with a certificate of role `admin`.
+    ///   - endpoint: the address of the node, as `host:port`.
     ///   - id: the id of a snapshot on that node, such as one from ``ClusterAdministration/triggerSnapshot(of:timeout:)``.
     ///   - timeout: the timeout for each piece; nil for that of the client.
     public init(_ client: AdminClient, of endpoint: String, _ id: SnapshotID, timeout: Duration? = nil) {

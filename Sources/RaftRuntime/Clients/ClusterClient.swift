@@ -13,7 +13,7 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
         /// The default timeout of a call, including repetitions.
         public var timeout: Duration = .seconds(10)
         /// Whether commands are sent in sessions. Without them, a command whose result is lost cannot be repeated. Turn it
-        /// off for a state machine without ``StateMachine/sessions``.
+        /// off for a state machine without `StateMachine.sessions`.
         public var usesSessions = true
         /// Whether queries go to all endpoints in turn, instead of the leader or the nearest node.
         public var spreadsReads = false
@@ -30,7 +30,7 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
     ///   - endpoints: `host:port` of some members; any one of them is enough.
     ///   - tls: a certificate of role `client`, or `client-read` for queries. Changed files are read again.
     ///   - options: timeouts, sessions and the choice of nodes.
-    /// - Throws: ``RaftError/Code/transport`` for a certificate that cannot be used, ``RaftError/Code/invalidConfiguration``
+    /// - Throws: `RaftError.Code.transport` for a certificate that cannot be used, `RaftError.Code.invalidConfiguration`
     ///   without endpoints.
     public init(endpoints: [String], tls: TLSFiles, options: Options = Options()) throws(RaftError) {
         try CallRouter.check(endpoints: endpoints)
@@ -56,7 +56,7 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
 
     /// Replicates a command, and returns its output.
     ///
-    /// - Throws: ``RaftClientError/Code/outcomeUnknown`` if no result arrived in time, but the command may be applied. After
+    /// - Throws: `RaftClientError.Code.outcomeUnknown` if no result arrived in time, but the command may be applied. After
     ///   any other error it had no effect.
     @discardableResult
     public func propose(_ command: Machine.Command, timeout: Duration? = nil) async throws(RaftClientError)
@@ -80,7 +80,7 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
     /// Waits until the answer to a query meets a condition. The node sends an answer only when it has changed.
     ///
     /// `timeout` is the longest time to wait. With nil the call also outlasts any time without a cluster.
-    /// - Throws: ``RaftClientError/Code/unavailable`` after the timeout, ``RaftClientError/Code/cancelled``, or a refusal.
+    /// - Throws: `RaftClientError.Code.unavailable` after the timeout, `RaftClientError.Code.cancelled`, or a refusal.
     @discardableResult
     public func until<Asked: Query>(
         _ query: Asked, _ consistency: ReadConsistency = .linearizable, within timeout: Duration? = nil,

@@ -5,7 +5,7 @@ internal import RaftHosting
 /// A process's replicas of many Raft groups: see ``withRaftHost(id:directory:listen:tls:hosts:options:configure:logger:machine:_:)``.
 ///
 /// Any host can create, move and delete any group. After an error or a crash, the same call completes the work, here or at
-/// another host. The calls throw ``RaftError/Code/deadlineExceeded`` with what they were waiting for.
+/// another host. The calls throw `RaftError.Code.deadlineExceeded` with what they were waiting for.
 public final class RaftHost<Machine: StateMachine>: Sendable {
     private let host: GroupHost<Machine>
     /// The calls that wait; nil once the host stops.
@@ -22,7 +22,7 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
 
     /// Returns this host's replica of a group. It stops when the group is moved away or deleted.
     ///
-    /// - Throws: ``RaftError/Code/unknownNode`` if there is none, or why its state machine could not be made.
+    /// - Throws: `RaftError.Code.unknownNode` if there is none, or why its state machine could not be made.
     public func group(_ name: String) throws(RaftError) -> RaftNode<Machine> {
         if let group = host.group(name) { return group.node }
         throw host.failures[name]
@@ -34,7 +34,7 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
     /// a majority of all the hosts that this one has met.
     ///
     /// `name` has 1 to 128 ASCII letters, digits and signs.
-    /// - Throws: ``RaftError/Code/alreadyInitialized`` if the group was deleted, or created on other hosts.
+    /// - Throws: `RaftError.Code.alreadyInitialized` if the group was deleted, or created on other hosts.
     public func create(_ name: String, on hosts: [NodeID], timeout: Duration = .seconds(30)) async throws(RaftError) {
         try await make(.create(name, on: hosts), timeout)
     }
@@ -60,7 +60,7 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
     ///
     /// Acknowledged writes that only the lost hosts had are gone, and every entry of this replica counts as committed.
     ///
-    /// - Throws: ``RaftError/Code/invalidConfiguration`` if the group has a leader, a majority answers, or another host that
+    /// - Throws: `RaftError.Code.invalidConfiguration` if the group has a leader, a majority answers, or another host that
     ///   answers holds more, or as much with a lower id.
     public func recover(_ name: String, timeout: Duration = .seconds(300)) async throws(RaftError) {
         try await make(.recover(name), timeout)

@@ -8,7 +8,7 @@ public enum KeyValueRecovery {
     /// Applies a recovery. The state is rebuilt in a temporary directory inside the new one.
     ///
     /// `path` becomes the data directory, and must not exist or be empty. `progress` is called from time to time.
-    /// - Throws: the errors of ``OfflineRecovery/apply(into:settings:machine:progress:)``.
+    /// - Throws: the errors of `OfflineRecovery.apply(into:settings:machine:progress:)`.
     public static func apply(
         _ recovery: OfflineRecovery, into path: String,
         progress: @escaping @Sendable (OfflineRecovery.Progress) -> Void = { _ in }
@@ -34,7 +34,7 @@ public enum KeyValueRecovery {
     /// state when it starts.
     ///
     /// `path` becomes the data directory, and must not exist or be empty. `progress` is called from time to time.
-    /// - Throws: the errors of ``OfflineRestore/apply(into:machine:progress:)``.
+    /// - Throws: the errors of `OfflineRestore.apply(into:machine:progress:)`.
     public static func apply(
         _ restore: OfflineRestore, into path: String,
         progress: @escaping @Sendable (OfflineRestore.Progress) -> Void = { _ in }

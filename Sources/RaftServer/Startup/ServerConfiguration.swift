@@ -45,9 +45,9 @@ public struct ServerConfiguration: Sendable {
     public var crl: String?
     /// What to do with a certificate whose authority has no current revocation list. Has no effect without ``crl``.
     public var revocation = RevocationPolicy.failClosed
-    /// The path of the rules for certificates without a `raft://` URI: see ``IdentityFile``. Nil refuses those.
+    /// The path of the rules for certificates without a `raft://` URI: see `IdentityFile`. Nil refuses those.
     public var identities: String?
-    /// Whether TLS 1.2 is accepted: see ``TLSFiles/acceptsTLS12``.
+    /// Whether TLS 1.2 is accepted: see `TLSFiles.acceptsTLS12`.
     public var acceptsTLS12 = false
     /// A separate listener for members; nil to accept them where clients connect.
     public var peerListener: PeerListener?
@@ -64,31 +64,31 @@ public struct ServerConfiguration: Sendable {
     public var rejoins = false
     /// How often the node may rejoin within a day, at least 1. Further damage stops it, because its disk is probably failing.
     public var maximumRejoinCount = 3
-    /// See ``Configuration/electionTimeout``: without a value of yours, the leader derives the timers from the round trips.
+    /// See `Configuration.electionTimeout`: without a value of yours, the leader derives the timers from the round trips.
     public var electionTimeout: ClosedRange<Duration> = .milliseconds(1000)...(.milliseconds(2000)) {
         didSet { hasOwnTiming = true }
     }
-    /// See ``Configuration/heartbeatInterval``.
+    /// See `Configuration.heartbeatInterval`.
     public var heartbeatInterval: Duration = .milliseconds(100) { didSet { hasOwnTiming = true } }
     /// Whether an operator has chosen the timers.
     public private(set) var hasOwnTiming = false
-    /// See ``Configuration/timingBounds``.
+    /// See `Configuration.timingBounds`.
     public var timingBounds: ClosedRange<Duration>? = Configuration(id: 1).timingBounds
     /// The data center, rack or cloud zone of this node; nil if it is not known.
     public var zone: String?
-    /// See ``Configuration/raisesClusterVersion``.
+    /// See `Configuration.raisesClusterVersion`.
     public var raisesClusterVersion = true
-    /// See ``Configuration/compressesForDistantMembers``.
+    /// See `Configuration.compressesForDistantMembers`.
     public var compressesForDistantMembers = true
     /// Whether this node votes but keeps no data (`WitnessMachine`). Its clients are sent to the leader.
     public var isWitness = false
-    /// The maximum clock drift in parts per million, 0 to 500 000: see ``Configuration/maximumClockDrift``.
+    /// The maximum clock drift in parts per million, 0 to 500 000: see `Configuration.maximumClockDrift`.
     public var maximumClockDrift = 1000
-    /// See ``Configuration/promotesLearners``; the next two are the settings of the same names there.
+    /// See `Configuration.promotesLearners`; the next two are the settings of the same names there.
     public var promotesLearners = false
     public var steadyInterval: Duration = .seconds(5)
     public var preferenceInterval: Duration = .seconds(5)
-    /// See ``Configuration/scrubInterval``.
+    /// See `Configuration.scrubInterval`.
     public var scrubInterval: Duration = .seconds(86_400)
     /// While this node leads, it transfers leadership to another zone once two thirds of the writes have come from there for
     /// this long. Within ``followingPeriods``; nil for never. Has no effect while a zone or a member is preferred.
@@ -100,7 +100,7 @@ public struct ServerConfiguration: Sendable {
     public var maximumSnapshotBytesPerSecond: Int?
     /// The valid range. At the lowest rate, a piece of 256 KiB is sent every four seconds.
     public static let snapshotRates = (64 << 10)...(1 << 40)
-    /// See ``Configuration/maximumSnapshotBytes``.
+    /// See `Configuration.maximumSnapshotBytes`.
     public var maximumSnapshotBytes = 1 << 40
     /// The largest value accepted from clients, in bytes; at most ``largestMaximumValueBytes``.
     public var maximumValueBytes = 1_572_864

@@ -15,8 +15,8 @@ public import RaftApplication
 /// Time passes only within its methods. They throw if a node stops, such as for an error of `apply`, or if Raft's own
 /// invariants are broken. Nodes make a snapshot every ten entries, so a restart also tests restoring.
 ///
-/// They also throw, with ``RaftError/Code/stateMachine``, once two nodes have different states or outputs after an entry.
-/// The error names the command and the field. ``Configuration/comparesCodableStates`` turns this off.
+/// They also throw, with `RaftError.Code.stateMachine`, once two nodes have different states or outputs after an entry.
+/// The error names the command and the field. `Configuration.comparesCodableStates` turns this off.
 public final class TestCluster<Machine: StateMachine> {
     private let simulation: Simulation
     let guest: TestGuest<Machine>
@@ -92,7 +92,7 @@ public final class TestCluster<Machine: StateMachine> {
 
     /// Returns the leader that the others follow, after an election if necessary.
     ///
-    /// - Throws: ``RaftError/Code/notLeader`` if there is none within a minute.
+    /// - Throws: `RaftError.Code.notLeader` if there is none within a minute.
     public func leader() throws -> NodeID {
         var found: NodeID?
         try run(within: .seconds(60)) {
@@ -107,9 +107,9 @@ public final class TestCluster<Machine: StateMachine> {
 
     /// Applies a command through the leader, and returns its output.
     ///
-    /// `caller` is what an application sees as ``ApplicationContext/caller``, such as `raft://test/client/ann`.
+    /// `caller` is what an application sees as `ApplicationContext.caller`, such as `raft://test/client/ann`.
     ///
-    /// - Throws: the errors of ``RaftNode/propose(_:options:)``, after a minute for those that pass.
+    /// - Throws: the errors of `RaftNode.propose(_:options:)`, after a minute for those that pass.
     @discardableResult
     public func propose(_ command: Machine.Command, as caller: String? = nil) throws -> Machine.Output {
         try call(nil) { member, done in member.propose(command, caller, done) }

@@ -11,7 +11,7 @@ public struct TestRelease<Machine: StateMachine> {
     var adopt: (Any) throws -> Any = { $0 }
 
     /// - Parameters:
-    ///   - version: its ``Configuration/applicationVersion``.
+    ///   - version: its `Configuration.applicationVersion`.
     ///   - machine: returns the state before the first command.
     public init(version: UInt32, machine: @escaping () -> sending Machine) {
         self.version = version

@@ -1,6 +1,6 @@
 public import Raft
 
-/// Checks that your own ``LogStore`` gives the guarantees that a node relies on.
+/// Checks that your own `LogStore` gives the guarantees that a node relies on.
 ///
 /// ```swift
 /// let conformance = LogStoreConformance {
@@ -31,7 +31,7 @@ public struct LogStoreConformance: Sendable {
         ///     Nil if your test cannot do this: ``Check/keepsWhatFindsNoRoom`` and ``Check/losesNothingWhileFull`` then
         ///     check nothing.
         ///   - open: Returns a store for the existing data. The previous store is closed. For a store in memory,
-        ///     return the same one again. Do not call ``LogStore/open()``: the check does that.
+        ///     return the same one again. Do not call `LogStore.open()`: the check does that.
         public init(
             crash: (@Sendable () throws -> Void)? = nil, fill: (@Sendable (_ isFull: Bool) throws -> Void)? = nil,
             open: @escaping @Sendable () throws -> any LogStore
@@ -50,10 +50,10 @@ public struct LogStoreConformance: Sendable {
         case appends
         /// The newest term and vote are available after the store is opened again.
         case hardState
-        /// ``RecoveredLog/termStarts`` has the first entry of each term, within and across batches, and no truncated
+        /// `RecoveredLog.termStarts` has the first entry of each term, within and across batches, and no truncated
         /// entries.
         case termStarts
-        /// ``RecoveredLog/configurations`` has every configuration entry with its bytes, and no truncated entries.
+        /// `RecoveredLog.configurations` has every configuration entry with its bytes, and no truncated entries.
         case configurations
         /// The operations of one write are performed in order.
         case order
@@ -64,7 +64,7 @@ public struct LogStoreConformance: Sendable {
         case rangeLimits
         /// A read of entries that do not exist throws an error. It does not return an empty or a different batch.
         case refusals
-        /// A purge removes no entry after the given one, and ``RecoveredLog/purged`` is an entry at or before it.
+        /// A purge removes no entry after the given one, and `RecoveredLog.purged` is an entry at or before it.
         case purges
         /// A log that was purged to its end can continue after it, also after a restart.
         case purgeToTheTip
@@ -78,15 +78,15 @@ public struct LogStoreConformance: Sendable {
         case readsBesideWrites
         /// The content is the same each time the store is opened.
         case reopens
-        /// ``RecoveredLog/incarnation`` is the same at every start, and differs from that of another store.
+        /// `RecoveredLog.incarnation` is the same at every start, and differs from that of another store.
         case incarnation
-        /// Everything is still there after a crash for which ``LogStore/write(_:)`` had returned.
+        /// Everything is still there after a crash for which `LogStore.write(_:)` had returned.
         case survivesCrash
-        /// A write without enough room throws ``RaftError/Code/outOfSpace``. The operations that it has not performed
+        /// A write without enough room throws `RaftError.Code.outOfSpace`. The operations that it has not performed
         /// are performed in order by the next call with enough room, whether that has operations of its own or not.
         /// Earlier entries can be read in the meantime.
         case keepsWhatFindsNoRoom
-        /// After a crash with a full disk, everything is there for which ``LogStore/write(_:)`` had returned. It may be
+        /// After a crash with a full disk, everything is there for which `LogStore.write(_:)` had returned. It may be
         /// followed only by the first of the operations without room.
         case losesNothingWhileFull
         /// Hundreds of operations of all kinds, in an order drawn from a seed, with restarts in between.
@@ -118,7 +118,7 @@ public struct LogStoreConformance: Sendable {
     public func violations() -> [LogStoreViolation] { Check.allCases.compactMap { violation(of: $0) } }
 }
 
-/// A guarantee of ``LogStore`` that a store does not give.
+/// A guarantee of `LogStore` that a store does not give.
 public struct LogStoreViolation: Error, Hashable, Sendable, CustomStringConvertible {
     public let check: LogStoreConformance.Check
     /// The check, the actual result, and the expected one.

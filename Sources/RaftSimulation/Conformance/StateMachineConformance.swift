@@ -1,6 +1,6 @@
 public import Raft
 
-/// Checks that your own ``StateMachine`` gives the guarantees that a node, and all members together, rely on.
+/// Checks that your own `StateMachine` gives the guarantees that a node, and all members together, rely on.
 ///
 /// ```swift
 /// let conformance = StateMachineConformance(
@@ -25,10 +25,10 @@ public struct StateMachineConformance<Machine: StateMachine>: Sendable {
 
         /// - Parameters:
         ///   - crash: Simulates a restart of the computer, so that all data is lost that is not durable. Called after
-        ///     the state machine was released without ``StateMachine/close()``. Nil if your test cannot do this: then
+        ///     the state machine was released without `StateMachine.close()`. Nil if your test cannot do this: then
         ///     only the end of the process is tested.
         ///   - open: Returns a state machine for the existing data. The previous one no longer exists. A state machine
-        ///     in memory is always new. Do not call ``StateMachine/open(logEnd:)``: the check does that.
+        ///     in memory is always new. Do not call `StateMachine.open(logEnd:)`: the check does that.
         public init(crash: (@Sendable () throws -> Void)? = nil, open: @escaping @Sendable () throws -> Machine) {
             self.open = open
             self.crash = crash
@@ -142,9 +142,9 @@ public struct StateMachineConformance<Machine: StateMachine>: Sendable {
     }
 }
 
-/// A guarantee of ``StateMachine`` that can be checked.
+/// A guarantee of `StateMachine` that can be checked.
 public enum StateMachineCheck: String, CaseIterable, Sendable {
-    /// A new state machine returns nil as its ``StateMachine/lastApplied``, and two new ones have the same state.
+    /// A new state machine returns nil as its `StateMachine.lastApplied`, and two new ones have the same state.
     case emptyAtFirst
     /// A command is the same after encoding and decoding. The encoding is appended to the given bytes, is the same each
     /// time, and can be decoded from a slice of a larger array.
@@ -180,13 +180,13 @@ public enum StateMachineCheck: String, CaseIterable, Sendable {
     case abandonedSnapshots
     /// A snapshot that cannot be read to its end throws an error. The state machine can then restore another one.
     case damagedSnapshots
-    /// With ``SessionSupport/kept``: session records are stored together with the state, in order.
+    /// With `SessionSupport.kept`: session records are stored together with the state, in order.
     case keptSessions
     /// Hundreds of operations of all kinds, in an order drawn from a seed.
     case anything
 }
 
-/// A guarantee of ``StateMachine`` that a state machine does not give.
+/// A guarantee of `StateMachine` that a state machine does not give.
 public struct StateMachineViolation: Error, Hashable, Sendable, CustomStringConvertible {
     /// The guarantee.
     public let check: StateMachineCheck

@@ -23,7 +23,7 @@ public struct SavedRun: Sendable {
 
     static let opening = "simulation of seed "
 
-    /// The text that ``init(name:lines:)`` reads.
+    /// The text that `init(name:lines:)` reads.
     public var text: String {
         let settings = ProfileField.all.map { "\($0.name) \($0.write(profile))" }
         return (["\(Self.opening)\(seed), \(events) events"] + settings + faults.map(\.description))

@@ -1,6 +1,6 @@
 public import Raft
 
-/// The entries that an operator chose to skip (``Configuration/skippedEntries``). They are stored next to the log in
+/// The entries that an operator chose to skip (`Configuration.skippedEntries`). They are stored next to the log in
 /// one small text file, which is always replaced as a whole.
 enum SkippedEntries {
     private static let title = "swift-raft skipped entries"
@@ -49,7 +49,7 @@ enum SkippedEntries {
 }
 
 extension DataDirectory {
-    /// Returns the entries that this node skips: the value for ``Configuration/skippedEntries``.
+    /// Returns the entries that this node skips: the value for `Configuration.skippedEntries`.
     ///
     /// - Throws: `.corrupt`, `.storage`.
     public func skippedEntries() throws(RaftError) -> Set<LogID> { try SkippedEntries.read(path, fileSystem) }
@@ -68,7 +68,7 @@ extension OfflineLog {
     ///   - id: the entry at which the node stops, as named in its error message.
     ///   - applied: the last entry that the state machine's own files contain; nil when it has no files.
     /// - Returns: the skipped entry.
-    /// - Throws: ``RaftError/Code/invalidConfiguration`` for an entry that this log does not hold, or that this member
+    /// - Throws: `RaftError.Code.invalidConfiguration` for an entry that this log does not hold, or that this member
     ///   has already applied: the members' states would differ if others skipped it. `.corrupt`, `.storage`.
     public func skip(_ id: LogID, applied: LogIndex? = nil) throws(RaftError) -> Entry {
         try identity.checkIsOfNode(path, advice: "Name the group and its entry in HostConfiguration.skippedEntries.")

@@ -1,9 +1,9 @@
 public import Raft
 
-/// The log, the current term and the vote on disk: a ``LogStore`` in a ``DataDirectory``.
+/// The log, the current term and the vote on disk: a `LogStore` in a ``DataDirectory``.
 ///
 /// Entries are stored in segments: files that are filled with zeros in advance and then written once, front to back;
-/// see ``Format``. A write costs one `pwrite` and one `fdatasync`. A write that continues in another segment, or holds
+/// see `Format`. A write costs one `pwrite` and one `fdatasync`. A write that continues in another segment, or holds
 /// more than 8 MiB, costs one of each per part, and one more for a new segment.
 /// A change of term or vote costs two of each. Only a new segment needs
 /// free disk space. A write that finds none waits, together with all later ones, and is completed by a later call.

@@ -1,6 +1,6 @@
 public import Raft
 
-/// A recovery from the permanent loss of a quorum: makes the plan and carries it out. See ``RecoveryPlan``.
+/// A recovery from the permanent loss of a quorum: makes the plan and carries it out. See `RecoveryPlan`.
 ///
 /// The survivor's directory is only read. The result is written to another directory, which becomes a data directory
 /// only once everything in it is durable. Then the old one is marked as recovered, so that no node starts on it again.
@@ -22,7 +22,7 @@ public final class OfflineRecovery: Sendable {
     ///   - fileSystem: the file system of these directories.
     ///   - generator: the random source for the new incarnation and the new cluster generation id.
     /// - Throws: as ``OfflineDirectory/init(_:fileSystem:)`` and
-    ///   ``RecoveryPlan/init(of:comparing:address:incarnation:mark:)``.
+    ///   `RecoveryPlan.init(of:comparing:address:incarnation:mark:)`.
     public convenience init(
         data: String, comparing others: [String] = [], address: String? = nil,
         fileSystem: any FileSystem = POSIXFileSystem(), using generator: inout some RandomNumberGenerator

@@ -1,6 +1,6 @@
 public import Raft
 
-/// Creates the data directory of one member of a new cluster from a saved snapshot: see ``RestorePlan``.
+/// Creates the data directory of one member of a new cluster from a saved snapshot: see `RestorePlan`.
 ///
 /// The file is only read. The directory becomes a data directory only once everything in it is durable. After a crash,
 /// the same call starts over.
@@ -15,7 +15,7 @@ public final class OfflineRestore: Sendable {
     /// Use a different `attempt` for each cluster that is restored from the same file with the same name and members.
     /// `generator` is the random source for the new incarnation.
     /// - Throws: as ``SavedSnapshot/init(_:fileSystem:)`` and
-    ///   ``RestorePlan/init(of:cluster:node:members:incarnation:attempt:)``.
+    ///   `RestorePlan.init(of:cluster:node:members:incarnation:attempt:)`.
     public convenience init(
         _ file: String, cluster: String, node: NodeID, members: ClusterConfiguration, attempt: UInt64 = 1,
         fileSystem: any FileSystem = POSIXFileSystem(), using generator: inout some RandomNumberGenerator

@@ -20,7 +20,7 @@ public struct RevocationSummary: Hashable, Sendable {
 
     /// Reads the revocation lists in a PEM or DER file.
     ///
-    /// - Throws: ``RaftError/Code/transport`` when the file cannot be read or holds none.
+    /// - Throws: `RaftError.Code.transport` when the file cannot be read or holds none.
     public static func inspect(_ file: String) throws(RaftError) -> [RevocationSummary] {
         try RevocationList.all(in: SecureFile.read(file, .list), path: file).map { RevocationSummary($0) }
     }
@@ -34,7 +34,7 @@ extension CertificateAuthority {
     ///   - certificates: paths of PEM files. The first certificate in each is revoked. Empty to only renew the list.
     ///   - file: the path of the revocation list.
     ///   - validity: how long the list is valid, from now on; above zero.
-    /// - Throws: ``RaftError/Code/transport`` for a certificate that this authority did not issue, or a file that
+    /// - Throws: `RaftError.Code.transport` for a certificate that this authority did not issue, or a file that
     ///   cannot be used. Nothing is changed then.
     public func revoke(
         _ certificates: [String], in file: String, validity: Duration = .seconds(30 * 86_400)
@@ -78,7 +78,7 @@ extension CertificateAuthority {
     ///
     /// The old certificate may come from another authority, and may have expired.
     ///
-    /// - Throws: ``RaftError/Code/transport`` when the old certificate has no identity, or a file cannot be used. Both
+    /// - Throws: `RaftError.Code.transport` when the old certificate has no identity, or a file cannot be used. Both
     ///   files are unchanged then, unless replacing the second one failed, which the error states.
     public func renew(
         certificate certificateFile: String, key keyFile: String, validity: Duration = .seconds(365 * 86_400)

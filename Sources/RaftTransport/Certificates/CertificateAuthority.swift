@@ -27,7 +27,7 @@ public final class CertificateAuthority: Sendable {
 
     /// Loads what ``write(certificate:key:)`` wrote.
     ///
-    /// - Throws: ``RaftError/Code/transport`` when a file cannot be used, the key is not the certificate's, or others
+    /// - Throws: `RaftError.Code.transport` when a file cannot be used, the key is not the certificate's, or others
     ///   may read it.
     public init(certificate certificateFile: String, key keyFile: String) throws(RaftError) {
         let bytes = try SecureFile.read(certificateFile, .authority)
@@ -63,7 +63,7 @@ public final class CertificateAuthority: Sendable {
     ///   - principal: The holder's cluster, role and name.
     ///   - hosts: DNS names and IP addresses to add to the certificate. Nodes ignore them.
     ///   - validity: how long the certificate is valid, from now on; above zero.
-    /// - Throws: ``RaftError/Code/transport`` for a host that is neither a DNS name nor an IP address.
+    /// - Throws: `RaftError.Code.transport` for a host that is neither a DNS name nor an IP address.
     public func issue(
         _ principal: Principal, hosts: [String] = [], validity: Duration = .seconds(365 * 86_400)
     ) throws(RaftError) -> IssuedCertificate {

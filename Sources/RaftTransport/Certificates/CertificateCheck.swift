@@ -40,7 +40,7 @@ public struct CertificateCheck: Sendable {
     /// Checks the certificate in a PEM file, and the intermediates that follow it.
     ///
     /// `key` is the file with the certificate's key, if that should be checked too.
-    /// - Throws: ``RaftError/Code/transport`` when the CA file, the revocation lists or the rules cannot be read.
+    /// - Throws: `RaftError.Code.transport` when the CA file, the revocation lists or the rules cannot be read.
     public func findings(_ certificate: String, key: String? = nil) throws(RaftError) -> [Finding] {
         let contents = try TLSReading(files, readsPair: false).complete()
         let (authorities, lists) = (contents.authorities, contents.lists?.all)

@@ -39,7 +39,7 @@ public struct CertificateInfo: Sendable {
 
     /// Reads the first certificate of a PEM file.
     ///
-    /// - Throws: ``RaftError/Code/transport`` when the file cannot be read or holds none.
+    /// - Throws: `RaftError.Code.transport` when the file cannot be read or holds none.
     public static func inspect(_ file: String) throws(RaftError) -> CertificateInfo {
         let bytes = try SecureFile.read(file, .certificate)
         return CertificateInfo(try X509Certificate.all(in: bytes, path: file, .certificate)[0])

@@ -9,7 +9,7 @@ public struct IssuedCertificate: Sendable {
 
     /// Writes certificate and key to new files. Neither file may exist yet; the key's mode is 0600.
     ///
-    /// - Throws: ``RaftError/Code/transport``; then neither file is left behind.
+    /// - Throws: `RaftError.Code.transport`; then neither file is left behind.
     public func write(certificate certificateFile: String, key keyFile: String) throws(RaftError) {
         try SecureFile.create(keyFile, key, mode: 0o600)
         do throws(RaftError) {

@@ -50,7 +50,7 @@ public struct Principal: Hashable, Sendable, CustomStringConvertible {
         self.name = name
     }
 
-    /// - Throws: ``RaftError/Code/transport`` for names that are not allowed in the URI.
+    /// - Throws: `RaftError.Code.transport` for names that are not allowed in the URI.
     public init(cluster: String, role: Role, name: String) throws(RaftError) {
         try self.init(cluster: cluster, certificateRole: CertificateRole(role), name: name)
     }

@@ -76,7 +76,7 @@ public final class TLSTransport: Transport, @unchecked Sendable {
         bulkConnections = ConnectionSet(.snapshot, bulk ?? loop.eventLoop)
     }
 
-    /// - Throws: ``RaftError/Code/transport`` when the certificate is not this node's.
+    /// - Throws: `RaftError.Code.transport` when the certificate is not this node's.
     public func start(_ receiver: any PeerReceiver) throws {
         let hello = receiver.hello
         for principal in [tls.principal, server.tls.principal] {

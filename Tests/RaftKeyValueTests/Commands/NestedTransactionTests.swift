@@ -122,7 +122,7 @@ struct NestedTransactionTests {
         }
     }
 
-    @Test("What is refused halfway leaves no change, lease or history behind")
+    @Test("A transaction that fails midway leaves no change, lease or history behind")
     func reverted() throws {
         let large = [UInt8](repeating: 1, count: 3 << 20)
         try machine.run(from: 1, [.put(key: [8], value: large), .put(key: [9], value: large), .put("a", "1")])

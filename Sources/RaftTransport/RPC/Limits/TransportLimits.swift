@@ -74,7 +74,7 @@ public struct TransportLimits: Sendable {
     /// The maximum number of bytes of urgent frames queued on one connection.
     static let maximumUrgentBytes = 4 << 20
 
-    /// - Throws: ``RaftError/Code/invalidConfiguration`` for limits that admit no connection, or contradict each other.
+    /// - Throws: `RaftError.Code.invalidConfiguration` for limits that admit no connection, or contradict each other.
     public func validate() throws(RaftError) {
         let counts = [
             ("maximumConnections", maximumConnections), ("maximumConnectionsPerAddress", maximumConnectionsPerAddress),

@@ -67,8 +67,8 @@ public final class RPCServer: Sendable {
     ///   - metrics: receives the counters `raft_refused_connections` by rule and `raft_requests` by method and status,
     ///     and the timer `raft_request_seconds` by method.
     ///   - label: the label of its logger.
-    /// - Throws: ``RaftError/Code/transport`` when the address cannot be parsed, resolved or bound;
-    ///   ``RaftError/Code/invalidConfiguration`` for invalid limits.
+    /// - Throws: `RaftError.Code.transport` when the address cannot be parsed, resolved or bound;
+    ///   `RaftError.Code.invalidConfiguration` for invalid limits.
     public init(
         listen endpoint: String, tls: TLSContext, group: any EventLoopGroup,
         handshakes: (any EventLoopGroup)? = nil, limits: TransportLimits = TransportLimits(),
