@@ -95,14 +95,15 @@ extension GroupHost {
 
     // MARK: Leaders
 
-    private func balance(_ leading: inout [Replica]) {
-        let isUrgent = board.beat.isDraining
-        let fit = board.sortedPeers.filter {
-            $0.isReachable && board.isCalled(by: $0.id) && (isUrgent || $0.avoidedUntil <= loop.now)
-        }
-        let others = fit.compactMap { peer in
+    func possibleLeaders(where isFit: (Switchboard.Peer) -> Bool) -> [BalanceRules.Host] {
+        board.sortedPeers.filter { $0.isReachable && isFit($0) }.compactMap { peer in
             peer.beat.map { BalanceRules.Host(peer.id, $0, leaderZones: settings.leaderZones) }
         }
+    }
+
+    private func balance(_ leading: inout [Replica]) {
+        let isUrgent = board.beat.isDraining
+        let others = possibleLeaders { board.isCalled(by: $0.id) && (isUrgent || $0.avoidedUntil <= loop.now) }
         var rules = BalanceRules(
             own: .init(id, board.beat, leaderZones: settings.leaderZones), others: others,
             balances: settings.balancesLeaders)

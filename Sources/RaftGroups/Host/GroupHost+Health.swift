@@ -71,9 +71,7 @@ extension GroupHost {
         guard !names.isEmpty else { return }
         var leaving = board.beat
         leaving.isDraining = true
-        let others = board.sortedPeers.filter { $0.isReachable && !avoided.ids.contains($0.id) }.compactMap { peer in
-            peer.beat.map { BalanceRules.Host(peer.id, $0, leaderZones: settings.leaderZones) }
-        }
+        let others = possibleLeaders { !avoided.ids.contains($0.id) }
         var rules = BalanceRules(own: .init(id, leaving, leaderZones: []), others: others, balances: false)
         for node in names.sorted().compactMap({ replicas[$0]?.node }) {
             guard let successor = node.withStatus({ $0.role == .leader ? rules.successor(in: $0) : nil }) else {
