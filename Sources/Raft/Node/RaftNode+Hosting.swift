@@ -4,14 +4,14 @@ extension RaftNode {
     /// Reads the state machine, and the index of the last entry that it has applied.
     package typealias IndexedRead = @Sendable (borrowing Machine, LogIndex) -> Void
 
-    /// Like ``look(_:timeout:_:failure:)``, with the index. Returns a function that cancels the read.
+    /// Like ``look(_:timeout:forClient:_:failure:)``, with the index. Returns a function that cancels the read.
     @discardableResult
     package func lookWithIndex(
-        _ consistency: ReadConsistency, timeout: Duration?, _ body: @escaping IndexedRead,
+        _ consistency: ReadConsistency, timeout: Duration?, forClient: Bool = false, _ body: @escaping IndexedRead,
         failure: @escaping @Sendable (RaftError) -> Void
     ) -> @Sendable () -> Void {
         let call = PendingIndexedRead<Machine>(body, failure)
-        post(call, consistency, timeout)
+        post(call, consistency, timeout, forClient: forClient)
         return { if !call.isSettled { call.fail(RaftError(.cancelled, "the caller no longer waits")) } }
     }
 

@@ -155,15 +155,19 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
     /// Like ``read(_:timeout:_:completion:)``, but returns no value: `body` answers its caller itself, on the state
     /// machine's loop. `failure` is called instead if the node could not serve the read. This form needs no generic
     /// type lookup at run time.
+    ///
+    /// - Parameter forClient: whether the read is refused until the node has caught up, whatever the settings say.
     package func look(
-        _ consistency: ReadConsistency, timeout: Duration?, _ body: @escaping @Sendable (borrowing Machine) -> Void,
-        failure: @escaping @Sendable (RaftError) -> Void
+        _ consistency: ReadConsistency, timeout: Duration?, forClient: Bool = false,
+        _ body: @escaping @Sendable (borrowing Machine) -> Void, failure: @escaping @Sendable (RaftError) -> Void
     ) {
-        post(PendingStateAccess(body: body, failure: failure), consistency, timeout)
+        post(PendingStateAccess(body: body, failure: failure), consistency, timeout, forClient: forClient)
     }
 
-    func post(_ call: PendingStateRead<Machine>, _ consistency: ReadConsistency, _ timeout: Duration?) {
-        if !gate.isOpen, gate.isOutvoted || settings.refusesReadsUntilCaughtUp,
+    func post(
+        _ call: PendingStateRead<Machine>, _ consistency: ReadConsistency, _ timeout: Duration?, forClient: Bool = false
+    ) {
+        if !gate.isOpen, forClient || gate.isOutvoted || settings.refusesReadsUntilCaughtUp,
             let error = gate.refusal(of: consistency)
         {
             return call.fail(error)

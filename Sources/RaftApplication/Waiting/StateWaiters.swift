@@ -117,10 +117,8 @@ final class StateWaiters<Machine: StateMachine>: Sendable {
 
     private func begin(_ starting: Starting, on node: RaftNode<Machine>) {
         guard let wait = starting.withLock({ $0?.wait }) else { return }
-        if !wait.seesPast, let error = node.gate.refusal(of: wait.consistency) {
-            return wait.waitsForLeader ? delay(starting) : wait.fail(error)
-        }
-        let cancel = node.lookWithIndex(wait.consistency, timeout: nil) { [self] machine, index in
+        let cancel = node.lookWithIndex(wait.consistency, timeout: nil, forClient: !wait.seesPast) {
+            [self] machine, index in
             guard let waiter = starting.withLock({ $0 }) else { return }
             if !waiter.condition(machine, index) { keep(waiter, after: index) }
         } failure: { [self] error in

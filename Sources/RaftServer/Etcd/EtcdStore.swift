@@ -144,12 +144,11 @@ final class EtcdStore: EtcdBackend {
         _ consistency: ReadConsistency, _ caller: EtcdCaller, at revision: UInt64? = nil,
         _ answer: @escaping Answer<Value>, _ body: @escaping @Sendable (StateReader, AnswerSize) throws -> Value
     ) {
-        if let error = node.gate.refusal(of: consistency) { return answer(.failure(RPCStatus(etcd: error))) }
         let read = Read(
             caller: caller, revision: revision, limit: maximumAnswerBytes,
             localStore: consistency == .local ? self : nil, completion: answer,
             body: body)
-        onMachine(consistency, caller, answer) { [front] machine in front.reads.run(read, on: machine) }
+        onMachine(consistency, caller, showsKeys: true, answer) { [front] in front.reads.run(read, on: $0) }
     }
 
     private struct Read<Value>: ClientRead {
@@ -183,14 +182,15 @@ final class EtcdStore: EtcdBackend {
 
     /// Runs `body` on the thread that applies commands, or answers with the reason why that is not possible.
     private func onMachine<Value>(
-        _ consistency: ReadConsistency, _ caller: EtcdCaller, after wait: LeaderWait? = nil,
+        _ consistency: ReadConsistency, _ caller: EtcdCaller, showsKeys: Bool = false, after wait: LeaderWait? = nil,
         _ answer: @escaping Answer<Value>, _ body: @escaping @Sendable (borrowing KeyValueMachine) -> Void
     ) {
         let timeout = caller.timeout ?? Self.longestCall
-        node.look(consistency, timeout: wait?.rest(of: timeout) ?? timeout, body) { [self] error in
+        node.look(consistency, timeout: wait?.rest(of: timeout) ?? timeout, forClient: showsKeys, body) {
+            [self] error in
             fail(RPCStatus(etcd: error), isLeaderless: error.code == .notLeader, after: wait, caller, answer) {
                 [self] wait in
-                onMachine(consistency, caller, after: wait, answer, body)
+                onMachine(consistency, caller, showsKeys: showsKeys, after: wait, answer, body)
             }
         }
     }

@@ -62,7 +62,7 @@ final class EtcdStoreWatch: EtcdWatch {
     }
 
     func begin() {
-        if let error = store.node.gate.refusal(of: .local) { return ended(RPCStatus(error)) }
+        if let refusal = store.front.watches.refusal { return ended(refusal) }
         if request.startRevision > 0 {
             // The node checks this when it reads, but etcd refuses such a watch before it announces it.
             do {

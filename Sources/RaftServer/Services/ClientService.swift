@@ -266,9 +266,8 @@ struct ClientService: Sendable {
         _ body: @escaping @Sendable (StateReader) throws -> [UInt8]
     ) {
         let promise = consistency.atNode(offset: published.offset)
-        if let error = node.gate.refusal(of: promise) { return call.fail(RPCStatus(error)) }
         let read = Read(call: call, revision: revision, body: body)
-        node.look(promise, timeout: call.timeout ?? ClientReads.longestRead) { [reads] machine in
+        node.look(promise, timeout: call.timeout ?? ClientReads.longestRead, forClient: true) { [reads] machine in
             reads.run(read, on: machine)
         } failure: { error in
             call.fail(RPCStatus(error))

@@ -168,8 +168,11 @@ final class WatchHub: Sendable {
         }
     }
 
+    /// Why no watch may begin now. A watch reads the state without asking a leader.
+    var refusal: RPCStatus? { node.gate.refusal(of: .local).map { RPCStatus($0) } }
+
     private func begin(_ watcher: Watcher, _ request: WatchRequest) throws(RPCStatus) {
-        if let error = node.gate.refusal(of: .local) { throw RPCStatus(error) }
+        if let refusal { throw refusal }
         // Otherwise a client near several nodes without a leader would go from one of them to the next for ever.
         guard watcher.observer != nil || state.withLock({ $0.leaderlessTicks }) < Self.maximumLeaderlessTicks else {
             throw Self.noLeader
