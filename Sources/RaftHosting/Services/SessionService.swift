@@ -19,39 +19,30 @@ package struct SessionService<Machine: StateMachine>: Sendable where Machine.Out
     }
 
     package func offer(_ table: inout ServiceTable) {
-        table.register(ClientMethods.registerSession) { call in
-            call.answering { () throws(RPCStatus) in
-                let options = ProposalOptions(
-                    call, forwards: try RegisterSessionRequest(decoding: call.request).forwards)
-                admit(call, nil) { owner in
-                    node.sessions.register(for: owner, options) {
-                        call.answer($0) { RegisterSessionResponse(session: $0).encoded() }
-                    }
+        table.register(ClientMethods.registerSession, RegisterSessionRequest.init(decoding:)) { call, request in
+            let options = ProposalOptions(call, forwards: request.forwards)
+            admit(call, nil) { owner in
+                node.sessions.register(for: owner, options) {
+                    call.answer($0) { RegisterSessionResponse(session: $0).encoded() }
                 }
             }
         }
-        table.register(ClientMethods.keepSession) { call in
-            call.answering { () throws(RPCStatus) in
-                let request = try KeepSessionRequest(decoding: call.request)
-                let options = ProposalOptions(call, forwards: request.forwards)
-                admit(call, request.session) { _ in
-                    node.sessions.keepAlive(
-                        request.session, lowestUnanswered: request.lowestUnanswered, forwarding: options.forwarding,
-                        within: options.timeout
-                    ) {
-                        call.answer($0) { _ in SessionResponse().encoded() }
-                    }
+        table.register(ClientMethods.keepSession, KeepSessionRequest.init(decoding:)) { call, request in
+            let options = ProposalOptions(call, forwards: request.forwards)
+            admit(call, request.session) { _ in
+                node.sessions.keepAlive(
+                    request.session, lowestUnanswered: request.lowestUnanswered, forwarding: options.forwarding,
+                    within: options.timeout
+                ) {
+                    call.answer($0) { _ in SessionResponse().encoded() }
                 }
             }
         }
-        table.register(ClientMethods.closeSession) { call in
-            call.answering { () throws(RPCStatus) in
-                let request = try CloseSessionRequest(decoding: call.request)
-                let options = ProposalOptions(call, forwards: request.forwards)
-                admit(call, request.session) { _ in
-                    node.sessions.close(request.session, forwarding: options.forwarding, within: options.timeout) {
-                        call.answer($0) { _ in SessionResponse().encoded() }
-                    }
+        table.register(ClientMethods.closeSession, CloseSessionRequest.init(decoding:)) { call, request in
+            let options = ProposalOptions(call, forwards: request.forwards)
+            admit(call, request.session) { _ in
+                node.sessions.close(request.session, forwarding: options.forwarding, within: options.timeout) {
+                    call.answer($0) { _ in SessionResponse().encoded() }
                 }
             }
         }
