@@ -3,17 +3,12 @@ internal import RaftApplication
 internal import RaftHosting
 internal import RaftTransport
 
-/// What an application adds to the administration of its node.
-protocol ApplicationAdministration: Sendable {
-    var status: ApplicationStatus? { get }
-    /// - Parameter loop: searches and encodes, so that commands need not wait for that.
-    func table(on loop: any Loop) -> ServiceTable
-}
-
 /// Implements the methods of Protos/admin.proto for time, timers and effects.
-struct AgendaService<Machine: Application>: ApplicationAdministration {
+struct AgendaService<Machine: Application>: Sendable {
     let node: ApplicationNode<Machine>
     let audit: AuditLog
+    /// Searches and encodes, so that commands need not wait for that.
+    let loop: any Loop
 
     var status: ApplicationStatus? {
         guard let own = node.agendaStatus else { return nil }
@@ -25,26 +20,17 @@ struct AgendaService<Machine: Application>: ApplicationAdministration {
         return status
     }
 
-    func table(on loop: any Loop) -> ServiceTable {
+    var table: ServiceTable {
         var table = ServiceTable()
-        table.register(ClientMethods.listAgenda) { call in
-            do throws(RPCStatus) {
-                let request = try ListAgendaRequest(decoding: call.request)
-                serve(call, request.isForEffects ? "list effects" : "list timers", on: loop) { view, answer in
-                    answer(.success(Self.list(view, request).encoded()))
-                }
-            } catch {
-                call.fail(error)
+        table.register(ClientMethods.listAgenda, ListAgendaRequest.init(decoding:)) { call, request in
+            serve(call, request.isForEffects ? "list effects" : "list timers") { view, answer in
+                answer(.success(Self.list(view, request).encoded()))
             }
         }
-        table.register(ClientMethods.repairAgenda) { call in
-            do throws(RPCStatus) {
-                let (order, action) = Self.order(try RepairAgendaRequest(decoding: call.request))
-                serve(call, action, on: loop) { view, answer in
-                    view.carryOut(order) { answer($0.map { .failure($0) } ?? .success([])) }
-                }
-            } catch {
-                call.fail(error)
+        table.register(ClientMethods.repairAgenda, RepairAgendaRequest.init(decoding:)) { call, request in
+            let (order, action) = Self.order(request)
+            serve(call, action) { view, answer in
+                view.carryOut(order) { answer($0.map { .failure($0) } ?? .success([])) }
             }
         }
         return table
@@ -53,7 +39,7 @@ struct AgendaService<Machine: Application>: ApplicationAdministration {
     private typealias Answer = @Sendable (Result<[UInt8], RaftError>) -> Void
 
     private func serve(
-        _ call: ServerCall, _ action: String, on loop: any Loop,
+        _ call: ServerCall, _ action: String,
         _ body: @escaping @Sendable (AgendaView<Machine>, @escaping Answer) -> Void
     ) {
         audit.serve(call, .application, action) { call in

@@ -17,27 +17,17 @@ struct NodeSettings: Sendable {
 
 /// A program's node on its ``NodeHost``.
 final class DurableNode<Machine: StateMachine>: Sendable {
-    let node: RaftNode<Machine>
     private let host: NodeHost
-    private let snapshots: SnapshotReads
-    /// Returns the methods for clients, given the loop for their work; nil if there are no rules for them.
-    private let clients: (@Sendable (any Loop) -> ServiceTable)?
-    private let gauges: NodeHost.Gauges
-    private let clientLoop = Locked<ThreadLoop?>(nil)
-    private let agenda: (any ApplicationAdministration)?
-    private let agendaLoop = Locked<ThreadLoop?>(nil)
+    private let member: NodeHost.Member<Machine>
+    private let makeServices: @Sendable () -> MachineServices
+    var node: RaftNode<Machine> { member.node }
 
     private init(
-        _ node: RaftNode<Machine>, _ host: NodeHost, _ snapshots: SnapshotReads,
-        clients: (@Sendable (any Loop) -> ServiceTable)?, gauges: @escaping NodeHost.Gauges = { [:] },
-        agenda: (any ApplicationAdministration)? = nil
+        _ host: NodeHost, _ member: NodeHost.Member<Machine>, makeServices: @escaping @Sendable () -> MachineServices
     ) {
-        self.node = node
         self.host = host
-        self.snapshots = snapshots
-        self.clients = clients
-        self.gauges = gauges
-        self.agenda = agenda
+        self.member = member
+        self.makeServices = makeServices
     }
 
     /// Opens everything, and starts nothing yet. After an error all that was opened is closed again.
@@ -50,14 +40,9 @@ final class DurableNode<Machine: StateMachine>: Sendable {
         nonisolated(unsafe) let machine = machine
         let host = try await makeHost(settings, options, configure) { machine }
         do throws(RaftError) {
-            let (node, snapshots) = try host.makeNode(
+            let member = try host.makeNode(
                 machine, host.checkingReplay(StateFingerprint.of), members: settings.members.configuration)
-            let clients = table(options.clients, of: node, host) {
-                node.state
-            } propose: { command, _, options, completion in
-                node.propose(command, options: options, completion: completion)
-            }
-            return DurableNode(node, host, snapshots, clients: clients)
+            return DurableNode(host, member) { MachineServices(of: member.node, options.clients, host.shared) }
         } catch {
             await host.close()
             throw error
@@ -72,24 +57,19 @@ final class DurableNode<Machine: StateMachine>: Sendable {
         nonisolated(unsafe) let machine = HostedApplication(application)
         let host = try await makeHost(settings, options, configure) { machine }
         do throws(RaftError) {
-            var made: SnapshotReads?
+            var made: NodeHost.Member<Machine>?
             let node = try ApplicationNode<Hosted>(
-                host.checkingReplay(StateFingerprint.of), on: host.loop, wallClock: wallClock, logger: settings.logger
+                host.checkingReplay(StateFingerprint.of), on: host.shared.loop, wallClock: wallClock,
+                logger: settings.logger
             ) {
                 configuration throws(RaftError) in
-                let (node, snapshots) = try host.makeNode(
+                let member = try host.makeNode(
                     machine, configuration, members: settings.members.configuration)
-                made = snapshots
-                return node
+                made = member
+                return member.node
             }
             guard let made else { throw RaftError(.invariantViolated, "the application has no node") }
-            let clients = table(options.clients, of: node.raft, host) {
-                node.state
-            } propose: { command, caller, options, completion in
-                node.propose(command, for: caller.uri, options: options, completion: completion)
-            }
-            let agenda = AgendaService(node: node, audit: host.audit)
-            return (DurableNode(node.raft, host, made, clients: clients, gauges: { node.gauges }, agenda: agenda), node)
+            return (DurableNode(host, made) { MachineServices(of: node, options.clients, host.shared) }, node)
         } catch {
             await host.close()
             throw error
@@ -126,53 +106,29 @@ final class DurableNode<Machine: StateMachine>: Sendable {
         let start = NodeStart(
             configuration, in: settings.directory, settings.members.origin, members: try settings.members.configuration,
             by: .program)
-        var wanted = HostSettings(start, directory: settings.directory, listen: settings.listen, tls: tls)
-        (wanted.metrics, wanted.health, wanted.audit) = (options.metrics, options.health, options.audit)
-        (wanted.backup, wanted.limits) = (options.backup, options.limits)
-        wanted.peerListener = options.peerListener
+        var wanted = HostSettings(
+            start, directory: settings.directory, listen: settings.listen, tls: tls, options: options)
+        wanted.backup = options.backup
         wanted.maximumRejoinCount = options.rejoins ? options.maximumRejoinCount : nil
         let host = try await NodeHost.open(wanted, logger: settings.logger)
         // On a full disk the node must start all the same; `raft` can also tell by the data.
         if !configuration.isWitness { try? ProgramMark(in: settings.directory).leave("\(Served.self)") }
         if !Machine.makesSnapshots {
             settings.logger.warning(
-                "\(Served.self) makes no snapshots: the log in \(host.directory.path) grows for ever, and each start applies all of it. Make \(Served.self) Codable and Sendable, or give it makesSnapshots, snapshot() and restore(_:through:)"
+                "\(Served.self) makes no snapshots: the log in \(host.shared.directory.path) grows for ever, and each start applies all of it. Make \(Served.self) Codable and Sendable, or give it makesSnapshots, snapshot() and restore(_:through:)"
             )
         }
         return host
     }
 
-    private static func table<Served>(
-        _ rules: ClientRules<Served>, of node: RaftNode<Machine>, _ host: NodeHost,
-        state: @escaping @Sendable () -> ReplicatedState<Served>, propose: @escaping MachineService<Served>.Propose
-    ) -> (@Sendable (any Loop) -> ServiceTable)? {
-        guard !rules.isEmpty else { return nil }
-        return { [audit = host.audit] loop in
-            MachineService(state: state(), propose: propose, audit: audit, loop: loop)
-                .table(rules, sessions: (node as? any ServesSessions)?.sessionTable ?? ServiceTable())
-        }
-    }
-
     /// Offers the node to administrators and clients. Call it just before the node starts, and ``close()`` in the end.
-    func serve() {
-        if let clients {
-            let loop = ThreadLoop(name: "raft-clients")
-            clientLoop.withLock { $0 = loop }
-            host.server.serve(.client, clients(loop).behind(node.gate))
-        } else {
-            host.server.serve(.client, .refusingMachineCalls(at: node, isWitness: host.configuration.isWitness))
-        }
-        guard let agenda else { return host.serve(node, snapshots, gauges: gauges) }
-        let loop = ThreadLoop(name: "raft-agenda")
-        agendaLoop.withLock { $0 = loop }
-        host.serve(node, snapshots, admin: agenda.table(on: loop), application: { agenda.status }, gauges: gauges)
-    }
+    func serve() { host.serve(member, makeServices()) }
 
     /// Stops the node, if nobody has, and closes everything. The directory can be opened again when this returns, also when
     /// the calling task is cancelled.
     func close() async {
         await node.stop()
-        await host.close { for loop in [clientLoop, agendaLoop] { loop.withLock { $0.take() }?.stop() } }
+        await host.close()
     }
 
     /// Closes everything after an error, and lets the next start rejoin if damage has ended the node.
@@ -198,18 +154,6 @@ final class DurableNode<Machine: StateMachine>: Sendable {
             try await closeAfterFailure()
             throw error
         }
-    }
-}
-
-private protocol ServesSessions {
-    var sessionTable: ServiceTable { get }
-}
-
-extension RaftNode: ServesSessions where Machine.Output: ReplicatedOutput {
-    fileprivate var sessionTable: ServiceTable {
-        var table = ServiceTable()
-        SessionService(self).offer(&table)
-        return table
     }
 }
 

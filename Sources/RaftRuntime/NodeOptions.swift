@@ -26,3 +26,5 @@ public struct NodeOptions<Machine: StateMachine>: Sendable {
 
     public init() {}
 }
+
+extension NodeOptions: ServingOptions {}

@@ -1,4 +1,5 @@
 internal import Logging
+internal import NIOCore
 internal import Raft
 internal import RaftProtocol
 internal import RaftStorage
@@ -6,28 +7,34 @@ internal import RaftTransport
 
 /// The regular backups of one node: connects a ``BackupMaker`` with the node, its snapshots and the leader.
 struct RegularBackups: Sendable {
-    let maker: BackupMaker
-    private let files = ThreadLoop(name: "raft-backup", isBackground: true)
+    typealias CallLeader =
+        @Sendable (
+            Method, _ request: [UInt8], NodeID, _ address: String,
+            _ done: @escaping @Sendable (Result<[UInt8], RPCStatus>) -> Void
+        ) -> Void
 
+    let maker: BackupMaker
+    private let checks: RepeatedTask
+
+    /// Makes backups until ``stop()`` is called.
     init(
-        _ settings: BackupSettings, _ directory: DataDirectory, _ node: RaftNode<some StateMachine>,
-        _ snapshots: SnapshotDirectory, _ transport: TLSTransport, _ turns: BackupTurns, loop: NIOLoop, logger: Logger
+        _ settings: BackupSettings, of node: RaftNode<some StateMachine>, _ snapshots: SnapshotDirectory,
+        _ turns: BackupTurns, _ shared: SharedServices, callLeader: @escaping CallLeader
     ) {
-        let (identity, data) = (directory.identity, directory.path)
+        let (id, data, loop, logger) = (node.status.id, shared.directory.path, shared.loop, shared.logger)
+        let files = shared.resources.thread(named: "raft-backup", isBackground: true)
         maker = BackupMaker(
-            settings,
-            folder: BackupFolder(
-                path: settings.directory, cluster: identity.cluster, node: identity.node),
+            settings, folder: BackupFolder(path: settings.directory, cluster: node.status.cluster, node: id),
             snapshots: snapshots, on: files, logger: logger, clock: { TLSContext.now },
-            requestTurn: { [weak node, weak transport] request, done in
+            requestTurn: { [weak node] request, done in
                 // Without a leader nothing new is committed, so there is no hurry.
-                guard let node, let transport, let leader = node.status.leader else { return done(.success(nil)) }
+                guard let node, let leader = node.status.leader else { return done(.success(nil)) }
                 var request = request
                 if !node.gate.isOpen { request.isReady = false }
-                guard leader.id != identity.node else {
+                guard leader.id != id else {
                     return done(.success(turns.request(by: leader.id, request, node.status, now: loop.now)))
                 }
-                Self.ask(leader, request, transport, done)
+                Self.ask(leader, request, callLeader, done)
             },
             buildSnapshot: { [weak node] through, done in
                 node?.look(.atLeast(through), timeout: Self.patience) { [weak node] _ in
@@ -44,19 +51,22 @@ struct RegularBackups: Sendable {
                     "the backups in \(settings.directory) are on the same file system as the data: copy them elsewhere, or a lost disk takes both"
                 )
             })
+        maker.record(in: shared.audit, as: shared.certificates.principal)
+        // At once, because whoever has just started the node wants to know whether the folder is wrong.
+        checks = loop.eventLoop.scheduleRepeatedTask(initialDelay: .zero, delay: maker.interval.timeAmount) {
+            [maker] _ in maker.check()
+        }
     }
 
     /// How long a member may need to apply what the leader had committed when it gave the turn.
     private static let patience = Duration.seconds(600)
 
     private static func ask(
-        _ leader: LeaderHint, _ request: RequestBackupTurnRequest, _ transport: TLSTransport,
+        _ leader: LeaderHint, _ request: RequestBackupTurnRequest, _ call: CallLeader,
         _ done: @escaping @Sendable (Result<LogIndex?, RaftError>) -> Void
     ) {
         guard let address = leader.address else { return done(.success(nil)) }
-        transport.call(
-            ClientMethods.requestBackupTurn, request.encoded(), of: leader.id, at: address, timeout: .seconds(10)
-        ) { result in
+        call(ClientMethods.requestBackupTurn, request.encoded(), leader.id, address) { result in
             switch result {
             case .success(let bytes):
                 done(.success((try? RequestBackupTurnResponse(decoding: bytes))?.through))
@@ -73,7 +83,7 @@ struct RegularBackups: Sendable {
     }
 
     func stop() {
+        checks.cancel()
         maker.stop()
-        files.stop()
     }
 }

@@ -8,37 +8,23 @@ final class GroupService<Machine: StateMachine>: Sendable {
     private static var pageCount: Int { 4000 }
 
     private let host: GroupHost<Machine>
-    private let audit: AuditLog
-    private let certificates: NodeCertificates
-    /// Makes lists, which would delay the heartbeats of all groups. It must not be one that waits for syncs.
-    private let worker: any Loop
-    private let activity: @Sendable () -> MemberStatus.Activity?
+    private let shared: SharedServices
     /// The readers of the replicas whose snapshots are being saved.
     private let readers = Locked<[String: (node: ObjectIdentifier, reads: SnapshotReads)]>([:])
 
-    init(
-        _ host: GroupHost<Machine>, audit: AuditLog, certificates: NodeCertificates,
-        worker: any Loop,
-        activity: @escaping @Sendable () -> MemberStatus.Activity?
-    ) {
-        (self.host, self.audit, self.certificates) = (host, audit, certificates)
-        (self.worker, self.activity) = (worker, activity)
-    }
+    init(_ host: GroupHost<Machine>, _ shared: SharedServices) { (self.host, self.shared) = (host, shared) }
 
     var table: ServiceTable {
         var table = ServiceTable()
-        func register(_ method: Method, _ body: @escaping @Sendable (ServerCall) throws(RPCStatus) -> Void) {
-            table.register(method) { call in
-                do throws(RPCStatus) { try body(call) } catch { call.fail(error) }
-            }
+        table.register(ClientMethods.inGroup) { [self] call in
+            call.answering { () throws(RPCStatus) in try serveInGroup(call) }
         }
-        register(ClientMethods.inGroup, serveInGroup)
-        register(ClientMethods.changeGroups, change)
-        register(ClientMethods.listGroups) { [self] call throws(RPCStatus) in
-            let request = try ListGroupsRequest(decoding: call.request)
-            worker.post(Block { [self] in call.respond(list(after: request.after).encoded()) })
+        table.register(ClientMethods.changeGroups, GroupChange.init(decoding:), change)
+        table.register(ClientMethods.listGroups, ListGroupsRequest.init(decoding:)) { [self] call, request in
+            // Making a list would delay the heartbeats of all groups. This thread never waits for syncs.
+            shared.worker.post(Block { [self] in call.respond(list(after: request.after).encoded()) })
         }
-        table.registerReload(of: certificates, audit)
+        table.registerReload(of: shared.certificates, shared.audit)
         for method in [
             ClientMethods.status, ClientMethods.changeMembership, ClientMethods.triggerSnapshot,
             ClientMethods.pushSnapshot,
@@ -50,13 +36,13 @@ final class GroupService<Machine: StateMachine>: Sendable {
                         refusing: "this is a host of many groups; name one with --group, or run `raft group list`"))
             }
         }
-        table.onRefusal = audit.recordRefusal(of:_:)
+        table.onRefusal = shared.audit.recordRefusal(of:_:)
         return table
     }
 
     // MARK: One group
 
-    @Sendable private func serveInGroup(_ call: ServerCall) throws(RPCStatus) {
+    private func serveInGroup(_ call: ServerCall) throws(RPCStatus) {
         let request = try InGroupRequest(decoding: call.request)
         let name = request.group
         guard let group = host.group(name) else {
@@ -64,12 +50,10 @@ final class GroupService<Machine: StateMachine>: Sendable {
             throw RPCStatus(
                 RaftError(.notLeader, "host \(host.id) \(InGroupRequest.absence) \(name.cut(toBytes: 200))"))
         }
-        var service = AdminService(
-            node: group.node, snapshots: reader(of: group, name), audit: audit, certificates: certificates,
-            activity: activity, backups: nil, backupTurns: BackupTurns(), isWitness: false,
-            holdsVersion: !host.template.raisesClusterVersion, now: { [host] in host.loop.now })
-        service.scope = "group \(name): "
-        let table = service.table()
+        let table = AdminService(
+            node: group.node, snapshots: reader(of: group, name), shared: shared, isWitness: false,
+            holdsVersion: !host.template.raisesClusterVersion, scope: "group \(name): "
+        ).table
         try table.check(call.principal, mayCall: request.method)
         guard request.method == ClientMethods.changeMembership.id else {
             return table.serve(call, as: request.method, request.request)
@@ -103,8 +87,7 @@ final class GroupService<Machine: StateMachine>: Sendable {
 
     // MARK: All groups
 
-    @Sendable private func change(_ call: ServerCall) throws(RPCStatus) {
-        let change = try GroupChange(decoding: call.request)
+    @Sendable private func change(_ call: ServerCall, _ change: GroupChange) {
         let action =
             switch change {
             case .create(let name, let hosts): "create group \(name) on the hosts \(hosts)"
@@ -115,10 +98,8 @@ final class GroupService<Machine: StateMachine>: Sendable {
             case .forget(let host): "forget host \(host)"
             case .recover(let name): "recover group \(name) from this host's replica"
             }
-        audit.serve(call, .members, action) { [host] call in
-            let made = HostCall { result in
-                if let error = result.failure { call.fail(RPCStatus(error)) } else { call.respond([]) }
-            }
+        shared.audit.serve(call, .members, action) { [host] call in
+            let made = HostCall { call.answer($0) { _ in [] } }
             // Before the caller gives up, so that it hears what the change waits for.
             host.make(change, within: (call.timeout ?? .seconds(60)) * 0.9, made)
         }

@@ -1,7 +1,6 @@
 internal import CoreMetrics
 internal import NIOCore
 internal import Raft
-internal import RaftStorage
 internal import RaftTransport
 
 /// A separate listener for metrics, over mutual TLS, for certificates of role `metrics`, `observer` or `admin`.
@@ -34,19 +33,8 @@ final class MetricsServer: Sendable {
     }
 
     /// Starts to answer requests.
-    func open(
-        _ status: @escaping @Sendable () -> NodeStatus?, _ main: RPCServer, _ certificates: NodeCertificates,
-        _ directory: DataDirectory,
-        _ backups: BackupMaker?, _ gauges: @escaping NodeHost.Gauges
-    ) {
-        server.servePage(Self.path, to: Self.roles, also: [.observer]) { [metrics, weak main] in
-            if let main { metrics.noteMemory(main.memoryUse) }
-            metrics.note(gauges())
-            return metrics.page(
-                status(), certificates.status, connectionCount: main?.connectionCount ?? 0,
-                logBytes: try? directory.logBytes(), disk: DiskSpace(of: directory.path), backups: backups?.status,
-                now: TLSContext.now)
-        }
+    func open(_ page: @escaping @Sendable (ServerMetrics) -> String) {
+        server.servePage(Self.path, to: Self.roles, also: [.observer]) { [metrics] in page(metrics) }
         server.start()
     }
 

@@ -1,4 +1,3 @@
-package import CoreMetrics
 internal import Raft
 internal import RaftProtocol
 internal import RaftStorage
@@ -25,9 +24,15 @@ final class NodeActivity: Sendable {
     private let start = ContinuousClock.now
     private let syncs = Locked(LatencyCounts())
     let stateSpace = Locked(MemberStatus.Space())
-    /// Set on a node with keys and values.
-    let access = Locked<(any AccessSource)?>(nil)
-    let scrubbing = Locked<Scrubbing?>(nil)
+    let scrubber = Locked<Scrubber?>(nil)
+
+    var gauges: [String: Double] {
+        guard let counts = scrubber.withLock({ $0 })?.counts else { return [:] }
+        return [
+            "scrub_passes": counts.passCount, "scrub_bytes": counts.byteCount,
+            "damage_found": counts.foundCount, "damage_repaired": counts.repairedCount,
+        ].mapValues(Double.init)
+    }
 
     /// Records the duration of a sync of the log. Can be called from any thread.
     func noteSync(_ time: Duration) { syncs.withLock { $0.record(time) } }
@@ -64,18 +69,10 @@ final class NodeActivity: Sendable {
         let space = DiskSpace(of: directory.path)
         (activity.diskBytes, activity.freeDiskBytes) = (space?.byteCount ?? 0, space?.freeByteCount ?? 0)
         activity.space = stateSpace.withLock { $0 }
-        activity.encodedPermissions = access.withLock { $0 }?.encoded() ?? []
-        if let counts = scrubbing.withLock({ $0 })?.counts {
+        if let counts = scrubber.withLock({ $0 })?.counts {
             activity.scrubCount = UInt64(counts.passCount)
             activity.damageCount = UInt64(clamping: counts.foundCount - counts.repairedCount)
         }
         return activity
     }
-}
-
-/// Provides a node's permissions for its status and its metrics.
-package protocol AccessSource: Sendable {
-    /// Empty while the node does not know them.
-    func encoded() -> [UInt8]
-    func record(in backend: any MetricsFactory)
 }

@@ -7,8 +7,6 @@ internal import RaftTransport
 /// All metrics of a server: those of the node, its disk and its certificates, and those that its listeners record.
 final class ServerMetrics: Sendable {
     let backend = PrometheusMetrics()
-    /// Set on a node with keys and values.
-    let access = Locked<(any AccessSource)?>(nil)
     /// Nil for a host of many groups.
     private let node: NodeMetrics?
     private let syncs: CoreMetrics.Timer
@@ -115,7 +113,7 @@ final class ServerMetrics: Sendable {
             meters.end.set(end.map(Double.init) ?? .nan)
             meters.days.set(end.map { Double(TLSStatus.days(until: $0, from: now)) } ?? .nan)
         }
-        return backend.text + (access.withLock { $0 }.map(Self.text) ?? "")
+        return backend.text
     }
 
     /// Each page has a new backend for these, so that removed users and limits disappear.

@@ -1,3 +1,5 @@
+internal import Logging
+internal import RaftStorage
 internal import RaftTransport
 
 /// Limits the number of connections, so that the node can still open its own files.
@@ -16,5 +18,16 @@ enum ConnectionBudget {
         fitting.reservedPeerConnections = min(limits.reservedPeerConnections, most / 4)
         fitting.maximumHandshakes = min(limits.maximumHandshakes, most / 2)
         return fitting
+    }
+
+    static func fitToProcess(_ wanted: TransportLimits, _ logger: Logger) -> TransportLimits {
+        guard let openFiles = POSIXFileSystem.raiseOpenFileLimit() else { return wanted }
+        let limits = fit(wanted, into: openFiles)
+        if limits.maximumConnections < wanted.maximumConnections {
+            logger.warning(
+                "accepting at most \(limits.maximumConnections) connections instead of \(wanted.maximumConnections): this process may have only \(openFiles) files open, and needs some of them for its data; raise the hard limit (ulimit -Hn, LimitNOFILE)"
+            )
+        }
+        return limits
     }
 }

@@ -1,29 +1,27 @@
 internal import Raft
-internal import RaftStorage
 
 /// The files and threads of a host. They are closed last, or when the last reference is dropped.
 final class HostResources: Sendable {
-    struct Files {
-        var directory: DataDirectory?
-        var log: SegmentedLog?
+    private struct State {
+        var steps: [Block] = []
+        var threads: [String: ThreadLoop] = [:]
         var audit: AuditLog?
+        var isClosed = false
     }
 
     let loops = HostLoops()
-    /// Makes files ahead of time.
-    let preparation = ThreadLoop(name: "raft-files")
-    /// Reads and verifies certificates, so that neither a slow disk nor the check of a thousand connections delays
-    /// anything else.
-    let certificates = ThreadLoop(name: "raft-certificates")
-    /// Nil once they are closed.
-    private let files = Locked<Files?>(Files())
+    private let state = Locked(State())
 
-    func keep(_ change: (inout Files) -> Void) {
-        files.withLock {
-            if var open = $0 {
-                change(&open)
-                $0 = open
-            }
+    /// Adds a step to closing. The last one added runs first, and all run before the threads end.
+    func onClose(_ step: @escaping @Sendable () -> Void) { state.withLock { $0.steps.append(Block(step)) } }
+
+    func keep(_ audit: AuditLog) { state.withLock { $0.audit = audit } }
+
+    func thread(named name: String, isBackground: Bool = false) -> ThreadLoop {
+        state.withLock { state in
+            let thread = state.threads[name] ?? ThreadLoop(name: name, isBackground: isBackground)
+            if state.isClosed { thread.stop() } else { state.threads[name] = thread }
+            return thread
         }
     }
 
@@ -41,12 +39,11 @@ final class HostResources: Sendable {
         loops.beginShutdown()
     }
 
-    private func closeFiles() -> Files? {
-        guard let open = files.withLock({ $0.take() }) else { return nil }
-        open.log?.close()
-        open.directory?.close()
-        preparation.stop()
-        certificates.stop()
+    private func closeFiles() -> State? {
+        var open = state.withLock { exchange(&$0, with: State(isClosed: true)) }
+        guard !open.isClosed else { return nil }
+        while let step = open.steps.popLast() { step.activate() }
+        for thread in open.threads.values { thread.stop() }
         return open
     }
 }

@@ -8,7 +8,7 @@ extension HostSettings {
 
     /// Loads the certificates for members.
     func routes(_ logger: Logger) throws(RaftError) -> PeerRoutes {
-        guard let peerListener else { return PeerRoutes(tls) }
+        guard let peerListener = options.peerListener else { return PeerRoutes(tls) }
         if peerListener.acceptsMembersOnBoth {
             logger.warning(
                 "members are also accepted at \(listen), by the clients' authorities; remove \(bothOption) once all addresses have a part for members"
@@ -24,7 +24,7 @@ extension HostSettings {
     func check(addresses: [NodeID: String], areGiven: Bool, _ logger: Logger) throws(RaftError) {
         // A node that joins may have only the configurations from before its time.
         guard let own = addresses[start.settings.id] else { return }
-        guard let peerListener else {
+        guard let peerListener = options.peerListener else {
             guard MemberAddress(own).peer != nil else { return }
             let text =
                 "this node's address \(own) names a listener for members, but it has none; set \(start.host == .server ? "--peer-listen" : "options.peerListener")"

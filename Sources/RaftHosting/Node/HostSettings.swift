@@ -1,34 +1,41 @@
 package import NIOCore
-internal import Raft
+package import Raft
 package import RaftStorage
 package import RaftTransport
 
-/// What a ``NodeHost`` opens and serves.
+/// The options that a server, an embedded node and a host have in common.
+package protocol ServingOptions: Sendable {
+    var metrics: String? { get }
+    var health: String? { get }
+    var audit: String? { get }
+    var peerListener: PeerListener? { get }
+    var limits: TransportLimits { get }
+}
+
+/// What ``SharedServices`` open and serve.
 package struct HostSettings {
     package var start: NodeStart
     package var directory: String
     package var listen: String
     package var tls: TLSContext
-    package var peerListener: PeerListener?
+    let options: any ServingOptions
+    /// The addresses given to a host of many groups; nil for a single node.
+    package var hosts: [NodeID: String]?
     /// Whether a host of many groups talks to hosts that it was not given.
     package var acceptsUnlistedHosts = true
-    package var limits = TransportLimits()
     /// Runs the connections of clients and administrators; nil for the node's loop.
     package var clientLoops: (any EventLoopGroup)?
-    /// The address for metrics, the socket for health checks and the audit log; each nil for none.
-    package var metrics, health, audit: String?
     package var backup: BackupSettings?
     /// How often within a day the node may set damaged data aside and rejoin; nil for never.
     package var maximumRejoinCount: Int?
-    /// Whether they are those of a ``GroupServer``.
-    var hasGroups = false
     /// Returns the size of the log's segments, given the path of the open directory; nil for the default.
     package var segmentBytes: ((String) -> Int)?
 
-    package init(_ start: NodeStart, directory: String, listen: String, tls: TLSContext) {
+    package init(_ start: NodeStart, directory: String, listen: String, tls: TLSContext, options: any ServingOptions) {
         self.start = start
         self.directory = directory
         self.listen = listen
         self.tls = tls
+        self.options = options
     }
 }

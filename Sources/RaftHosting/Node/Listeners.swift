@@ -19,12 +19,12 @@ struct Listeners: Sendable {
         var health: HealthServer?
         var peers: RPCServer?
         do throws(RaftError) {
-            if let endpoint = settings.metrics {
+            if let endpoint = settings.options.metrics {
                 metrics = try MetricsServer(
-                    listen: endpoint, tls: settings.tls, group: loops.handshakes, ofNode: !settings.hasGroups)
+                    listen: endpoint, tls: settings.tls, group: loops.handshakes, ofNode: settings.hosts == nil)
             }
-            if let path = settings.health { health = try await HealthServer.start(at: path, on: loops.node) }
-            if let endpoint = settings.peerListener?.listen, let tls = routes.peers {
+            if let path = settings.options.health { health = try await HealthServer.start(at: path, on: loops.node) }
+            if let endpoint = settings.options.peerListener?.listen, let tls = routes.peers {
                 peers = try RPCServer(
                     listen: endpoint, tls: tls, group: loops.node, handshakes: loops.handshakes, limits: limits,
                     metrics: metrics?.metrics.backend ?? MetricsSystem.factory)

@@ -13,7 +13,7 @@ extension NodeHost {
         let hasWarned = Locked(false)
         configuration.replayCheck = ReplayCheck(earlier: earlier, build: Release.build ?? "", fingerprint: fingerprint)
         {
-            [file = replayMark, thread = preparation, logger] mark in
+            [file = replayMark, thread = shared.preparation, logger] mark in
             file.set(mark)
             thread.post(
                 Block {

@@ -2,29 +2,26 @@ internal import Raft
 internal import RaftProtocol
 internal import RaftTransport
 
-/// Implements the methods of Protos/admin.proto.
+/// Implements the methods of Protos/admin.proto for one node, or one replica of a host.
 struct AdminService<Machine: StateMachine>: Sendable {
     let node: RaftNode<Machine>
     let snapshots: SnapshotReads
-    let audit: AuditLog
-    let certificates: NodeCertificates
-    let activity: @Sendable () -> MemberStatus.Activity?
-    /// Nil if this node makes no regular backups.
-    let backups: BackupMaker?
-    /// Gives the other members their turns to make a backup.
-    let backupTurns: BackupTurns
+    let shared: SharedServices
     let isWitness: Bool
     let holdsVersion: Bool
-    let now: @Sendable () -> Instant
-    /// Nil unless the node runs an application.
-    var application: (@Sendable () -> ApplicationStatus?)?
+    var own = MachineServices()
+    /// Nil if this node makes no regular backups.
+    var backups: BackupMaker?
+    /// Gives the other members their turns to make a backup.
+    var backupTurns = BackupTurns()
     /// What the audit log says before an action.
     var scope = ""
 
-    /// - Parameter own: the methods of the state machine's service.
-    func table(besides own: ServiceTable = ServiceTable()) -> ServiceTable {
-        var table = own
-        for method in [ClientMethods.listAgenda, ClientMethods.repairAgenda] where application == nil {
+    private var audit: AuditLog { shared.audit }
+
+    var table: ServiceTable {
+        var table = own.admin
+        for method in [ClientMethods.listAgenda, ClientMethods.repairAgenda] where own.application == nil {
             table.register(method) { call in
                 let status = node.status
                 call.fail(
@@ -34,122 +31,77 @@ struct AdminService<Machine: StateMachine>: Sendable {
                             refusing: "node \(status.id) runs no application, so it has no time, timers or effects"))
             }
         }
-        table.register(ClientMethods.status) { call in
-            do throws(RPCStatus) {
-                _ = try StatusRequest(decoding: call.request)
-                var status = MemberStatus(node.status)
-                status.certificates = MemberStatus.Certificates(certificates.status)
-                status.release = Release.description
-                status.unavailableReason = node.unavailableReason
-                status.holdsVersion = holdsVersion
-                status.activity = activity()
-                status.backups = backups?.status
-                status.application = application?()
-                call.respond(status.encoded())
-            } catch {
-                call.fail(error)
-            }
+        table.register(ClientMethods.status, StatusRequest.init(decoding:)) { call, _ in
+            var status = MemberStatus(node.status)
+            status.certificates = MemberStatus.Certificates(shared.certificates.status)
+            status.release = Release.description
+            status.unavailableReason = node.unavailableReason
+            status.holdsVersion = holdsVersion
+            status.activity = shared.activity.report(shared.server, shared.directory)
+            status.activity?.encodedPermissions = own.access?.encoded() ?? []
+            status.backups = backups?.status
+            status.application = own.application?()
+            call.respond(status.encoded())
         }
         // Members forward it for clients of etcd, which do not look for the leader.
-        table.registerForwardable(ClientMethods.changeMembership) { call in
-            do throws(RPCStatus) {
-                let change = try ChangeMembershipRequest(decoding: call.request)
-                let request = Self.recordable(change.request, in: node.status.configuration)
-                let recordsPlace = if case .add = request { true } else { false }
-                audit.serve(call, .members, scope + request.action + (change.forced ? ", by force" : "")) { call in
-                    node.membership.perform(
-                        request, blocking: change.waiting, forced: change.forced, ifUnchangedSince: change.seen,
-                        timeout: call.timeout
-                    ) { result in
-                        switch result {
-                        case .success: call.respond(ChangeMembershipResponse(hasRecordedPlace: recordsPlace).encoded())
-                        case .failure(let error): call.fail(RPCStatus(error))
-                        }
-                    }
+        table.register(ClientMethods.changeMembership, ChangeMembershipRequest.init(decoding:), isForwardable: true) {
+            call, change in
+            let request = Self.recordable(change.request, in: node.status.configuration)
+            let recordsPlace = if case .add = request { true } else { false }
+            audit.serve(call, .members, scope + request.action + (change.forced ? ", by force" : "")) { call in
+                node.membership.perform(
+                    request, blocking: change.waiting, forced: change.forced, ifUnchangedSince: change.seen,
+                    timeout: call.timeout
+                ) { result in
+                    call.answer(result) { _ in ChangeMembershipResponse(hasRecordedPlace: recordsPlace).encoded() }
                 }
-            } catch {
-                call.fail(error)
             }
         }
-        table.register(ClientMethods.triggerSnapshot) { call in
-            do throws(RPCStatus) {
-                _ = try TriggerSnapshotRequest(decoding: call.request)
-                audit.serve(call, .maintenance, scope + "make a snapshot") { call in
-                    node.triggerSnapshot { Self.answer(call, $0) }
-                }
-            } catch {
-                call.fail(error)
+        table.register(ClientMethods.triggerSnapshot, TriggerSnapshotRequest.init(decoding:)) { call, _ in
+            audit.serve(call, .maintenance, scope + "make a snapshot") { call in
+                node.triggerSnapshot { Self.answer(call, $0) }
             }
         }
-        table.register(ClientMethods.pushSnapshot) { call in
-            do throws(RPCStatus) {
-                let request = try PushSnapshotRequest(decoding: call.request)
-                let target = request.peer.map { "member \($0)" } ?? "all members"
-                audit.serve(call, .maintenance, scope + "send a snapshot to \(target)") { call in
-                    node.pushSnapshot(to: request.peer) { Self.answer(call, $0) }
-                }
-            } catch {
-                call.fail(error)
+        table.register(ClientMethods.pushSnapshot, PushSnapshotRequest.init(decoding:)) { call, request in
+            let target = request.peer.map { "member \($0)" } ?? "all members"
+            audit.serve(call, .maintenance, scope + "send a snapshot to \(target)") { call in
+                node.pushSnapshot(to: request.peer) { Self.answer(call, $0) }
             }
         }
-        table.register(ClientMethods.readSnapshot) { call in
-            do throws(RPCStatus) {
-                let request = try ReadSnapshotRequest(decoding: call.request)
-                guard !isWitness else {
-                    throw RPCStatus(
-                        RaftError(
-                            .snapshotFailed,
-                            "node \(node.status.id) is a witness and holds no data; save from another member"))
-                }
-                let action = scope + "read snapshot \(request.id)"
-                guard audit.isNew(action, by: call.principal) || request.offset == 0 else { return read(request, call) }
-                audit.serve(call, .backup, action) { read(request, $0) }
-            } catch {
-                call.fail(error)
+        table.register(ClientMethods.readSnapshot, ReadSnapshotRequest.init(decoding:)) { call, request in
+            guard !isWitness else {
+                let reason = "node \(node.status.id) is a witness and holds no data; save from another member"
+                return call.fail(RPCStatus(RaftError(.snapshotFailed, reason)))
+            }
+            let action = scope + "read snapshot \(request.id)"
+            guard audit.isNew(action, by: call.principal) || request.offset == 0 else { return read(request, call) }
+            audit.serve(call, .backup, action) { read(request, $0) }
+        }
+        table.registerReload(of: shared.certificates, audit)
+        table.register(ClientMethods.listSessions, ListSessionsRequest.init(decoding:)) { call, _ in
+            let status = node.status
+            node.listSessions { sessions in
+                let list = SessionList(
+                    sessions: sessions, applied: status.lastApplied, repeatedCount: status.sessions.repeated,
+                    refusedCount: status.sessions.refused, expiredCount: status.sessions.expired)
+                call.respond(list.encoded())
             }
         }
-        table.registerReload(of: certificates, audit)
-        table.register(ClientMethods.listSessions) { call in
-            do throws(RPCStatus) {
-                _ = try ListSessionsRequest(decoding: call.request)
-                let status = node.status
-                node.listSessions { sessions in
-                    let list = SessionList(
-                        sessions: sessions, applied: status.lastApplied, repeatedCount: status.sessions.repeated,
-                        refusedCount: status.sessions.refused, expiredCount: status.sessions.expired)
-                    call.respond(list.encoded())
-                }
-            } catch {
-                call.fail(error)
+        table.register(ClientMethods.requestBackupTurn, RequestBackupTurnRequest.init(decoding:), isForwardable: true) {
+            call, request in
+            let through = call.principal.node.flatMap {
+                // Any node's certificate can call this directly, and would take the turns of those who have data.
+                [.voter, .learner].contains(PeerStanding(of: $0, in: node.status.configuration))
+                    ? backupTurns.request(by: $0, request, node.status, now: shared.loop.now) : nil
             }
+            call.respond(RequestBackupTurnResponse(through: through).encoded())
         }
-        table.registerForwardable(ClientMethods.requestBackupTurn) { call in
-            do throws(RPCStatus) {
-                let request = try RequestBackupTurnRequest(decoding: call.request)
-                let through = call.principal.node.flatMap {
-                    // Any node's certificate can call this directly, and would take the turns of those who have data.
-                    [.voter, .learner].contains(PeerStanding(of: $0, in: node.status.configuration))
-                        ? backupTurns.request(by: $0, request, node.status, now: now()) : nil
+        table.register(ClientMethods.transferLeadership, TransferLeadershipRequest.init(decoding:)) { call, request in
+            let target = request.target.map { "member \($0)" } ?? "any member"
+            audit.serve(call, .leadership, scope + "transfer the leadership to \(target)") { call in
+                node.leadership.transfer(to: request.target) { result in
+                    call.answer(result) { _ in TransferLeadershipResponse().encoded() }
                 }
-                call.respond(RequestBackupTurnResponse(through: through).encoded())
-            } catch {
-                call.fail(error)
-            }
-        }
-        table.register(ClientMethods.transferLeadership) { call in
-            do throws(RPCStatus) {
-                let request = try TransferLeadershipRequest(decoding: call.request)
-                let target = request.target.map { "member \($0)" } ?? "any member"
-                audit.serve(call, .leadership, scope + "transfer the leadership to \(target)") { call in
-                    node.leadership.transfer(to: request.target) { result in
-                        switch result {
-                        case .success: call.respond(TransferLeadershipResponse().encoded())
-                        case .failure(let error): call.fail(RPCStatus(error))
-                        }
-                    }
-                }
-            } catch {
-                call.fail(error)
             }
         }
         table.onRefusal = audit.recordRefusal(of:_:)
@@ -159,23 +111,18 @@ struct AdminService<Machine: StateMachine>: Sendable {
 
 extension ServiceTable {
     mutating func registerReload(of certificates: NodeCertificates, _ audit: AuditLog) {
-        register(ClientMethods.reloadCertificates) { call in
-            do throws(RPCStatus) {
-                _ = try ReloadCertificatesRequest(decoding: call.request)
-                audit.serve(call, .certificates, "reload the certificates, lists and rules") { call in
-                    certificates.reload("requested by \(call.principal)") { result in
-                        switch result {
-                        case .success(let dropped):
-                            let response = ReloadCertificatesResponse(
-                                certificates: .init(certificates.status), droppedCount: UInt64(dropped.count))
-                            call.respond(response.encoded())
-                        case .failure(let error):
-                            call.fail(RPCStatus(refusing: "kept the certificates in use: \(error.message)"))
-                        }
+        register(ClientMethods.reloadCertificates, ReloadCertificatesRequest.init(decoding:)) { call, _ in
+            audit.serve(call, .certificates, "reload the certificates, lists and rules") { call in
+                certificates.reload("requested by \(call.principal)") { result in
+                    switch result {
+                    case .success(let dropped):
+                        let response = ReloadCertificatesResponse(
+                            certificates: .init(certificates.status), droppedCount: UInt64(dropped.count))
+                        call.respond(response.encoded())
+                    case .failure(let error):
+                        call.fail(RPCStatus(refusing: "kept the certificates in use: \(error.message)"))
                     }
                 }
-            } catch {
-                call.fail(error)
             }
         }
     }
@@ -204,12 +151,7 @@ extension AdminService {
     }
 
     private static func answer(_ call: ServerCall, _ result: Result<SnapshotManifest, RaftError>) {
-        switch result {
-        case .success(let manifest):
-            call.respond(
-                SnapshotSummary(id: manifest.id, last: manifest.last, byteCount: manifest.byteCount).encoded())
-        case .failure(let error): call.fail(RPCStatus(error))
-        }
+        call.answer(result) { SnapshotSummary(id: $0.id, last: $0.last, byteCount: $0.byteCount).encoded() }
     }
 }
 

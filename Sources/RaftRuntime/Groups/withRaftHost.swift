@@ -27,6 +27,8 @@ public struct HostOptions: Sendable {
     public init() {}
 }
 
+extension HostOptions: ServingOptions {}
+
 /// Runs a host of many Raft groups for as long as `body` takes. They share one directory, one port, one certificate and a
 /// fixed number of threads.
 ///
@@ -79,11 +81,9 @@ public func withRaftHost<Machine: StateMachine, Value: Sendable>(
     }
     var settings = HostSettings(
         NodeStart(template, in: directory, .join, members: nil, by: .program), directory: directory, listen: listen,
-        tls: context)
-    (settings.metrics, settings.health, settings.audit) = (options.metrics, options.health, options.audit)
-    (settings.peerListener, settings.acceptsUnlistedHosts) = (options.peerListener, options.acceptsUnlistedHosts)
-    settings.limits = options.limits
-    let server = try await GroupServer(settings, options.configuration, hosts: hosts, logger: logger, machine: machine)
+        tls: context, options: options)
+    (settings.hosts, settings.acceptsUnlistedHosts) = (hosts, options.acceptsUnlistedHosts)
+    let server = try await GroupServer.open(settings, options.configuration, logger: logger, machine: machine)
     let host = RaftHost(server.host)
     await server.start()
     let result: Result<Value, any Error> = await withTaskGroup(of: Result<Value, any Error>?.self) { group in

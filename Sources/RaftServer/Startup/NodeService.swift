@@ -15,25 +15,23 @@ public final class NodeService: Sendable {
     /// The port on which the node listens.
     public let port: Int
     /// The port for metrics; nil if they are not served.
-    public var metricsPort: Int? { host.metricsPort }
+    public var metricsPort: Int? { host.shared.metricsPort }
     private let host: NodeHost
     private let node: RaftNode<KeyValueMachine>
     private let front: KeyValueFrontend
     private let loops: EventLoops
-    private let ended: EndSignal
     private let traces: TraceFile?
     private let damage: DamageResponse
 
     private init(
         _ host: NodeHost, _ node: RaftNode<KeyValueMachine>, _ front: KeyValueFrontend, _ loops: EventLoops,
-        _ ended: EndSignal, _ traces: TraceFile?, _ damage: DamageResponse
+        _ traces: TraceFile?, _ damage: DamageResponse
     ) {
-        port = host.server.port
+        port = host.shared.server.port
         self.host = host
         self.node = node
         self.front = front
         self.loops = loops
-        self.ended = ended
         self.traces = traces
         self.damage = damage
     }
@@ -44,7 +42,7 @@ public final class NodeService: Sendable {
     package var gate: ServingGate { node.gate }
 
     /// All methods that the node serves, for members, clients and administrators.
-    package var methods: [Method] { host.server.methods }
+    package var methods: [Method] { host.shared.server.methods }
 
     /// Starts a node, and returns once it is running.
     ///
@@ -71,15 +69,10 @@ public final class NodeService: Sendable {
 
         let loops = EventLoops()
         var wanted = HostSettings(
-            NodeStart(configuration, settings), directory: configuration.data, listen: configuration.listen, tls: tls)
-        (wanted.limits, wanted.clientLoops, wanted.backup) = (
-            configuration.limits, loops.ownProtocol, configuration.backup
-        )
-        (wanted.metrics, wanted.health, wanted.audit) = (
-            configuration.metrics, configuration.health, configuration.audit
-        )
+            NodeStart(configuration, settings), directory: configuration.data, listen: configuration.listen, tls: tls,
+            options: configuration)
+        (wanted.clientLoops, wanted.backup) = (loops.ownProtocol, configuration.backup)
         wanted.segmentBytes = { DiskBudget(of: $0).segmentBytes }
-        wanted.peerListener = configuration.peerListener
         wanted.maximumRejoinCount = configuration.rejoins ? configuration.maximumRejoinCount : nil
         let host: NodeHost
         do throws(RaftError) { host = try await NodeHost.open(wanted, logger: logger) } catch {
@@ -141,7 +134,8 @@ public final class NodeService: Sendable {
         _ configuration: ServerConfiguration, on host: NodeHost, _ loops: EventLoops, _ traces: TraceFile?,
         _ logger: Logger
     ) async throws -> NodeService {
-        let (loop, isWitness, budget) = (host.loop, configuration.isWitness, DiskBudget(of: host.directory.path))
+        let shared = host.shared
+        let (loop, isWitness, budget) = (shared.loop, configuration.isWitness, DiskBudget(of: shared.directory.path))
         let state = configuration.data + "/state"
         // A witness may still have keys from before it was recorded.
         if host.snapshot?.byteCount == 0 { try KeyValueMachine.erase(directory: state) }
@@ -149,7 +143,7 @@ public final class NodeService: Sendable {
             RebuildSource(in: configuration.data, purged: host.recovered.purged.index), StateFloor.Past.withinLog
         )
         let machine = try KeyValueMachine(
-            directory: state, initialMapBytes: budget.initialMapBytes, background: host.preparation,
+            directory: state, initialMapBytes: budget.initialMapBytes, background: shared.preparation,
             verifySource: { try source.verify(because: $0) })
         machine.isWitness = isWitness
         let shown = machine.lastApplied ?? .zero
@@ -175,7 +169,7 @@ public final class NodeService: Sendable {
                 capacity: UInt64(configuration.quota ?? budget.quota), maximumBacklogBytes: budget.workBytes)
         }
         if machine.wasDamaged { settings.leadsAfterApplying = host.recovered.last.index }
-        let (damage, relay, ended) = (DamageResponse(logger: logger), StateEventRelay(), EndSignal())
+        let (damage, relay) = (DamageResponse(logger: logger), StateEventRelay())
         machine.onDamage = { damage.note($0) }
         machine.observer = { relay.notify($0) }
         let published = machine.published
@@ -183,14 +177,15 @@ public final class NodeService: Sendable {
             LeaderPlacement(period: $0, steadyInterval: configuration.steadyInterval, logger: logger)
         }
         let quotas = QuotaGate()
-        let (node, snapshots) = try host.makeNode(
+        let member = try host.makeNode(
             machine, settings, members: configuration.firstStart == .bootstrap ? configuration.members : nil,
             refusesForwarded: { [callers = ForwardedCallers(cluster: configuration.cluster)] member, caller in
                 if caller == StateKeeper.caller { return quotas.refusal(of: member) }
                 placement?.noteWrites(1, near: member)
                 guard let caller else { return "the forwarded write does not name its client" }
                 return callers.refusal(identity: caller.identity, method: caller.method)
-            }, ended: { ended.signal() })
+            })
+        let node = member.node
         let firstRevision = FirstRevision(
             of: node, published, isWitness ? nil : host.snapshot?.configuration.generationStart, logger: logger)
         damage.set(node)
@@ -203,32 +198,33 @@ public final class NodeService: Sendable {
         budget.fit(&limits.history)
         if !configuration.hasOwnHistory { limits.clientHistoryBytes = budget.clientHistoryBytes }
         let front = KeyValueFrontend(
-            node: node, published, limits, audit: host.audit, forwardToLeader: forwardToLeader, spans: spans,
+            node: node, published, limits, audit: shared.audit, forwardToLeader: forwardToLeader, spans: spans,
             placement: placement, watchLoop: loops.watches, largeWork: loops.largeWork, longReads: loops.longReads,
             now: { loop.now })
         relay.set(front)
-        if !isWitness { host.reportAccess(AccessReporter { [weak front] in front?.accessReport }) }
-        host.server.serve(.client, isWitness ? Witness.refusing(front.table, of: node) : front.table)
         let keeper = StateKeeper(node: node, budget, configuration, logger: logger, publish: host.noteSpace) {
-            [path = host.directory.path] in isWitness ? nil : DiskBudget(of: path)
+            [path = shared.directory.path] in isWitness ? nil : DiskBudget(of: path)
         }
         if isWitness {
-            host.server.refuseEtcd()
+            shared.server.refuseEtcd()
         } else {
-            serveEtcd(configuration, host, node, front, snapshots, keeper, loops)
+            serveEtcd(configuration, host, node, front, member.snapshots, keeper, loops)
         }
-        host.serve(
-            node, snapshots, admin: AccessService(node: node, audit: host.audit, isWitness: isWitness).table,
-            gauges: { keeper.gauges.merging(front.gauges) { own, _ in own } })
+        var own = MachineServices()
+        own.clients = isWitness ? Witness.refusing(front.table, of: node) : front.table
+        own.admin = AccessService(node: node, audit: shared.audit, isWitness: isWitness).table
+        own.gauges = { keeper.gauges.merging(front.gauges) { first, _ in first } }
+        if !isWitness { own.access = AccessReporter { front.accessReport } }
+        host.serve(member, own)
         try await node.start()
         firstRevision?.run(on: loop.eventLoop)
         if let error = source.failure, let id = node.status.snapshot?.id { node.replaceSnapshot(id, because: error) }
-        host.every(KeyValueFrontend.interval) { front.check() }
-        host.every(KeyValueFrontend.leaseInterval) { front.checkLeases() }
-        host.every(KeyValueFrontend.historyInterval) { front.checkHistory() }
-        host.every(StateKeeper.tick, atOnce: true) { keeper.check() }
-        if let placement { host.every(LeaderPlacement.tick) { placement.check(node, now: loop.now) } }
-        return NodeService(host, node, front, loops, ended, traces, damage)
+        shared.every(KeyValueFrontend.interval) { front.check() }
+        shared.every(KeyValueFrontend.leaseInterval) { front.checkLeases() }
+        shared.every(KeyValueFrontend.historyInterval) { front.checkHistory() }
+        shared.every(StateKeeper.tick, atOnce: true) { keeper.check() }
+        if let placement { shared.every(LeaderPlacement.tick) { placement.check(node, now: loop.now) } }
+        return NodeService(host, node, front, loops, traces, damage)
     }
 
     private static func serveEtcd(
@@ -238,7 +234,7 @@ public final class NodeService: Sendable {
         let store = EtcdStore(
             node: node, front, cluster: configuration.cluster, maximumValueBytes: configuration.maximumValueBytes,
             // An answer exists twice while its connection takes it.
-            maximumAnswerBytes: host.server.limits.maximumMemoryBytes / 2, snapshots: snapshots,
+            maximumAnswerBytes: host.shared.server.limits.maximumMemoryBytes / 2, snapshots: snapshots,
             quota: keeper.currentQuota, on: loops.watches
         ) { [weak transport = host.transport] method, request, caller, leader, completion in
             guard let transport, let address = leader.address else { return completion(.failure(EtcdError.notLeader)) }
@@ -246,7 +242,7 @@ public final class NodeService: Sendable {
                 method, as: caller.principal, request, of: leader.id, at: address,
                 timeout: caller.timeout ?? EtcdStore.longestCall, completion: completion)
         }
-        host.server.serveEtcd(
+        host.shared.server.serveEtcd(
             store, maximumTransactionCount: configuration.maximumTransactionCount, on: loops.clients,
             largeWork: loops.largeWork)
     }
@@ -255,7 +251,7 @@ public final class NodeService: Sendable {
     ///
     /// - Returns: the error that stopped the node; nil if it was asked to stop.
     public func untilEnded() async -> RaftError? {
-        await ended.wait()
+        await withCheckedContinuation { ended in node.onEnd { ended.resume() } }
         front.stop()
         await host.close {
             await traces?.close()
@@ -276,38 +272,14 @@ public final class NodeService: Sendable {
     /// change. The result is in the log and in the status.
     ///
     /// - Parameter cause: the reason for the reload, for the log.
-    public func reloadCertificates(_ cause: String) { host.reloadCertificates(cause) }
+    public func reloadCertificates(_ cause: String) { host.shared.reloadCertificates(cause) }
 
     /// Opens the file for traces again, after another program has moved it.
     public func reopenTraces() { traces?.reopen() }
 
     /// Opens the audit log again, after another program has moved it.
-    public func reopenAuditLog() { host.audit.reopen() }
+    public func reopenAuditLog() { host.shared.audit.reopen() }
 
     /// Shuts the node down: it transfers its leadership, answers pending calls and syncs its state.
     public func stop() async { await node.stop() }
-}
-
-/// A one-time event. Waiting for it returns immediately if it has already happened.
-final class EndSignal: Sendable {
-    private let state = Locked<(hasEnded: Bool, waiting: [CheckedContinuation<Void, Never>])>((false, []))
-
-    func signal() {
-        let waiting = state.withLock { state in
-            state.hasEnded = true
-            defer { state.waiting = [] }
-            return state.waiting
-        }
-        for continuation in waiting { continuation.resume() }
-    }
-
-    func wait() async {
-        await withCheckedContinuation { continuation in
-            let hasEnded = state.withLock { state in
-                if !state.hasEnded { state.waiting.append(continuation) }
-                return state.hasEnded
-            }
-            if hasEnded { continuation.resume() }
-        }
-    }
 }

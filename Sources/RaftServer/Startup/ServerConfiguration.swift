@@ -141,3 +141,5 @@ public struct ServerConfiguration: Sendable {
         self.ca = ca
     }
 }
+
+extension ServerConfiguration: ServingOptions {}

@@ -1,0 +1,154 @@
+internal import Logging
+internal import NIOCore
+package import Raft
+internal import RaftProtocol
+package import RaftStorage
+package import RaftTransport
+
+/// What all nodes in one data directory share: listeners, certificates, threads, the audit log, scrubbing and monitoring.
+///
+/// ``NodeHost`` runs one node on them, and ``GroupServer`` the replicas of many groups.
+package final class SharedServices: Sendable {
+    package let directory: DataDirectory
+    package let audit: AuditLog
+    package let loop: NIOLoop
+    package var server: RPCServer { listeners.server }
+    package var metricsPort: Int? { listeners.metrics?.port }
+    /// A thread for work on files that nobody waits for.
+    package let preparation: ThreadLoop
+    /// Reads and verifies certificates, so that neither a slow disk nor the check of a thousand connections delays
+    /// anything else.
+    let worker: ThreadLoop
+    let resources: HostResources
+    let routes: PeerRoutes
+    let listeners: Listeners
+    let certificates: NodeCertificates
+    let activity = NodeActivity()
+    let logger: Logger
+    private let tasks = Locked<[RepeatedTask]>([])
+
+    /// Opens the services, and lets `body` open its log on them. After an error nothing is left open.
+    static func open<Owner>(
+        _ settings: HostSettings, logger: Logger, _ body: (SharedServices) throws(RaftError) -> Owner
+    ) async throws(RaftError) -> Owner {
+        let shared = try await SharedServices(settings, logger: logger)
+        do throws(RaftError) { return try body(shared) } catch {
+            await shared.close()
+            throw error
+        }
+    }
+
+    /// First checks everything that can be checked without creating anything.
+    private init(_ settings: HostSettings, logger: Logger) async throws(RaftError) {
+        let (id, cluster) = (settings.start.settings.id, settings.start.settings.cluster)
+        let mode = try settings.start.directoryMode()
+        let founders = mode == .create ? settings.start.initialMembers : nil
+        try settings.backup?.validate()
+        if let path = settings.options.audit { try LineFile.check(path, of: AuditLog.contents) }
+        let routes = try settings.routes(logger)
+        if let addresses = settings.hosts ?? founders?.addresses {
+            try settings.check(addresses: addresses, areGiven: true, logger)
+        }
+        let limits = ContainerMemory.fit(
+            ConnectionBudget.fitToProcess(settings.options.limits, logger), into: ContainerMemory.limit())
+        let resources = HostResources()
+        let loop = NIOLoop(resources.loops.node)
+        preparation = resources.thread(named: "raft-files")
+        worker = resources.thread(named: "raft-certificates")
+        var bound: Listeners?
+        do throws(RaftError) {
+            // Before it listens, so that members that start together do not wait for each other.
+            if let founders, settings.start.host == .program {
+                try await RecoveredMembers.refuseBootstrap(
+                    of: founders, routes: routes, on: loop.eventLoop, limits: limits)
+            }
+            let listeners = try await Listeners(settings, routes, limits, resources.loops)
+            bound = listeners
+            var generator = SystemRandomNumberGenerator()
+            let directory = try DataDirectory.open(
+                settings.directory, cluster: settings.hosts == nil ? cluster : SharedLog.identity(of: cluster),
+                node: id,
+                mode: mode, fileSystem: activity.fileSystem(alsoTelling: listeners.metrics?.metrics), using: &generator)
+            resources.onClose { directory.close() }
+            let audit = try AuditLog(settings.options.audit, node: id, logger: logger, timers: loop)
+            resources.keep(audit)
+            listeners.onRefusal(audit.recordRefusal(ofConnectionFrom:_:))
+            (self.listeners, self.directory, self.audit) = (listeners, directory, audit)
+        } catch {
+            await bound?.stop()
+            await resources.close()
+            throw error
+        }
+        (self.resources, self.loop, self.routes, self.logger) = (resources, loop, routes, logger)
+        certificates = NodeCertificates(routes, on: worker, logger: logger)
+    }
+
+    /// Offers methods to administrators, and begins to watch the certificates and the audit log.
+    func serve(admin: ServiceTable, onReload: (@Sendable (_ text: String, _ isUsed: Bool) -> Void)? = nil) {
+        server.serve(.admin, admin)
+        every(AuditLog.tick) { [audit] in audit.check() }
+        certificates.start { [audit, own = certificates.principal] in
+            audit.recordReload(by: own, $0, isUsed: $1)
+            onReload?($0, $1)
+        }
+    }
+
+    /// Runs the scrubber, and shows its findings in the status and the metrics.
+    func scrub(_ scrubber: Scrubber, disk: any Loop) {
+        scrubber.start(on: resources.thread(named: "raft-scrub", isBackground: true), disk: disk) { [logger] event in
+            switch event {
+            case .found(let text): logger.error("\(text)")
+            case .repaired(let text): logger.notice("\(text)")
+            case .delayed(let text): logger.warning("\(text)")
+            }
+        }
+        activity.scrubber.withLock { $0 = scrubber }
+    }
+
+    /// Begins to answer requests for metrics, and health checks.
+    func monitor(
+        _ own: MachineServices, status: (@Sendable () -> NodeStatus)? = nil, backups: BackupMaker? = nil,
+        health: @escaping HealthServer.Check
+    ) {
+        listeners.metrics?.open { [self] metrics in
+            metrics.noteMemory(server.memoryUse)
+            metrics.note(activity.gauges)
+            metrics.note(own.gauges())
+            let page = metrics.page(
+                status?(), certificates.status, connectionCount: server.connectionCount,
+                logBytes: try? directory.logBytes(), disk: DiskSpace(of: directory.path), backups: backups?.status,
+                now: TLSContext.now)
+            return page + (own.access.map(ServerMetrics.text) ?? "")
+        }
+        listeners.health?.open(health)
+    }
+
+    /// Returns the thread with this name. It starts at the first call, and ends with the services.
+    package func thread(named name: String) -> any Loop { resources.thread(named: name) }
+
+    /// Repeats work on the nodes' loop until the services are closed.
+    package func every(_ interval: Duration, atOnce: Bool = false, _ body: @escaping @Sendable () -> Void) {
+        let amount = interval.timeAmount
+        let task = loop.eventLoop.scheduleRepeatedTask(initialDelay: atOnce ? .zero : amount, delay: amount) { _ in
+            body()
+        }
+        tasks.withLock { $0.append(task) }
+    }
+
+    /// - Parameter cause: the reason for the reload, for the log.
+    package func reloadCertificates(_ cause: String) { certificates.reload(cause) }
+
+    /// Ends repeated work and scrubbing.
+    func stopTasks() {
+        for task in tasks.withLock({ exchange(&$0, with: []) }) { task.cancel() }
+        activity.scrubber.withLock { $0.take() }?.stop()
+    }
+
+    /// Closes everything, once the nodes have stopped. The directory can then be opened again.
+    func close(_ last: () async -> Void = {}) async {
+        stopTasks()
+        certificates.stop()
+        await listeners.stop()
+        await resources.close(last)
+    }
+}
