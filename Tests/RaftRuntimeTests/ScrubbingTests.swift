@@ -11,7 +11,8 @@ struct ScrubbingTests {
     private static func segment(_ lab: RuntimeLab) -> String { lab.data(1) + "/log/0000000000000001.segment" }
 
     /// Adds 3 in two commands, and damages the first of them.
-    private static func addAndDamage(_ node: RaftNode<Counter>, in path: String) async throws {
+    static func addAndDamage<Machine>(_ node: RaftNode<Machine>, in path: String) async throws
+    where Machine.Command == Counter.Add, Machine.Output == Int {
         let command = Counter.Add(amount: 1, padding: .init(repeating: 9, count: 40))
         for next in [command, .init(amount: 2)] { try await RuntimeLab.propose(next, node) }
         var bytes: [UInt8] = []
