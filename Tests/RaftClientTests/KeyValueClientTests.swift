@@ -535,11 +535,15 @@ struct KeyValueClientTests {
 
     @Test("A node's status is requested only from that node")
     func status() async throws {
+        let sent = MemberStatus(
+            id: 2, cluster: "dev", role: "follower", term: 9, leader: nil, last: LogID(term: 9, index: 40), commit: 39,
+            applied: 38, snapshot: 0, members: [], configuration: .zero, isJoint: false, isRemoved: false, peers: [],
+            failureTolerance: nil, transfer: nil, stopReason: nil)
         cluster.node("b") { method, _, _ throws(RPCStatus) in
             guard method == ClientMethods.status else { throw RPCStatus(.unimplemented, "what?") }
-            return ClientProtocolTests.status.encoded()
+            return sent.encoded()
         }
-        #expect(try await cluster.client().status(of: "b") == ClientProtocolTests.status)
+        #expect(try await cluster.client().status(of: "b") == sent)
         cluster.unreachable("c")
         #expect(await error { _ = try await cluster.client().status(of: "c") }?.code == .unavailable)
         #expect(cluster.connected == ["b", "c"])

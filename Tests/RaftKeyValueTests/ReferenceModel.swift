@@ -1,4 +1,5 @@
 import Raft
+import TestSupport
 
 @testable import RaftKeyValue
 

@@ -118,6 +118,24 @@ struct PeerListenerTests {
         }
     }
 
+    @Test("An administrator's client reaches the group that it names")
+    func adminClient() async throws {
+        let tls = try files(.admin, from: lab)
+        #expect(throws: RaftError.self) { try AdminClient(endpoints: [], tls: tls) }
+        try await host(1, step: 3) { first in
+            try await host(2, step: 3) { _ in
+                for name in ["a", "b"] { try await first.create(name, on: [1], timeout: Self.patience) }
+            }
+            let admin = try await withAdminClient(endpoints: [client(1)], inGroup: "b", tls: tls) { admin in
+                let status = try await admin.status(of: client(1), timeout: Self.patience)
+                #expect(try status.cluster == first.group("b").status.cluster)
+                #expect(try status.cluster != first.group("a").status.cluster)
+                return admin
+            }
+            #expect(admin.router.isClosed)
+        }
+    }
+
     @Test("A host refuses one that is not listed, and an observer's change in a group")
     func guards() async throws {
         try await host(1, step: 3) { first in

@@ -1,4 +1,5 @@
 import ArgumentParser
+import RaftCampaigns
 import RaftSimulation
 import TestSupport
 import Testing

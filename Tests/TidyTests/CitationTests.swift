@@ -37,7 +37,7 @@ struct CitationTests {
         for file in Self.files where file.name != name {
             // Elsewhere, such words are values in tests.
             let letters =
-                letters + (article == "invariants" && file.path.contains("Sources/RaftSimulation/") ? "AH" : "")
+                letters + (article == "invariants" && file.path.contains(/Raft(Simulation|Campaigns)\//) ? "AH" : "")
             for (number, line) in file.lines.enumerated() {
                 for word in Self.words(line) where Self.isNumber(word, letters) {
                     cited.insert(word)

@@ -4,18 +4,6 @@ import RaftStorage
 import TestSupport
 import Testing
 
-/// A random number generator that repeats its sequence for the same seed (SplitMix64).
-private struct SeededGenerator: RandomNumberGenerator {
-    var state: UInt64
-    mutating func next() -> UInt64 {
-        state &+= 0x9E37_79B9_7F4A_7C15
-        var z = state
-        z = (z ^ (z >> 30)) &* 0xBF58_476D_1CE4_E5B9
-        z = (z ^ (z >> 27)) &* 0x94D0_49BB_1331_11EB
-        return z ^ (z >> 31)
-    }
-}
-
 @Suite("The simulated disk", .heavy)
 struct SimulatedFileSystemTests {
     /// The contents of a file after crashes with many seeds.
@@ -24,7 +12,7 @@ struct SimulatedFileSystemTests {
         for seed in 0..<200 as Range<UInt64> {
             let disk = SimulatedFileSystem()
             try prepare(disk)
-            var generator = SeededGenerator(state: seed)
+            var generator = SeededGenerator(seed: seed)
             disk.crash(using: &generator)
             found.insert(disk.contents(of: "/f"))
         }
@@ -111,7 +99,7 @@ struct SimulatedFileSystemTests {
                 let file = try disk.open("/\(name)", .createEmpty)
                 try file.write([UInt8](repeating: UInt8(name), count: 2000), at: 0)
             }
-            var generator = SeededGenerator(state: seed)
+            var generator = SeededGenerator(seed: seed)
             disk.crash(using: &generator)
             return disk.snapshot()
         }

@@ -19,7 +19,7 @@ private struct Contents: Equatable {
     var tombstones: [String: Tombstone] = [:]
 }
 
-private final class OpenLog {
+private final class OpenSharedLog {
     let scheduler = Scheduler(seed: 1)
     let log: SharedLog
 
@@ -81,7 +81,7 @@ private final class OpenLog {
 /// Writes to a few groups at once. One of them stays quiet after its first entries, so that it is copied.
 private final class Script {
     let disk = SimulatedFileSystem()
-    let open: OpenLog
+    let open: OpenSharedLog
     /// The contents after each record, with the numbers of changes of the disk when it was written and acknowledged.
     private(set) var steps: [(contents: Contents, written: Int, acknowledged: Int)] = [(Contents(), 0, 0)]
     private var contents = Contents()
@@ -89,7 +89,7 @@ private final class Script {
 
     init(seed: UInt64) throws {
         random = RandomSource(seed: seed)
-        open = try OpenLog(disk)
+        open = try OpenSharedLog(disk)
         disk.settle()
     }
 
@@ -195,7 +195,7 @@ struct SharedLogTests {
                 image.crash(leaving: survivors)
                 guard seen.insert([image.imageHash(settled), least]).inserted else { continue }
                 let disk = SimulatedFileSystem(image)
-                var open = try OpenLog(disk)
+                var open = try OpenSharedLog(disk)
                 var found = try open.read()
                 try #require(allowed.contains(found), "after \(moment.lastChange), with \(survivors)")
                 guard seen.count % 8 == 0 else { continue }
@@ -203,7 +203,7 @@ struct SharedLogTests {
                 open.settle()
                 found.tombstones["later"] = .deleted
                 disk.killProcess()
-                open = try OpenLog(disk)
+                open = try OpenSharedLog(disk)
                 try #require(try open.read() == found)
             }
         }
@@ -213,7 +213,7 @@ struct SharedLogTests {
     @Test("A segment stays if the disk has no room for the copies of its entries")
     func fullDisk() throws {
         let watched = WatchedRemovals()
-        let (disk, open) = (watched.disk, try OpenLog(watched))
+        let (disk, open) = (watched.disk, try OpenSharedLog(watched))
         open.fill(1, count: 6, size: 2500)
         open.fill(2, count: 40, size: 2500)
         // Another program takes whatever becomes free.
@@ -222,7 +222,7 @@ struct SharedLogTests {
         open.settle()
         disk.killProcess()
         disk.limitCapacity(nil)
-        let found = try OpenLog(disk).read()
+        let found = try OpenSharedLog(disk).read()
         #expect(found.tombstones["g2"] == .deleted)
         #expect(found.replicas["g1"]?.ids.count == 6)
     }
@@ -230,7 +230,7 @@ struct SharedLogTests {
     @Test("A log that is mostly dead frees itself on a full disk")
     func reserve() throws {
         let disk = SimulatedFileSystem()
-        let open = try OpenLog(disk)
+        let open = try OpenSharedLog(disk)
         open.fill(1, count: 2, size: 2500)
         open.fill(2, count: 40, size: 2500)
         let full = disk.byteCount
@@ -245,7 +245,7 @@ struct SharedLogTests {
     @Test("A record whose entries are partly purged and otherwise truncated does not stop the cleaning")
     func purgedAndTruncated() throws {
         let disk = SimulatedFileSystem()
-        let (open, replica, id) = (try OpenLog(disk), Incarnation(rawValue: 1), LogID(term: 1, index: 1))
+        let (open, replica, id) = (try OpenSharedLog(disk), Incarnation(rawValue: 1), LogID(term: 1, index: 1))
         open.log.begin(replica, of: "g1", founding: nil) { _ in }
         open.settle()
         var builder = EntryBatch.Builder(first: 1, term: 1)
@@ -254,13 +254,13 @@ struct SharedLogTests {
         try ReplicaStore(open.log, replica).write(appends + [.purge(through: id), .truncate(through: id)])
         open.fill(2, count: 60, size: 2500, purges: true)
         disk.killProcess()
-        #expect(try OpenLog(disk).log.contents.replicas.map(\.1.last.index) == [1, 60])
+        #expect(try OpenSharedLog(disk).log.contents.replicas.map(\.1.last.index) == [1, 60])
     }
 
     @Test("Entries can be read while their segment is removed")
     func readDuringCleaning() throws {
         let disk = WatchedRemovals()
-        let open = try OpenLog(disk)
+        let open = try OpenSharedLog(disk)
         open.fill(1, count: 3, size: 100)
         var counts: Set<Int?> = []
         disk.onRemoval = { [weak open] in
@@ -273,7 +273,7 @@ struct SharedLogTests {
     @Test("The room of a deleted group is freed without further writes", arguments: [1000, 40_000])
     func shrinking(size: Int) throws {
         let disk = SimulatedFileSystem()
-        let open = try OpenLog(disk)
+        let open = try OpenSharedLog(disk)
         open.fill(1, count: UInt64(400_000 / size), size: size)
         open.log.end(Incarnation(rawValue: 1), of: "g1", .deleted) { _ in }
         open.settle()
@@ -293,7 +293,7 @@ struct SharedLogTests {
                 disk.killProcess()
                 disk.damage(path, at: offset, mask: 1 << (offset % 8))
                 do {
-                    let open = try OpenLog(disk)
+                    let open = try OpenSharedLog(disk)
                     var (found, expected) = (try open.read(), script.steps.last?.contents)
                     if let name = found.replicas.first(where: { open.log.damage(of: $0.value.incarnation) != nil })?.key
                     {

@@ -1,6 +1,7 @@
 import Raft
 import RaftSimulation
 import RaftStorage
+import TestSupport
 import Testing
 
 @Suite("Filling the gaps of a damaged directory from other members")

@@ -1,5 +1,6 @@
 import Raft
 import RaftSimulation
+import TestSupport
 import Testing
 
 @testable import RaftStorage

@@ -1,0 +1,1 @@
+../RaftEtcdTests/MemoryBackend.swift
