@@ -30,7 +30,7 @@ public final class KeyValueClient: ClusterAdministration {
     /// - Parameters:
     ///   - endpoints: the addresses of the nodes to ask first; at least one.
     ///   - tls: a certificate of role `client` for key-value calls, or of role `admin` for administrative calls such as
-    ///     ``status(of:timeout:)`` and ``changeMembership(_:waiting:forced:ifUnchangedSince:timeout:)``.
+    ///     `status` and `changeMembership`.
     ///   - group: runs the connections. The client does not shut it down.
     ///   - options: timeouts, sessions and the choice of nodes.
     public convenience init(
@@ -87,6 +87,16 @@ public final class KeyValueClient: ClusterAdministration {
             bytes throws(RPCStatus) in
             try SwapResult(decoding: bytes)
         }
+    }
+
+    /// Returns once everything that was committed before this call is on disk in so many zones: for a single write that must
+    /// survive the loss of a zone, in a cluster that does not ask for that with every write (`setDurableZones`).
+    ///
+    /// An error changes nothing about the write, which stays committed.
+    public func untilDurable(inZones count: Int, timeout: Duration? = nil) async throws(RaftClientError) {
+        try await router.call(
+            ClientMethods.awaitCopies, AwaitCopiesRequest(zones: count).encoded(), isRead: true, timeout
+        ) { _ throws(RPCStatus) in }
     }
 
     /// Reads a key. Returns nil if it is absent.

@@ -73,16 +73,6 @@ extension ClusterAdministration {
         try await change(.preferredZone(zone), timeout: timeout)
     }
 
-    /// Returns once everything that was committed before this call is on disk in so many zones: for a single write that must
-    /// survive the loss of a zone, in a cluster that does not ask for that with every write (``setDurableZones(_:timeout:)``).
-    ///
-    /// An error changes nothing about the write, which stays committed.
-    public func untilDurable(inZones count: Int, timeout: Duration? = nil) async throws(RaftClientError) {
-        try await router.call(
-            ClientMethods.awaitCopies, AwaitCopiesRequest(zones: count).encoded(), isRead: true, timeout
-        ) { _ throws(RPCStatus) in }
-    }
-
     /// Sets in how many zones each write must be on disk before it is acknowledged. With two, the loss of a whole zone
     /// loses nothing that was acknowledged, but writes wait for another zone. 1 is the default.
     ///
