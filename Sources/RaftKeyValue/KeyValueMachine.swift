@@ -236,7 +236,7 @@ public final class KeyValueMachine: StateMachine {
         try write(through: id) { writer, refusals in
             var run = CommandRun(writer, at: id)
             run.knownRefusal = refusals[run.revision]
-            return try run.apply(command)
+            return try run.apply(StoreCommand(command))
         }
     }
 
@@ -301,7 +301,7 @@ public final class KeyValueMachine: StateMachine {
                 guard writer.historyEnd <= end else { throw RunPostponed.tooLong(upTo: id.index) }
                 var run = CommandRun(writer, at: id)
                 if !refusals.isEmpty { run.knownRefusal = refusals[run.revision] }
-                outputs.append(try run.apply(command))
+                outputs.append(try run.apply(StoreCommand(command)))
                 end -= run.resultBytes
             }
             try writer.keep(changes(outputs))
@@ -314,7 +314,7 @@ public final class KeyValueMachine: StateMachine {
         let values = try reader().values
         // swift-format-ignore: ReplaceForEachWithForLoop
         try batch.forEachCommand { command, _ in
-            for key in command.writtenKeys where KeyValueLimits.refusal(longKey: key) == nil {
+            for key in StoreCommand(command).writtenKeys where KeyValueLimits.refusal(longKey: key) == nil {
                 if let location = try values.location(of: key) { prefetcher.fetch(location, values.transaction.source) }
             }
         }

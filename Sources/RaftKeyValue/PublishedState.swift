@@ -29,7 +29,7 @@ package final class PublishedState: Sendable {
     package var isRestricted: Bool { isEnforced || isFull.load(ordering: .relaxed) }
 
     /// Whether it is worth asking ``KeyValueMachine/refusal(of:by:)``.
-    package func mayRefuse(_ command: KeyValueCommand, by user: String) -> Bool {
+    package func mayRefuse(_ command: StoreCommand, by user: String) -> Bool {
         let (policy, ledger) = access.withLock { $0 }
         var lacksRoom = isFull.load(ordering: .relaxed)
         if let rights = policy.rights(of: user) {
@@ -38,7 +38,8 @@ package final class PublishedState: Sendable {
             lacksRoom = lacksRoom || ledger?.lackOfBytes(rights) != nil
         }
         switch command {
-        case .delete, .compact, .revoke: return false
+        case .delete, .compact, .revoke, .setQuota, .request, .changeAccess, .raiseRevision, .checkpointLeases, .refuse:
+            return false
         case .put, .compareAndSwap, .transaction, .grant: return lacksRoom
         }
     }

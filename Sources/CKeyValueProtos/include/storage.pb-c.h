@@ -31,7 +31,7 @@ typedef enum _Raft__Storage__V1__KeyValueCommand__Kind {
   RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_REVOKE = 7,
   RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_QUOTA = 8,
   /*
-   * The rest have their fields in the order of their numbers, and no others: see ServerCommand.swift.
+   * The rest have their fields in the order of their numbers, and no others: see KeyValueCommand+Storage.swift.
    * Another command in `value`, with its caller in `key`.
    */
   RAFT__STORAGE__V1__KEY_VALUE_COMMAND__KIND__KIND_REQUEST = 9,

@@ -45,21 +45,19 @@ struct EntryView {
         return command(bytes).map(Self.text) ?? ByteText.shown(Array(bytes))
     }
 
-    private func command(_ bytes: ArraySlice<UInt8>) -> KeyValueCommand? {
-        isKeyValue ? try? KeyValueCommand(decoding: bytes) : nil
+    private func command(_ bytes: ArraySlice<UInt8>) -> StoreCommand? {
+        isKeyValue ? try? StoreCommand(KeyValueCommand(decoding: bytes)) : nil
     }
 
-    private static func text(_ command: KeyValueCommand) -> String {
-        switch command.serverCommand {
-        case .request(.user(let name), let inner): return "\(text(inner)) (user \(name))"
-        case .request(_, let inner): return text(inner)
-        case .changeAccess(let change): return "\(change)"
-        case .checkpointLeases(let checkpoint): return "idle times of \(checkpoint.idleMilliseconds.count) leases"
-        case .refuse(let reason): return "refused: \(reason)"
-        case .raiseRevision(let revision): return "continue with revision \(revision)"
-        case nil: break
-        }
-        return switch command {
+    private static func text(_ command: StoreCommand) -> String {
+        switch command {
+        case .request(.user(let name), let inner): "\(text(inner)) (user \(name))"
+        case .request(_, let inner): text(inner)
+        case .changeAccess(let change): "\(change)"
+        case .checkpointLeases(let checkpoint): "idle times of \(checkpoint.idleMilliseconds.count) leases"
+        case .refuse(let reason): "refused: \(reason)"
+        case .raiseRevision(let revision): "continue with revision \(revision)"
+        case .setQuota: ""
         case .put(let key, let value): "put \(ByteText.shown(key)) \(ByteText.shown(value))"
         case .delete(let key): "delete \(ByteText.shown(key))"
         case .compareAndSwap(let key, let expectation, let value):
@@ -104,21 +102,22 @@ struct EntryView {
             + (isKeyValue ? [] : ProgramEntryView(bytes).fields)
     }
 
-    private static func fields(_ command: KeyValueCommand) -> [JSON.Field] {
-        switch command.serverCommand {
-        case .request(.user(let name), let inner): return fields(inner) + [.init("user", .string(name))]
-        case .request(_, let inner): return fields(inner)
+    private static func fields(_ command: StoreCommand) -> [JSON.Field] {
+        switch command {
+        case .request(.user(let name), let inner): fields(inner) + [.init("user", .string(name))]
+        case .request(_, let inner): fields(inner)
         case .changeAccess(let change):
-            return [.init("operation", .string("auth")), .init("text", .string("\(change)"))]
+            [.init("operation", .string("auth")), .init("text", .string("\(change)"))]
         case .checkpointLeases(let checkpoint):
-            let count = UInt64(checkpoint.idleMilliseconds.count)
-            return [.init("operation", .string("checkpoint")), .init("leases", .number(count))]
-        case .refuse(let reason): return [.init("operation", .string("refuse")), .init("text", .string(reason))]
+            [
+                .init("operation", .string("checkpoint")),
+                .init("leases", .number(UInt64(checkpoint.idleMilliseconds.count))),
+            ]
+        case .refuse(let reason): [.init("operation", .string("refuse")), .init("text", .string(reason))]
         case .raiseRevision(let revision):
-            return [.init("operation", .string("raise")), .init("revision", .number(revision))]
-        case nil: break
-        }
-        return switch command {
+            [.init("operation", .string("raise")), .init("revision", .number(revision))]
+        // As release 0.3.0 shows it.
+        case .setQuota: fields(.transaction(KeyValueTransaction()))
         case .put(let key, let value):
             [.init("operation", .string("put")), JSON.bytes("key", key), JSON.bytes("value", value)]
         case .delete(let key): [.init("operation", .string("delete")), JSON.bytes("key", key)]

@@ -17,9 +17,9 @@ struct SuccessionOptions: ParsableArguments {
     var supersedeGeneration: [String] = []
 
     func validate() throws {
-        guard revisionFloor < ServerCommand.maximumRevision else {
+        guard revisionFloor < StoreCommand.maximumRevision else {
             throw ValidationError(
-                "--revision-floor \(revisionFloor); it must be below \(ServerCommand.maximumRevision)")
+                "--revision-floor \(revisionFloor); it must be below \(StoreCommand.maximumRevision)")
         }
         for id in supersedeGeneration where UInt64(id, radix: 16) ?? 0 == 0 {
             throw ValidationError(

@@ -4,7 +4,7 @@ internal import RaftKeyValueModel
 // request could use old rules, and miss keys that were attached to a lease since.
 
 extension CommandRun {
-    mutating func apply(_ command: KeyValueCommand, for caller: Caller) throws -> KeyValueOutput {
+    mutating func apply(_ command: StoreCommand, for caller: Caller) throws -> KeyValueOutput {
         let before = writer.head.changeRevision(at: revision)
         let output: KeyValueOutput
         do { output = try execute(command, for: caller) } catch let denied as AccessDenied {
@@ -17,7 +17,7 @@ extension CommandRun {
                 output: output))
     }
 
-    private mutating func execute(_ command: KeyValueCommand, for caller: Caller) throws -> KeyValueOutput {
+    private mutating func execute(_ command: StoreCommand, for caller: Caller) throws -> KeyValueOutput {
         switch caller {
         case .unnamed where writer.head.isEnforced: return .refused(RefusalReason.noCaller.encoded)
         case .user(let name):
@@ -31,27 +31,21 @@ extension CommandRun {
         return try execute(command)
     }
 
-    func apply(_ command: ServerCommand) throws -> KeyValueOutput {
-        switch command {
-        case .request: return .refused("a request cannot hold another one")
-        case .refuse(let reason): return .refused(reason)
-        case .changeAccess(let change):
-            do { try writer.set(writer.head.policy.rules.applying(change)) } catch let refusal as AccessChange.Refusal {
-                return .refused(refusal.rawValue)
-            }
-            return .unchanged(current: nil)
-        case .checkpointLeases(let checkpoint):
-            changes.checkpoints.append(checkpoint)
-            return .transaction(TransactionResult(succeeded: true, revision: nil, results: []))
-        case .raiseRevision(let wanted):
-            guard wanted <= ServerCommand.maximumRevision else {
-                return .refused("revision \(wanted) is above the limit of \(ServerCommand.maximumRevision)")
-            }
-            if wanted > revision {
-                writer.head.offset += wanted - revision
-                writer.head.compacted = wanted - 1
-            }
-            return .compacted(through: writer.head.compacted)
+    func apply(_ change: AccessChange) throws -> KeyValueOutput {
+        do { try writer.set(writer.head.policy.rules.applying(change)) } catch let refusal as AccessChange.Refusal {
+            return .refused(refusal.rawValue)
         }
+        return .unchanged(current: nil)
+    }
+
+    func raiseRevision(to wanted: UInt64) -> KeyValueOutput {
+        guard wanted <= StoreCommand.maximumRevision else {
+            return .refused("revision \(wanted) is above the limit of \(StoreCommand.maximumRevision)")
+        }
+        if wanted > revision {
+            writer.head.offset += wanted - revision
+            writer.head.compacted = wanted - 1
+        }
+        return .compacted(through: writer.head.compacted)
     }
 }

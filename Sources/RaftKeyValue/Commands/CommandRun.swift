@@ -50,7 +50,7 @@ struct CommandRun {
 
     var changes: ChangeBuffer { writer.changes }
 
-    mutating func apply(_ command: KeyValueCommand) throws -> KeyValueOutput {
+    mutating func apply(_ command: StoreCommand) throws -> KeyValueOutput {
         let head = writer.head
         guard head.historyLimit > 0 else { return try dispatch(command) }
         head.window.advance(to: revision, limit: head.historyLimit, compacted: &head.compacted)
@@ -60,17 +60,13 @@ struct CommandRun {
     }
 
     @inline(__always)
-    private mutating func dispatch(_ command: KeyValueCommand) throws -> KeyValueOutput {
-        if case .transaction(let transaction) = command,
-            case .request(let caller, let inner)? = transaction.serverCommand
-        {
-            return try apply(inner, for: caller)
-        }
+    private mutating func dispatch(_ command: StoreCommand) throws -> KeyValueOutput {
+        if case .request(let caller, let inner) = command { return try apply(inner, for: caller) }
         return writer.head.isEnforced ? .refused(RefusalReason.noCaller.encoded) : try execute(command)
     }
 
     /// Applies a command that its caller may give.
-    mutating func execute(_ command: KeyValueCommand) throws -> KeyValueOutput {
+    mutating func execute(_ command: StoreCommand) throws -> KeyValueOutput {
         if let knownRefusal { return .refused(knownRefusal) }
         if let refusal = KeyValueLimits.refusal(command) { return .refused(refusal) }
         switch command {
@@ -109,6 +105,16 @@ struct CommandRun {
             try writer.end(lease)
             changes.leases.append((lease, true, logID))
             return .revoked(wasThere: true, keyCount: UInt64(keys.count))
+        case .setQuota(let quota):
+            try writer.set(quota)
+            return .transaction(TransactionResult(succeeded: true, revision: nil, results: []))
+        case .checkpointLeases(let checkpoint):
+            changes.checkpoints.append(checkpoint)
+            return .transaction(TransactionResult(succeeded: true, revision: nil, results: []))
+        case .changeAccess(let change): return try apply(change)
+        case .raiseRevision(let wanted): return raiseRevision(to: wanted)
+        case .request: return .refused("a request cannot hold another one")
+        case .refuse(let reason): return .refused(reason)
         }
     }
 
@@ -163,8 +169,6 @@ struct CommandRun {
     // MARK: Transactions
 
     private mutating func apply(_ transaction: KeyValueTransaction) throws -> KeyValueOutput {
-        if let command = transaction.serverCommand { return try apply(command) }
-        if let quota = transaction.quota { try writer.set(quota) }
         limitsDeletions = !transaction.isUnbounded
         if let nested = transaction.nested { return try apply(nested) }
         let succeeded = try transaction.holds(writer.reader)

@@ -4,25 +4,22 @@ extension KeyRights {
     /// Checks all of a command that does not depend on the state.
     ///
     /// - Returns: the leases that the user must be allowed to use, in order.
-    func check(_ command: KeyValueCommand) throws(AccessDenied) -> [UInt64] {
+    func check(_ command: StoreCommand) throws(AccessDenied) -> [UInt64] {
         switch command {
         case .put(let key, _), .delete(let key): try checkWrite(KeyRange(key: key))
         case .compareAndSwap(let key, _, _):
             try checkWrite(KeyRange(key: key))
             try checkRead(KeyRange(key: key))
-        case .transaction(let transaction) where transaction.enclosure == nil && transaction.quota == nil:
+        case .transaction(let transaction):
             let nested = transaction.asNested
             try check(nested)
             var leases: Set<UInt64> = []
             try collectLeases(of: nested, into: &leases)
             return leases.sorted()
-        case .transaction(let transaction):
-            switch transaction.serverCommand {
-            case .raiseRevision?: try checkCompaction()
-            case .refuse?: break
-            default: throw AccessDenied(user, "change the settings of the cluster")
-            }
-        case .compact: try checkCompaction()
+        case .setQuota, .request, .changeAccess, .checkpointLeases:
+            throw AccessDenied(user, "change the settings of the cluster")
+        case .refuse: break
+        case .compact, .raiseRevision: try checkCompaction()
         case .grant: try checkGrant()
         case .revoke(let lease): return [lease]
         }

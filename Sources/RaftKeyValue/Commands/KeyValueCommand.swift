@@ -22,47 +22,18 @@ public enum KeyValueCommand: Hashable, Sendable {
 
     /// The newest version of these commands and their state. 1 adds nested transactions, 2 adds snapshots that do not
     /// repeat the values of their history, 3 adds transactions that delete and replace any amount of data,
-    /// quotas, keys above 1000 bytes, and every ``ServerCommand``, 4 adds quotas that cover index and history.
+    /// quotas, keys above 1000 bytes, requests and permissions, 4 adds quotas that cover index and history.
     package static let newestVersion: UInt32 = 4
+    /// The first version with ``StoreCommand/request(_:_:)``, permissions and raised revisions.
+    package static let versionOfRequests: UInt32 = 3
     /// The first version with unbounded transactions.
     package static let versionOfUnbounded: UInt32 = 3
-    /// The first version with ``setting(_:)``.
+    /// The first version with ``StoreCommand/setQuota(_:)``.
     package static let versionOfQuotas: UInt32 = 3
     /// The first version with ``RaftKeyValueModel/MemberQuota/historyBytes``.
     package static let versionOfBudgets: UInt32 = 4
     /// The first version with limits of users, sessions with owners, and any name for a role.
     package static let versionOfTenants: UInt32 = 4
-
-    /// Records the quota of a member.
-    package static func setting(_ quota: MemberQuota) -> KeyValueCommand {
-        var transaction = KeyValueTransaction()
-        transaction.quota = quota
-        return .transaction(transaction)
-    }
-
-    public var requiredVersion: UInt32 {
-        guard case .transaction(let transaction) = self else { return 0 }
-        if let quota = transaction.quota {
-            return quota.historyBytes > 0 ? Self.versionOfBudgets : Self.versionOfQuotas
-        }
-        if let enclosure = transaction.enclosure { return enclosure.version }
-        return transaction.isUnbounded ? Self.versionOfUnbounded : transaction.nested?.requiredVersion ?? 0
-    }
-
-    /// The single keys that the command probably replaces.
-    var writtenKeys: [[UInt8]] {
-        switch self {
-        case .put(let key, _), .delete(let key), .compareAndSwap(let key, _, _): [key]
-        case .transaction(let transaction):
-            if case .request(_, let inner)? = serverCommand {
-                inner.writtenKeys
-            } else {
-                transaction.nested?.then.compactMap { if case .put(let put) = $0.kind { put.key } else { nil } }
-                    ?? transaction.then.compactMap { if case .put(let key, _, _, _) = $0 { key } else { nil } }
-            }
-        case .compact, .grant, .revoke: []
-        }
-    }
 
     /// The condition of a compare-and-swap.
     public enum Expectation: Hashable, Sendable {

@@ -73,11 +73,11 @@ public enum KeyValueLimits {
         RefusalReason.noLease(lease).encoded
     }
 
-    static func refusal(_ command: KeyValueCommand) -> String? {
+    static func refusal(_ command: StoreCommand) -> String? {
         switch command {
         case .put(let key, _), .delete(let key), .compareAndSwap(let key, _, _): refusal(key: key)
         case .transaction(let transaction): refusal(transaction)
-        case .compact, .revoke: nil
+        case .compact, .revoke, .setQuota, .request, .changeAccess, .raiseRevision, .checkpointLeases, .refuse: nil
         case .grant(let milliseconds): refusal(leaseMilliseconds: milliseconds)
         }
     }

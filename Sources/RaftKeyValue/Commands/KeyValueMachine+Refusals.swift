@@ -4,7 +4,7 @@ extension KeyValueMachine {
     /// Why a user's command is refused in this state, for its permissions, its limits or the quota. Changes nothing.
     ///
     /// Invariant: applying the command now would change no key and no lease. The reverse does not hold.
-    package func refusal(of command: KeyValueCommand, by user: String) throws -> String? {
+    package func refusal(of command: StoreCommand, by user: String) throws -> String? {
         let (head, state) = (try opened().head, try reader())
         let rights = head.policy.rights(of: user)
         do {
@@ -19,7 +19,8 @@ extension KeyValueMachine {
             ?? (head.isFull ? .noSpace(quota: UInt64(head.quota ?? 0)) : nil)
         var steps: [NestedTransaction.Step] = []
         switch command {
-        case .delete, .compact, .revoke: return nil
+        case .delete, .compact, .revoke, .setQuota, .request, .changeAccess, .raiseRevision, .checkpointLeases, .refuse:
+            return nil
         case .put(let key, let value): steps = [.put(key, value)]
         case .compareAndSwap(let key, let expectation, let value):
             if try state.values.get(key, expectation.holds) ?? (expectation == .absent) { steps = [.put(key, value)] }

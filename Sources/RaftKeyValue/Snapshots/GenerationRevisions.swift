@@ -13,7 +13,7 @@ package enum GenerationRevisions {
     ///   - known: the highest revision that is known of earlier generations.
     ///   - gap: what to skip if the clock is of no use.
     package static func first(after known: UInt64, microseconds: UInt64, gap: UInt64) -> UInt64 {
-        let limit = ServerCommand.maximumRevision
+        let limit = StoreCommand.maximumRevision
         guard known < limit else { return known }
         return microseconds > known && microseconds < limit ? microseconds : known + min(gap, limit - known)
     }

@@ -265,7 +265,7 @@ enum KeyValueRecord {
         case 8:
             guard bytes.count >= 21 else { return nil }
             let (count, offset) = (Int(try rest.take(UInt32.self)), try rest.take(UInt64.self))
-            guard count <= AccessRules.maximumBytes, offset <= ServerCommand.maximumRevision else {
+            guard count <= AccessRules.maximumBytes, offset <= StoreCommand.maximumRevision else {
                 throw RaftError(
                     .corrupt, "key-value snapshot: permissions of \(count) bytes, and an offset of \(offset)")
             }

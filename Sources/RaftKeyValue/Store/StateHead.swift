@@ -22,9 +22,9 @@ final class StateHead {
 
     /// The revision of the last change of a key, if it is in the history.
     var lastChange: UInt64 = 0
-    /// The difference between the revision of an entry and its index; see ``ServerCommand/raiseRevision(_:)``.
+    /// The difference between the revision of an entry and its index; see ``StoreCommand/raiseRevision(_:)``.
     var offset: UInt64 = 0
-    /// The revision at which a client last compacted the history in a ``ServerCommand/request(_:_:)``; 0 if none has.
+    /// The revision at which a client last compacted the history in a ``StoreCommand/request(_:_:)``; 0 if none has.
     var clientCompaction: UInt64 = 0
     /// The rules are stored only when they change, under ``rulesKey``.
     var policy = AccessPolicy() { didSet { isEnforced = policy.rules.isEnforced } }

@@ -14,8 +14,6 @@ public struct KeyValueTransaction: Hashable, Sendable {
     package private(set) var nested: NestedTransaction?
     /// Whether the transaction may delete and replace any amount of data. The server sets it once every member knows it.
     package var isUnbounded = false
-    /// A quota to record; the lists above are empty then. Only the encoding of a command has it, so no client can set it.
-    package var quota: MemberQuota?
     /// Another command of the server; the lists above are empty then.
     package var enclosure: Enclosure?
 

@@ -28,7 +28,7 @@ extension EtcdStore {
         _ request: EtcdDeleteRequest, for caller: EtcdCaller, answer: @escaping Answer<EtcdDeleteResponse>
     ) {
         if case .single(let key) = request.keys, !request.wantsPrevious, KeyValueLimits.refusal(key: key) == nil,
-            version >= ServerCommand.version
+            version >= KeyValueCommand.versionOfRequests
         {
             return propose(.delete(key: key), ClientMethods.delete, caller, answer) { applied in
                 switch applied.output {
@@ -51,7 +51,8 @@ extension EtcdStore {
         _ request: EtcdTransaction, for caller: EtcdCaller, answer: @escaping Answer<EtcdTransactionResponse>
     ) {
         let version = version
-        let transaction = NestedTransaction(request, isSigned: version >= ServerCommand.version || request.isReadOnly)
+        let transaction = NestedTransaction(
+            request, isSigned: version >= KeyValueCommand.versionOfRequests || request.isReadOnly)
         guard !transaction.isReadOnly else {
             let consistency: ReadConsistency = request.isSerializable ? .local : .linearizable
             return read(consistency, caller, at: transaction.earliestRevision, answer) { state, size in
@@ -64,7 +65,7 @@ extension EtcdStore {
         guard request.largestValueBytes <= maximumValueBytes else { return answer(.failure(EtcdError.requestTooLarge)) }
         // Without requests, only the nested form tells the revision of a transaction that changes nothing.
         let form =
-            (1..<ServerCommand.version).contains(version)
+            (1..<KeyValueCommand.versionOfRequests).contains(version)
             ? TransactionForm(nested: transaction)
             : TransactionForm(KeyValueTransaction(transaction), after: 0, on: node)
         if let reason = KeyValueLimits.refusal(form.command) {
@@ -200,7 +201,7 @@ extension EtcdStore {
             return write.command.by(.user(write.caller.principal.name))
         }
         if case .put = write.command { return write.command }
-        return version >= ServerCommand.version ? write.command.by(.unnamed) : write.command
+        return version >= KeyValueCommand.versionOfRequests ? write.command.by(.unnamed) : write.command
     }
 
     private func finish<Value>(_ write: Write<Value>, _ whole: KeyValueOutput) {

@@ -37,19 +37,17 @@ package struct ForwardedCallers: Sendable {
     package static func refusal(of command: KeyValueCommand, _ request: ForwardRequest, from standing: PeerStanding)
         -> String?
     {
-        // Only this case can name a user, or change a setting.
-        guard case .transaction = command else { return isOfClient(request) ? nil : mismatch }
-        var (inner, author) = (command, Caller.unnamed)
-        if case .request(let named, let enclosed)? = command.serverCommand { (inner, author) = (enclosed, named) }
-        if case .transaction(let transaction) = inner, let quota = transaction.quota {
+        var (inner, author) = (StoreCommand(command), Caller.unnamed)
+        if case .request(let named, let enclosed) = inner { (inner, author) = (enclosed, named) }
+        switch inner {
+        case .setQuota(let quota):
             return request.caller == StateKeeper.caller && quota.member == request.sender.rawValue ? nil : mismatch
-        }
-        if case .changeAccess? = inner.serverCommand {
+        case .changeAccess:
             guard request.caller?.method == ClientMethods.changeAccess.name else { return mismatch }
             return standing.refusal(of: request.sender, forAdministrator: true)
+        case .checkpointLeases, .raiseRevision, .request: return mismatch
+        case .put, .delete, .compareAndSwap, .transaction, .compact, .grant, .revoke, .refuse: break
         }
-        if case .checkpointLeases? = inner.serverCommand { return mismatch }
-        if case .raiseRevision? = inner.serverCommand { return mismatch }
         guard isOfClient(request), author != .member else { return mismatch }
         guard case .user(let name) = author else { return nil }
         let own = request.caller?.identity.utf8.reversed().prefix { $0 != UInt8(ascii: "/") }

@@ -19,10 +19,11 @@ struct WriteScreen: Sendable {
     let published: PublishedState
     let now: @Sendable () -> Duration
 
-    /// Whether every member knows sessions with owners, and ``ServerCommand/refuse(_:)``.
+    /// Whether every member knows sessions with owners, and ``StoreCommand/refuse(_:)``.
     var knowsTenants: Bool { node.withStatus { $0.applicationVersion } >= KeyValueCommand.versionOfTenants }
 
     func check(_ command: KeyValueCommand, by user: String, within timeout: Duration?, _ done: @escaping Completion) {
+        let command = StoreCommand(command)
         guard published.mayRefuse(command, by: user) else { return done(nil, .zero) }
         ask(.local, since: now(), timeout, done) { try $0.refusal(of: command, by: user).map(Objection.refused) }
     }

@@ -24,7 +24,7 @@ final class FirstRevision: Sendable {
 
     /// A raise deletes the history before its entry. Nothing else does while the gate is held.
     private var isRaised: Bool {
-        published.compactedIndex > start || published.current >= ServerCommand.maximumRevision
+        published.compactedIndex > start || published.current >= StoreCommand.maximumRevision
     }
 
     /// Call it once the node has started. It continues until the gate is released or the node stops.

@@ -22,7 +22,8 @@ public enum KeyValueRecovery {
         takeover.floor = recovery.succession?.revisionFloor ?? 0
         takeover.microseconds = UInt64(clamping: UTC.nanoseconds / 1000)
         let configuration = try plan.configuration.recording(
-            GenerationStart(index: plan.id.index, isRestore: false), applicationVersion: ServerCommand.version)
+            GenerationStart(index: plan.id.index, isRestore: false),
+            applicationVersion: KeyValueCommand.versionOfRequests)
         try withState(in: path) { state throws(RaftError) in
             try recovery.apply(
                 into: path, as: configuration, settings: settings, machine: { try machine(in: state, takeover) },
@@ -43,7 +44,8 @@ public enum KeyValueRecovery {
         var takeover = StateTakeover(start: restore.plan.id.index.rawValue, last: last, committedThrough: last)
         takeover.floor = restore.succession.revisionFloor
         let configuration = try restore.plan.configuration.recording(
-            GenerationStart(index: restore.plan.id.index, isRestore: true), applicationVersion: ServerCommand.version)
+            GenerationStart(index: restore.plan.id.index, isRestore: true),
+            applicationVersion: KeyValueCommand.versionOfRequests)
         try withState(in: path) { state throws(RaftError) in
             try restore.apply(
                 into: path, as: configuration, rewriting: true, machine: { try machine(in: state, takeover) },

@@ -173,7 +173,7 @@ final class StateKeeper: Sendable {
         guard !wasAnnouncing else { return }
         let options = ProposalOptions(timeout: .seconds(5), forwarding: .toLeader(for: Self.caller))
         // The result does not matter: the next check tries again if necessary.
-        node.proposeOwn(.setting(quota), published, options: options) { [self] _ in
+        node.proposeOwn(KeyValueCommand(.setQuota(quota)), published, options: options) { [self] _ in
             state.withLock { $0.isAnnouncing = false }
         }
     }

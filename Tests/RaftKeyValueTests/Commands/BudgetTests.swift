@@ -12,7 +12,7 @@ struct BudgetTests {
     private let key = String(repeating: "k", count: 432)
 
     private func quota(history: UInt64) -> KeyValueCommand {
-        .setting(MemberQuota(member: 1, byteCount: 1000, historyBytes: history))
+        KeyValueCommand(.setQuota(MemberQuota(member: 1, byteCount: 1000, historyBytes: history)))
     }
 
     @Test("The index counts only after a quota of version 4, so an older log gives the same results")

@@ -14,7 +14,7 @@ struct QuotaTests {
     init() throws {
         directory = try TemporaryDirectory(isInMemory: true)
         machine = try KeyValueMachine(in: directory)
-        let quotas = [(1, 1000), (2, 300)].map { KeyValueCommand.setting(MemberQuota(member: $0, byteCount: $1)) }
+        let quotas = [(1, 1000), (2, 300)].map { KeyValueCommand(.setQuota(MemberQuota(member: $0, byteCount: $1))) }
         try machine.run(from: 1, quotas + ["a", "b", "c"].map { .put($0, "123456789") })
     }
 
@@ -55,7 +55,7 @@ struct QuotaTests {
         try other.restore(from: machine, through: 5)
         try machine.close()
         for machine in [other, try KeyValueMachine(in: directory)] {
-            let lifted = KeyValueCommand.setting(MemberQuota(member: 2, byteCount: 0))
+            let lifted = KeyValueCommand(.setQuota(MemberQuota(member: 2, byteCount: 0)))
             let outputs = try machine.run(from: 6, [.put("d", ""), lifted, .put("d", "")])
             #expect(outputs[0] == refused && outputs[2] == .done(revision: 8, previous: nil))
             #expect(try machine.usage().quota == 1000 && machine.stateDigest == other.stateDigest)
@@ -64,11 +64,11 @@ struct QuotaTests {
 
     @Test("A quota waits for the version that knows it, and no client's transaction can hold one")
     func encoding() throws {
-        let command = KeyValueCommand.setting(MemberQuota(member: 2, byteCount: 300))
+        let command = KeyValueCommand(.setQuota(MemberQuota(member: 2, byteCount: 300)))
         #expect(command.requiredVersion == 3)
         guard case .transaction(let transaction) = command else { throw Unexpected("\(command)") }
         var bytes: [UInt8] = []
         transaction.encode(into: &bytes)
-        #expect(try KeyValueTransaction(decoding: bytes[...]).quota == nil)
+        #expect(try KeyValueTransaction(decoding: bytes[...]).enclosure == nil)
     }
 }

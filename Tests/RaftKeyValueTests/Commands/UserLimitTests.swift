@@ -35,7 +35,9 @@ struct UserLimitTests {
     private func run(_ command: KeyValueCommand, by user: String, _ machine: KeyValueMachine) throws -> (
         applied: String?, foretold: String?
     ) {
-        let foretold = try machine.published.mayRefuse(command, by: user) ? machine.refusal(of: command, by: user) : nil
+        let foretold =
+            try machine.published.mayRefuse(StoreCommand(command), by: user)
+            ? machine.refusal(of: StoreCommand(command), by: user) : nil
         let output = try machine.run(from: machine.current + 1, [command.by(.user(user))])[0]
         guard case .refused(let reason)? = output.reply?.output else { return (nil, foretold) }
         return (reason, foretold)

@@ -12,7 +12,7 @@ struct GenerationRevisionsTests {
         for wrong in [0, now, .max] {
             #expect(GenerationRevisions.first(after: now, microseconds: wrong, gap: 100) == now + 100)
         }
-        #expect(GenerationRevisions.first(after: now, microseconds: 0, gap: .max) == ServerCommand.maximumRevision)
+        #expect(GenerationRevisions.first(after: now, microseconds: 0, gap: .max) == StoreCommand.maximumRevision)
     }
 
     @Test("A second recovery stays with the clock, and what it renumbers is above the floor")

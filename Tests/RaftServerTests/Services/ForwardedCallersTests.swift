@@ -43,9 +43,9 @@ struct ForwardedCallersTests {
         for command in [off, off.by(.member), off.by(.user("app"))] {
             #expect(accepted(command) == [admin] && accepted(command, from: .learner).isEmpty)
         }
-        #expect(accepted(.setting(MemberQuota(member: 2, byteCount: 1)).by(.member)) == [node])
+        #expect(accepted(KeyValueCommand(.setQuota(MemberQuota(member: 2, byteCount: 1))).by(.member)) == [node])
         for command in [
-            put.by(.member), put.by(.user("pp")), .setting(MemberQuota(member: 1, byteCount: 1)),
+            put.by(.member), put.by(.user("pp")), KeyValueCommand(.setQuota(MemberQuota(member: 1, byteCount: 1))),
             KeyValueCommand(.raiseRevision(9)),
         ] {
             #expect(accepted(command).isEmpty)
