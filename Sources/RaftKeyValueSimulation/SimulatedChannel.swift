@@ -147,7 +147,8 @@ final class SimulatedStream: ClientStream, @unchecked Sendable {
                 }
             }
         } end: { [self] status in
-            if status?.message.contains("too slow") == true { endedAsSlow() }
+            // The simulated clients stay far below the limit of watches, which has the same code.
+            if status?.code == .resourceExhausted { endedAsSlow() }
             channel.sendBack { [self] in
                 channel.left(self)
                 listener.take()?.ended(status)

@@ -64,9 +64,10 @@ extension Simulation {
                 throw violation
             } catch let error as RaftError where error.code == .invalidConfiguration {
                 say("\(error.message)")
-                if let better = data.firstIndex(where: { error.message.hasSuffix("recover from node \($0.id)") }) {
+                guard let longer = error.cause as? LongerLog else { return nil }
+                if !longer.isWitness, let better = data.firstIndex(where: { $0.id == longer.node }) {
                     choice = better
-                } else if compared.count > data.count, error.message.contains("a witness, knows of entries") {
+                } else if compared.count > data.count, longer.isWitness {
                     // The operator accepts that the entries are lost which only the witness knows of.
                     compared = data
                 } else {

@@ -137,11 +137,14 @@ public struct RaftError: Error, Hashable, Sendable, CustomStringConvertible {
         let outcome: Outcome
         let leader: LeaderHint?
         let corruption: Corruption?
+        let cause: (any Sendable)?
 
         init(
-            _ code: Code, _ message: String, _ outcome: Outcome, _ leader: LeaderHint?, _ corruption: Corruption? = nil
+            _ code: Code, _ message: String, _ outcome: Outcome, _ leader: LeaderHint?, _ corruption: Corruption? = nil,
+            cause: (any Sendable)? = nil
         ) {
             self.corruption = corruption
+            self.cause = cause
             self.code = code
             self.message = message
             self.outcome = outcome
@@ -165,11 +168,17 @@ public struct RaftError: Error, Hashable, Sendable, CustomStringConvertible {
         contents = Contents(code, message, outcome, leader)
     }
 
-    package init(_ corruption: Corruption, _ message: String) {
-        contents = Contents(.corrupt, message, .nothingHappened, nil, corruption)
+    package init(_ code: Code, _ message: String, cause: (any Sendable)?) {
+        contents = Contents(code, message, .nothingHappened, nil, cause: cause)
+    }
+
+    package init(_ corruption: Corruption, _ message: String, cause: (any Sendable)? = nil) {
+        contents = Contents(.corrupt, message, .nothingHappened, nil, corruption, cause: cause)
     }
 
     package var corruption: Corruption? { contents.corruption }
+    /// What the message says, as a value, for callers that need more than ``code``. It does not cross the network.
+    package var cause: (any Sendable)? { contents.cause }
 
     public static func == (a: RaftError, b: RaftError) -> Bool {
         a.contents === b.contents

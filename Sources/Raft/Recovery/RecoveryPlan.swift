@@ -52,7 +52,9 @@ public struct RecoveryPlan: Hashable, Sendable {
         mark: UInt64, gap: UInt64?, parent: UInt64? = nil, canStart: Bool = true, damaged: Set<NodeID> = [],
         succession: Succession? = nil
     ) throws(RaftError) {
-        func refuse(_ reason: String) -> RaftError { RaftError(.invalidConfiguration, "recovery refused: \(reason)") }
+        func refuse(_ reason: String, _ cause: LongerLog? = nil) -> RaftError {
+            RaftError(.invalidConfiguration, "recovery refused: \(reason)", cause: cause)
+        }
         let me = survivor.node
         for (position, other) in others.enumerated() {
             guard other.cluster == survivor.cluster else {
@@ -68,14 +70,16 @@ public struct RecoveryPlan: Hashable, Sendable {
         }
         if let witness = others.first(where: { roles.isWitness($0.node) && $0.isFurther(than: survivor) }) {
             throw refuse(
-                "node \(witness.node), a witness, knows of entries through \(witness.last), but the log of node \(me) ends at \(survivor.last): acknowledged writes are only on a missing member. Bring it back; or accept their loss, and leave out the directory of the witness"
+                "node \(witness.node), a witness, knows of entries through \(witness.last), but the log of node \(me) ends at \(survivor.last): acknowledged writes are only on a missing member. Bring it back; or accept their loss, and leave out the directory of the witness",
+                LongerLog(node: witness.node, isWitness: true)
             )
         }
         if let furthest = others.filter({ !roles.isWitness($0.node) }).max(by: { $1.isFurther(than: $0) }),
             furthest.isFurther(than: survivor)
         {
             throw refuse(
-                "node \(furthest.node) holds more: its log ends at \(furthest.last), that of node \(me) at \(survivor.last); recover from node \(furthest.node)"
+                "node \(furthest.node) holds more: its log ends at \(furthest.last), that of node \(me) at \(survivor.last); recover from node \(furthest.node)",
+                LongerLog(node: furthest.node, isWitness: false)
             )
         }
         let old = survivor.configuration
@@ -196,4 +200,10 @@ extension SnapshotManifest {
             id: SnapshotID(builder: builder, number: 1), last: id, configuration: configuration, configurationID: id,
             bootstrap: mark, byteCount: byteCount, checksum: checksum, sessionBytes: sessionBytes)
     }
+}
+
+/// The cause of a refused recovery: another member has entries that the survivor lacks.
+package struct LongerLog: Sendable {
+    package let node: NodeID
+    package let isWitness: Bool
 }

@@ -128,8 +128,10 @@ struct SnapshotSave: AsyncParsableCommand {
     /// Runs local work, and converts its errors to a ``Failure``.
     private static func local<Result>(_ body: () throws -> Result) throws -> Result {
         do { return try body() } catch {
-            let message = (error as? RaftError)?.message ?? "\(error)"
-            throw Failure(.refused, message.replacing("allow it to be replaced", with: "replace it with --replace"))
+            guard case .exists(let path)? = (error as? RaftError)?.cause as? FileProblem else {
+                throw Failure(.refused, "\(error)")
+            }
+            throw Failure(.refused, "the file \(path) already exists; name another, or replace it with --replace")
         }
     }
 }

@@ -72,7 +72,7 @@ package struct DamagedData: Sendable {
     /// Whether a start has failed because of this member's disk, and not because of its settings or its program.
     package static func isDamage(_ error: RaftError) -> Bool {
         if error.code == .corrupt { return error.corruption != .unknownFormat }
-        return error.code == .storage && error.message.hasPrefix("cannot read") && error.message.contains("(error 5)")
+        return error.cause as? FileProblem == .unreadable
     }
 
     /// Checks the small files, also for damage that a start takes for a wrong directory. Changes nothing.

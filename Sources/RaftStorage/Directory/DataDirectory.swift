@@ -123,7 +123,7 @@ public final class DataDirectory: Sendable {
         let path = withoutTrailingSlashes(path)
         let found = try contents(of: path, fileSystem: fileSystem)
         if case .foreign(let reason) = found, try hasLostIdentity(path, fileSystem) {
-            throw RaftError(.corrupt, "\(path): \(reason). Nothing was changed. \(Format.cure)")
+            throw RaftError.damaged("\(path): \(reason)")
         }
         try check(found, path, cluster, node, mode)
         try checkInUse(path, fileSystem)

@@ -48,10 +48,9 @@ public struct Identity: Hashable, Sendable {
     ///   from what ``encoded`` produces.
     init(decoding bytes: [UInt8], path: String) throws(RaftError) {
         func corrupt(_ reason: String) -> RaftError {
-            RaftError(
-                .corrupt,
-                "\(path): \(reason). Nothing was changed. Restore the file from a backup of the file system, or: \(Format.cure)"
-            )
+            .damaged(
+                "\(path): \(reason)",
+                remark: "Nothing was changed. Restore the file from a backup of the file system, or: ")
         }
         guard let text = String(validating: bytes, as: UTF8.self) else { throw corrupt("the file is not text") }
         let lines = text.split(separator: "\n", omittingEmptySubsequences: false)

@@ -126,10 +126,7 @@ struct VoteFile {
     }
 
     private static func lost(_ path: String, _ reason: String) -> RaftError {
-        RaftError(
-            .corrupt,
-            "\(path): \(reason). A node that forgot its vote could vote twice in one term. Nothing was changed. \(Format.cure)"
-        )
+        RaftError.damaged("\(path): \(reason). A node that forgot its vote could vote twice in one term")
     }
 
     /// Writes `state`, and returns once both copies are durable.

@@ -101,7 +101,7 @@ private func renameFile(_ path: String, _ newPath: String) -> Int32 { rename(pat
 private func closeFile(_ descriptor: Int32) -> Int32 { close(descriptor) }
 
 /// An error with the reason of the last system call, the operation, the path, and advice.
-private func failed(_ operation: String, _ path: String, _ code: Int32 = errno) -> RaftError {
+private func failed(_ operation: String, _ path: String, _ code: Int32 = errno, isRead: Bool = false) -> RaftError {
     let advice =
         switch code {
         case ENOSPC, EDQUOT: "; free space on that disk"
@@ -112,7 +112,8 @@ private func failed(_ operation: String, _ path: String, _ code: Int32 = errno) 
         }
     return RaftError(
         code == ENOSPC || code == EDQUOT ? .outOfSpace : .storage,
-        "cannot \(operation) \(path): \(String(cString: strerror(code))) (error \(code))\(advice)")
+        "cannot \(operation) \(path): \(String(cString: strerror(code))) (error \(code))\(advice)",
+        cause: isRead && code == EIO ? FileProblem.unreadable : nil)
 }
 
 private final class POSIXFile: FileHandle, CachedFile, @unchecked Sendable {
@@ -137,7 +138,7 @@ private final class POSIXFile: FileHandle, CachedFile, @unchecked Sendable {
             if count > 0 {
                 done += count
             } else if errno != EINTR {
-                throw failed("read \(buffer.count - done) bytes at offset \(offset + done) of", path)
+                throw failed("read \(buffer.count - done) bytes at offset \(offset + done) of", path, isRead: true)
             }
         }
         return done

@@ -120,7 +120,7 @@ package final class SharedLog: Activated, @unchecked Sendable {
             if let damage = log.damage, !replayed.isDamageConfined { throw damage.error }
             let losses = replayed.losses
             if let gap = replayed.index.gap(except: Set(losses.keys)) {
-                throw RaftError(.corrupt, "\(directory.logPath): \(gap). \(Format.cure)")
+                throw RaftError.damaged("\(directory.logPath): \(gap)", remark: "")
             }
             lastDurable = recovered.last.index
             // Nothing else refers to the replicas.

@@ -1,4 +1,4 @@
-package import Raft
+internal import Raft
 
 /// One file of the log; see ``Format``.
 final class Segment: Sendable {
@@ -221,33 +221,5 @@ struct SegmentDraft {
             discard()
             throw error
         }
-    }
-}
-
-extension RaftError {
-    /// The same error with `.outOfSpace` turned into `.storage`, for operations that must not be retried.
-    var asFailure: RaftError { code == .outOfSpace ? RaftError(.storage, message, outcome: outcome) : self }
-
-    /// What is damaged, without the advice for damage that cannot be repaired.
-    package var finding: String {
-        let endings = [". Nothing was changed. \(Format.cure)", ". \(Format.cure)"]
-        return endings.first { message.hasSuffix($0) }.map { String(message.dropLast($0.count)) } ?? message
-    }
-
-    /// The same error, with the advice for a host of many groups instead of that for a single node.
-    package func advising(host id: NodeID) -> RaftError {
-        guard message.hasSuffix(Format.cure) else { return self }
-        return RaftError(
-            code,
-            "\(message.dropLast(Format.cure.count))Start this host with an empty directory, and run `raft group replace-host \(id) \(id)`."
-        )
-    }
-
-    /// Returns an error for damage that this node cannot repair: where it is, what is wrong, and what to do.
-    static func corrupt(_ path: String, at offset: Int, _ reason: String) -> RaftError {
-        RaftError(
-            .corrupt,
-            "\(path) at offset \(offset): \(reason). Nothing was changed. \(Format.cure)"
-        )
     }
 }

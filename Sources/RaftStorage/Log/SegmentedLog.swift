@@ -287,7 +287,7 @@ public final class SegmentedLog: LogStore, @unchecked Sendable {
         } catch {
             guard error.code == .corrupt, let end = needed.last else { throw error }
             note(LogDamage(segment: end.segment.number, error: error))
-            throw RaftError(.lostEntries, error.message)
+            throw error.asLoss
         }
     }
 

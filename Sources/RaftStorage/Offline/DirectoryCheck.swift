@@ -72,10 +72,8 @@ public struct DirectoryCheck: Sendable {
             if log.identity.isOfHost { try LogBeginning.check(try log.open(), in: DataDirectory.logPath(log.path)) }
             // A host's log is purged by copying what is still needed.
             guard end >= log.purged.index || log.identity.isOfHost else {
-                throw RaftError(
-                    .corrupt,
-                    "the log begins after entry \(log.purged), and no intact snapshot reaches that entry. Nothing was changed. \(Format.cure)"
-                )
+                throw RaftError.damaged(
+                    "the log begins after entry \(log.purged), and no intact snapshot reaches that entry")
             }
             let text =
                 log.last == log.purged

@@ -71,8 +71,9 @@ extension Scrubber {
         guard let node = member.node, let damage = repairs.logDamage else { return }
         func stop(_ reason: String) {
             let id = log.directory.identity.node
-            let advice = shared == nil ? Format.cure : "Run `raft group replace-host \(id) \(id)`."
-            node.stop(forDamage: RaftError(.lostEntries, "\(damage.error.finding); \(reason). \(advice)"))
+            let finding = "\(damage.error.finding); \(reason)"
+            guard shared != nil else { return node.stop(forDamage: .damaged(finding, remark: "").asLoss) }
+            node.stop(forDamage: RaftError(.lostEntries, "\(finding). Run `raft group replace-host \(id) \(id)`."))
         }
         guard node.makesSnapshots else { return stop("the state machine makes no snapshot that could replace it") }
         let status = node.status

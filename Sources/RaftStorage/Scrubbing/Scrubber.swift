@@ -117,9 +117,9 @@ package final class Scrubber: @unchecked Sendable {
             try checkOwner()
             // The disk may be unmounted, so nothing is written in its place.
             guard try directory.fileSystem.kind(of: directory.logPath) != nil else {
-                let text = "\(directory.logPath) is missing. \(Format.cure)"
+                let error = RaftError.damaged("\(directory.logPath) is missing", remark: "")
                 let isMounted = try directory.fileSystem.kind(of: directory.votePath) != nil
-                throw isMounted ? RaftError(.lostEntries, text) : RaftError(.corrupt, text)
+                throw isMounted ? error.asLoss : error
             }
             log.confirm(unconfirmed)
             unconfirmed = []

@@ -59,7 +59,9 @@ public final class SavedSnapshot: Sendable {
         case nil: break
         case .file where replacing: break
         case .file:
-            throw RaftError(.storage, "the file \(path) already exists; name another, or allow it to be replaced")
+            throw RaftError(
+                .storage, "the file \(path) already exists; name another, or allow it to be replaced",
+                cause: FileProblem.exists(path))
         default: throw RaftError(.storage, "\(path) exists and is not a file; name a file to write")
         }
         let directory = parentDirectory(of: path)
