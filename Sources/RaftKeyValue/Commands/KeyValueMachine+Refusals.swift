@@ -4,16 +4,16 @@ extension KeyValueMachine {
     /// Why a user's command is refused in this state, for its permissions, its limits or the quota. Changes nothing.
     ///
     /// Invariant: applying the command now would change no key and no lease. The reverse does not hold.
-    package func refusal(of command: StoreCommand, by user: String) throws -> String? {
+    package func refusal(of command: StoreCommand, by user: String) throws -> RefusalReason? {
         let (head, state) = (try opened().head, try reader())
         let rights = head.policy.rights(of: user)
         do {
             for lease in try rights?.check(command) ?? [] { try state.check(lease: lease, rights, writes: true) }
             try rights?.checkGrant()
         } catch let denied as AccessDenied {
-            return denied.reason
+            return .denied(denied)
         }
-        if let reason = KeyValueLimits.refusal(command) { return reason }
+        if let reason = KeyValueLimits.refusal(command) { return RefusalReason(decoding: reason) }
         let lackOfBytes =
             rights.flatMap { head.ledger?.lackOfBytes($0) }
             ?? (head.isFull ? .noSpace(quota: UInt64(head.quota ?? 0)) : nil)
@@ -30,15 +30,15 @@ extension KeyValueMachine {
             // A lease is renewed even if the rest is refused.
             guard nested.renewedLease == nil else { return nil }
             let chosen = try ChosenTransaction(nested, state.values)
-            if let reason = try chosen.refusal(state.values) { return reason }
+            if let reason = try chosen.refusal(state.values) { return RefusalReason(decoding: reason) }
             chosen.forEachStep { steps.append($0) }
         }
         let grantCount = steps.count { if case .grant = $0.kind { true } else { false } }
         if grantCount > 0, let rights, let reason = head.ledger?.lackOfLeases(rights, adding: grantCount) {
-            return reason.encoded
+            return reason
         }
         guard let lackOfBytes else { return nil }
-        return try needsRoom(steps, state.values, countsIndex: head.historyLimit > 0) ? lackOfBytes.encoded : nil
+        return try needsRoom(steps, state.values, countsIndex: head.historyLimit > 0) ? lackOfBytes : nil
     }
 
     /// Whether the steps write, and certainly do not shrink the state.

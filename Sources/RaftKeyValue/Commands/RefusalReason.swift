@@ -1,4 +1,6 @@
-/// A reason to refuse a command that callers distinguish from others.
+package import RaftKeyValueModel
+
+/// Why a command was refused.
 ///
 /// ``KeyValueOutput/refused(_:)`` holds a text, which members store with the replies of sessions and pass on to each other.
 /// So ``encoded`` is a released format, and must never change.
@@ -17,6 +19,10 @@ package enum RefusalReason: Hashable, Sendable {
     /// The user has reached its own limit, and the command would write without shrinking the state.
     case userBytes(limit: UInt64)
     case userLeases(limit: UInt64)
+    case denied(AccessDenied)
+    case accessChange(AccessChange.Refusal)
+    /// A reason that no caller distinguishes from others.
+    case other(String)
 
     package enum Duplicate: String, CaseIterable, Sendable {
         case puts = "two puts"
@@ -34,6 +40,8 @@ package enum RefusalReason: Hashable, Sendable {
         case .noSpace: "noSpace"
         case .noCaller: "noCaller"
         case .userBytes, .userLeases: "userLimit"
+        case .denied: "notAuthorized"
+        case .accessChange, .other: "refused"
         }
     }
 
@@ -51,11 +59,14 @@ package enum RefusalReason: Hashable, Sendable {
         case .userLeases(let limit):
             "this user has reached its limit of \(limit) leases; revoke some, or ask an administrator to raise it with `raft auth limit`"
         case .noCaller: "permissions were enabled while the request was on its way, and nothing was done; repeat it"
+        case .denied(let denied): denied.reason
+        case .accessChange(let refusal): refusal.rawValue
+        case .other(let text): text
         }
     }
 
-    /// Nil unless the text is exactly what a reason is encoded to.
-    package init?(decoding text: String) {
+    /// The inverse of ``encoded``.
+    package init(decoding text: String) {
         let id = UInt64(text.drop { !$0.isNumber }.prefix(while: \.isNumber)) ?? 0
         let all =
             [
@@ -63,7 +74,12 @@ package enum RefusalReason: Hashable, Sendable {
                 .userLeases(limit: id),
             ]
             + Duplicate.allCases.map(Self.duplicateKey)
-        guard let reason = all.first(where: { $0.encoded == text }) else { return nil }
-        self = reason
+        if let denied = AccessDenied(decoding: text) {
+            self = .denied(denied)
+        } else if let refusal = AccessChange.Refusal(rawValue: text) {
+            self = .accessChange(refusal)
+        } else {
+            self = all.first { $0.encoded == text } ?? .other(text)
+        }
     }
 }

@@ -1,6 +1,37 @@
 internal import Raft
 internal import RaftKeyValueModel
 
+/// Every output of the store, as the server reads it.
+///
+/// The public ``KeyValueOutput`` cannot change, so it carries a refusal as text, and a reply in an
+/// ``RaftKeyValueModel/Enclosure``.
+package enum StoreOutput: Hashable, Sendable {
+    /// Any output but the other two.
+    case result(KeyValueOutput)
+    case refused(RefusalReason)
+    case reply(CommandReply)
+
+    package init(_ output: KeyValueOutput) {
+        switch output {
+        case .refused(let text): self = .refused(RefusalReason(decoding: text))
+        case .transaction: self = output.reply.map(Self.reply) ?? .result(output)
+        case .done, .unchanged, .compacted, .granted, .revoked: self = .result(output)
+        }
+    }
+
+    /// Why the command was refused, also inside a reply; nil if it was not.
+    package var refusal: RefusalReason? {
+        switch self {
+        case .result: nil
+        case .refused(let reason): reason
+        case .reply(let reply): StoreOutput(reply.output).refusal
+        }
+    }
+
+    /// Whether the command was refused because its node did not know yet that permissions are enforced.
+    package var lacksCaller: Bool { if case .noCaller? = refusal { true } else { false } }
+}
+
 /// The output of a ``StoreCommand/request(_:_:)``.
 package struct CommandReply: Hashable, Sendable {
     /// A session returns its stored reply to whoever knows its numbers, so the server checks whose it is.

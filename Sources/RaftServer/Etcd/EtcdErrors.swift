@@ -36,18 +36,24 @@ extension RPCStatus {
     }
 
     /// The error for a request that the state has refused, with this reason.
-    init(etcdRefusal reason: String) {
+    init(etcd reason: RefusalReason) {
         self =
-            switch RefusalReason(decoding: reason) {
+            switch reason {
             case .noLease: EtcdError.leaseNotFound
             case .leaseExists: EtcdError.leaseExists
             case .keyAbsent: EtcdError.keyNotFound
             case .duplicateKey: EtcdError.duplicateKey
             case .noSpace: EtcdError.noSpace
-            case .userBytes, .userLeases: RPCStatus(.resourceExhausted, reason)
-            case .noCaller: RPCStatus(.unavailable, reason)
-            case nil:
-                AccessDenied(decoding: reason) == nil ? RPCStatus(.invalidArgument, reason) : EtcdError.permissionDenied
+            case .userBytes, .userLeases: RPCStatus(.resourceExhausted, reason.encoded)
+            case .noCaller: RPCStatus(.unavailable, reason.encoded)
+            case .denied: EtcdError.permissionDenied
+            case .accessChange(.userExists): EtcdError.userExists
+            case .accessChange(.noUser): EtcdError.userNotFound
+            case .accessChange(.roleExists): EtcdError.roleExists
+            case .accessChange(.noRole): EtcdError.roleNotFound
+            case .accessChange(.roleNotGranted): EtcdError.roleNotGranted
+            case .accessChange(.noPermission): EtcdError.permissionNotGranted
+            case .accessChange, .other: RPCStatus(.invalidArgument, reason.encoded)
             }
     }
 

@@ -25,7 +25,7 @@ extension EtcdStore {
             switch result {
             case .success(let revision): whenApplied(revision, caller, answer)
             case .failure(let error):
-                let status = AccessChange.Refusal(rawValue: error.message).map(RPCStatus.init) ?? RPCStatus(etcd: error)
+                let status = (error.cause as? RefusalReason).map(RPCStatus.init(etcd:)) ?? RPCStatus(etcd: error)
                 fail(status, isLeaderless: error.code == .notLeader, after: wait, caller, answer) { [self] wait in
                     changeAccess(change, caller, after: wait, answer)
                 }
@@ -34,19 +34,4 @@ extension EtcdStore {
     }
 
     func noteRefusal(of principal: Principal, _ reason: String) { front.audit?.recordRefusal(of: principal, reason) }
-}
-
-extension RPCStatus {
-    fileprivate init(_ refusal: AccessChange.Refusal) {
-        self =
-            switch refusal {
-            case .userExists: EtcdError.userExists
-            case .noUser: EtcdError.userNotFound
-            case .roleExists: EtcdError.roleExists
-            case .noRole: EtcdError.roleNotFound
-            case .roleNotGranted: EtcdError.roleNotGranted
-            case .noPermission: EtcdError.permissionNotGranted
-            case .invalidName, .invalidRoleName, .emptyRange, .tooLarge: RPCStatus(.invalidArgument, refusal.rawValue)
-            }
-    }
 }

@@ -69,7 +69,7 @@ extension EtcdStore {
             ? TransactionForm(nested: transaction)
             : TransactionForm(KeyValueTransaction(transaction), after: 0, on: node)
         if let reason = KeyValueLimits.refusal(form.command) {
-            return answer(.failure(RPCStatus(etcdRefusal: reason)))
+            return answer(.failure(RPCStatus(etcd: RefusalReason(decoding: reason))))
         }
         propose(.transaction(form.command), ClientMethods.txn, caller, answer) { applied in
             guard case .transaction(let result) = applied.output else { return nil }
@@ -186,11 +186,12 @@ extension EtcdStore {
             done?()
             switch result {
             case .failure(let error): retryOrFail(write, error, after: wait)
-            case .success(let output) where !write.namesCaller && output.lacksCaller:
+            case .success(let output):
+                let output = StoreOutput(output)
+                guard !write.namesCaller, output.lacksCaller else { return finish(write, output) }
                 var named = write
                 named.namesCaller = true
                 propose(named, after: wait)
-            case .success(let output): finish(write, output)
             }
         }
     }
@@ -204,12 +205,14 @@ extension EtcdStore {
         return version >= KeyValueCommand.versionOfRequests ? write.command.by(.unnamed) : write.command
     }
 
-    private func finish<Value>(_ write: Write<Value>, _ whole: KeyValueOutput) {
-        let reply = whole.reply
-        let output = reply?.output ?? whole
-        if case .refused(let reason) = output {
-            if AccessDenied(decoding: reason) != nil { noteRefusal(of: write.caller.principal, reason) }
-            return write.answer(.failure(RPCStatus(etcdRefusal: reason)))
+    private func finish<Value>(_ write: Write<Value>, _ whole: StoreOutput, in reply: CommandReply? = nil) {
+        let output: KeyValueOutput
+        switch whole {
+        case .reply(let reply): return finish(write, StoreOutput(reply.output), in: reply)
+        case .refused(let reason):
+            if case .denied(let denied) = reason { noteRefusal(of: write.caller.principal, denied.reason) }
+            return write.answer(.failure(RPCStatus(etcd: reason)))
+        case .result(let result): output = result
         }
         @Sendable func succeed(at entry: UInt64) {
             let after = reply?.after ?? min(entry, front.published.changeRevision)

@@ -98,7 +98,7 @@ extension StateReader {
         case .transaction(let result):
             guard let nested = result.nested else { throw RPCStatus.unexpected }
             return nested
-        case .refused(let reason): throw RPCStatus(etcdRefusal: reason)
+        case .refused(let reason): throw RPCStatus(etcd: RefusalReason(decoding: reason))
         default: throw RPCStatus.unexpected
         }
     }

@@ -20,7 +20,7 @@ extension ClientService {
                         return fail(call, for: objection)
                     }
                     // Another attempt may be applied or on its way, so only the session can answer.
-                    if screen.knowsTenants { command = KeyValueCommand(.refuse(reason)) }
+                    if screen.knowsTenants { command = KeyValueCommand(.refuse(reason.encoded)) }
                 }
                 submit(command, context.after(waited), isNamed: namesCaller || published.isEnforced, encode)
             }

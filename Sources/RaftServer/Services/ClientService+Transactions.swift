@@ -16,7 +16,7 @@ extension ClientService {
                     try state.rights(of: call.principal)?.check(transaction.asNested)
                     switch try state.read(form.command) {
                     case .transaction(let result): return form.answer(result).encoded()
-                    case .refused(let reason): throw Self.refusal(reason)
+                    case .refused(let reason): throw RPCStatus(RefusalReason(decoding: reason))
                     case let output: throw RaftError(.stateMachine, "the key-value state answered \(output)")
                     }
                 }
@@ -72,7 +72,7 @@ extension ClientService {
         let nested = transaction.asNested
         try check(nested, maximumCount: maximumTransactionCount)
         let executed = transaction.hasLongKeys ? KeyValueTransaction(nested) : transaction
-        if let reason = KeyValueLimits.refusal(executed) { throw Self.refusal(reason) }
+        if let reason = KeyValueLimits.refusal(executed) { throw RPCStatus(RefusalReason(decoding: reason)) }
         var bytes: [UInt8] = []
         transaction.encode(into: &bytes)
         // Leave some bytes for the other fields of the command.

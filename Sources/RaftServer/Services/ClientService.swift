@@ -164,10 +164,13 @@ struct ClientService: Sendable {
         let settle = { @Sendable (result: Result<KeyValueOutput, RaftError>) in
             switch result {
             case .failure(let error): call.fail(RPCStatus(error))
-            // A session would return the same refusal.
-            case .success(let output) where !isNamed && context.session == nil && output.lacksCaller:
-                propose(bare, context, namesCaller: true, encode: encode)
-            case .success(let output): answer(call, output, isNamed: isNamed, encode)
+            case .success(let output):
+                let output = StoreOutput(output)
+                // A session would return the same refusal.
+                if !isNamed, context.session == nil, output.lacksCaller {
+                    return propose(bare, context, namesCaller: true, encode: encode)
+                }
+                answer(call, output, isNamed: isNamed, encode)
             }
         }
         var options = ProposalOptions(
@@ -188,21 +191,21 @@ struct ClientService: Sendable {
     }
 
     private func answer(
-        _ call: ServerCall, _ output: KeyValueOutput, isNamed: Bool, _ encode: (KeyValueOutput) -> [UInt8]?
+        _ call: ServerCall, _ output: StoreOutput, isNamed: Bool, _ encode: (KeyValueOutput) -> [UInt8]?
     ) {
-        // A session without an owner returns a stored reply to whoever knows its numbers.
-        let reply = output.reply
-        if let reply, reply.caller != .user(call.principal.name) {
-            return deny(call, AccessDenied(call.principal.name, "use a session of another user"))
-        }
-        guard reply != nil || !isNamed else {
+        switch output {
+        case .reply(let reply):
+            // A session without an owner returns a stored reply to whoever knows its numbers.
+            guard reply.caller == .user(call.principal.name) else {
+                return refuse(call, .denied(AccessDenied(call.principal.name, "use a session of another user")))
+            }
+            answer(call, StoreOutput(reply.output), isNamed: false, encode)
+        case _ where isNamed:
             let reason =
                 "the session has applied this command before permissions were enabled, and its result is withheld"
-            return call.fail(RPCStatus(RaftError(.replyDropped, reason, outcome: .unknown)))
-        }
-        switch reply?.output ?? output {
+            call.fail(RPCStatus(RaftError(.replyDropped, reason, outcome: .unknown)))
         case .refused(let reason): refuse(call, reason)
-        case let output:
+        case .result(let output):
             guard let bytes = encode(output) else {
                 return call.fail(RPCStatus(.internal, "the key-value state answered \(output)"))
             }
@@ -210,11 +213,8 @@ struct ClientService: Sendable {
         }
     }
 
-    func refuse(_ call: ServerCall, _ reason: String) {
-        if let denied = AccessDenied(decoding: reason) { deny(call, denied) } else { call.fail(Self.refusal(reason)) }
-    }
-
-    private func deny(_ call: ServerCall, _ denied: AccessDenied) {
+    func refuse(_ call: ServerCall, _ reason: RefusalReason) {
+        guard case .denied(let denied) = reason else { return call.fail(RPCStatus(reason)) }
         audit?.recordRefusal(of: call.principal, denied.reason)
         call.fail(RPCStatus(RaftError(reading: denied)))
     }
@@ -307,11 +307,6 @@ struct ClientService: Sendable {
 
     // MARK: Checks
 
-    /// The status for a request that the state machine refuses, or would refuse.
-    static func refusal(_ reason: String) -> RPCStatus {
-        RPCStatus(refusing: reason, code: RefusalReason(decoding: reason)?.code ?? "refused")
-    }
-
     /// Runs `body`, and answers the call with the error if it throws one.
     func answering(_ call: ServerCall, _ body: () throws(RPCStatus) -> Void) {
         do throws(RPCStatus) { try body() } catch { call.fail(error) }
@@ -330,4 +325,9 @@ struct ClientService: Sendable {
             )
         }
     }
+}
+
+extension RPCStatus {
+    /// The status for a request that the state machine refuses, or would refuse.
+    init(_ reason: RefusalReason) { self.init(refusing: reason.encoded, code: reason.code) }
 }

@@ -10,7 +10,9 @@ extension RaftNode<KeyValueMachine> {
         completion: @escaping @Sendable (Result<Void, RaftError>) -> Void = { _ in }
     ) {
         propose(published.isEnforced ? command.by(.member) : command, options: options) { [self] result in
-            guard case .success(let output) = result, output.lacksCaller else { return completion(result.map { _ in }) }
+            guard case .success(let output) = result, StoreOutput(output).lacksCaller else {
+                return completion(result.map { _ in })
+            }
             propose(command.by(.member), options: options) { completion($0.map { _ in }) }
         }
     }
@@ -25,23 +27,13 @@ extension RaftNode<KeyValueMachine> {
         audit.begin(.permissions, by: principal, "\(change)") { [self] audited in
             propose(KeyValueCommand(.changeAccess(change)).by(.member), options: options) { result in
                 let result = result.flatMap { output -> Result<UInt64, RaftError> in
-                    guard case .refused(let reason)? = output.reply?.output else {
-                        return .success(output.reply?.entry ?? 0)
-                    }
-                    return .failure(RaftError(.invalidConfiguration, reason))
+                    guard let reason = StoreOutput(output).refusal else { return .success(output.reply?.entry ?? 0) }
+                    return .failure(RaftError(.invalidConfiguration, reason.encoded, cause: reason))
                 }
                 audited?.end(failure: result.failure)
                 completion(result)
             }
         }
-    }
-}
-
-extension KeyValueOutput {
-    /// Whether the command was refused because its node did not know yet that permissions are enforced.
-    var lacksCaller: Bool {
-        guard case .refused(let reason) = reply?.output ?? self else { return false }
-        return reason == RefusalReason.noCaller.encoded
     }
 }
 

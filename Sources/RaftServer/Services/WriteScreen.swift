@@ -9,7 +9,7 @@ internal import RaftKeyValueModel
 struct WriteScreen: Sendable {
     enum Objection: Sendable {
         /// The reason that the state machine would give.
-        case refused(String)
+        case refused(RefusalReason)
         case failed(RaftError)
     }
     /// Gets nil if the request may be proposed, and the time that the check has taken.
@@ -43,10 +43,11 @@ struct WriteScreen: Sendable {
     private func objection(to session: SessionID?, of user: String) -> Objection? {
         guard let rights = published.policy.rights(of: user) else { return nil }
         guard let session else {
-            return rights.writesNothing ? .refused(AccessDenied(user, "write any key, or have a session").reason) : nil
+            return rights.writesNothing
+                ? .refused(.denied(AccessDenied(user, "write any key, or have a session"))) : nil
         }
         if let owner = node.sessions.owners[session] {
-            return owner == user ? nil : .refused(AccessDenied(user, "use a session of another user").reason)
+            return owner == user ? nil : .refused(.denied(AccessDenied(user, "use a session of another user")))
         }
         guard knowsTenants || rights.writesNothing else { return nil }
         let reason =

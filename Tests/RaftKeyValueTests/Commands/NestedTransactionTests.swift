@@ -26,7 +26,7 @@ struct NestedTransactionTests {
 
     private func reason(_ transaction: NestedTransaction, at revision: UInt64) throws -> String? {
         guard case .refused(let text) = try run(transaction, at: revision) else { return nil }
-        return RefusalReason(decoding: text)?.code
+        return RefusalReason(decoding: text).code
     }
 
     @Test("Conditions of inner transactions look at the state before the whole transaction")

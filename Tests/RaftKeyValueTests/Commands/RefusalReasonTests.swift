@@ -17,7 +17,20 @@ struct RefusalReasonTests {
     func format() {
         for (reason, text) in Self.released {
             #expect(reason.encoded == text && RefusalReason(decoding: text) == reason)
-            #expect(RefusalReason(decoding: "the key \"\(text)\" is too long") == nil)
+            let quote = "the key \"\(text)\" is too long"
+            #expect(RefusalReason(decoding: quote) == .other(quote))
         }
+    }
+
+    @Test("An output gives its reason as a value")
+    func outputs() {
+        let reasons: [RefusalReason] = [
+            .denied(AccessDenied("u", "write")), .accessChange(.noUser), .noSpace(quota: 5), .noCaller, .other("no"),
+        ]
+        for reason in reasons {
+            let output = StoreOutput(.refused(reason.encoded))
+            #expect(output == .refused(reason) && output.lacksCaller == (reason == .noCaller))
+        }
+        #expect(StoreOutput(.granted(lease: 1)) == .result(.granted(lease: 1)))
     }
 }

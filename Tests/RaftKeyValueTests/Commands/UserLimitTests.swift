@@ -37,7 +37,7 @@ struct UserLimitTests {
     ) {
         let foretold =
             try machine.published.mayRefuse(StoreCommand(command), by: user)
-            ? machine.refusal(of: StoreCommand(command), by: user) : nil
+            ? machine.refusal(of: StoreCommand(command), by: user)?.encoded : nil
         let output = try machine.run(from: machine.current + 1, [command.by(.user(user))])[0]
         guard case .refused(let reason)? = output.reply?.output else { return (nil, foretold) }
         return (reason, foretold)
@@ -84,7 +84,7 @@ struct UserLimitTests {
         for (number, (command, user, reason)) in steps.enumerated() {
             let (applied, foretold) = try run(command, by: user, machine)
             #expect(applied == reason?.encoded && foretold == applied, "step \(number)")
-            #expect(applied.flatMap(RefusalReason.init(decoding:)) == reason)
+            #expect(applied.map(RefusalReason.init(decoding:)) == reason)
             try checkUse(machine)
         }
     }
