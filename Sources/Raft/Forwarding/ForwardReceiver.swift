@@ -18,6 +18,8 @@ struct ForwardReceiver: Sendable {
     let note: @Sendable (Diagnostic) -> Void
     /// The pairs of member and caller that were already logged.
     private let known = Locked<Set<Way>>([])
+    /// The refusals that were already logged. A member may repeat a write twice a second.
+    private let refused = Locked<Set<String>>([])
 
     private struct Way: Hashable, Sendable {
         var sender: NodeID
@@ -42,12 +44,19 @@ struct ForwardReceiver: Sendable {
     /// Logs every write at debug level, and one line at info level for each pair of member and caller.
     private func log(_ sender: NodeID, _ caller: ForwardedCaller?) {
         logger.debug("node \(sender) forwarded a write of \(caller?.description ?? "its program")")
-        let isNew = known.withLock { known in
-            if known.count >= Self.maximumKnown { known = [] }
-            return known.insert(Way(sender: sender, identity: caller?.identity)).inserted
-        }
-        guard isNew else { return }
+        guard Self.isNew(Way(sender: sender, identity: caller?.identity), in: known) else { return }
         note(Diagnostic(weight: .info, text: "node \(sender) forwards writes of \(caller?.identity ?? "its program")"))
+    }
+
+    private static func isNew<Item: Sendable>(_ item: Item, in known: Locked<Set<Item>>) -> Bool {
+        known.withLock { known in
+            if known.count >= maximumKnown { known = [] }
+            return known.insert(item).inserted
+        }
+    }
+
+    private static func text(refusing request: ForwardRequest, _ reason: String) -> String {
+        "refused a write that node \(request.sender) forwarded for \(request.caller?.description ?? "its program"): \(reason)"
     }
 
     func receive(_ request: ForwardRequest, from standing: PeerStanding, reply path: any ReplyPath) {
@@ -66,13 +75,8 @@ struct ForwardReceiver: Sendable {
             return refuse(.notLeader, reason)
         }
         if let reason = refusal(sender, caller) {
-            guard !reason.isEmpty else { return refuse(.notAuthorized, reason) }
-            note(
-                Diagnostic(
-                    weight: .warning,
-                    text:
-                        "refused a write that node \(sender) forwarded for \(caller?.description ?? "its program"): \(reason)"
-                ))
+            let text = Self.text(refusing: request, reason)
+            if Self.isNew(text, in: refused) { note(Diagnostic(weight: .warning, text: text)) }
             return refuse(.notAuthorized, reason)
         }
         if let timeout = request.timeout, timeout <= .zero {
@@ -82,12 +86,7 @@ struct ForwardReceiver: Sendable {
         do throws(RaftError) {
             proposal = try applier.proposal(request, from: standing, answer)
         } catch {
-            note(
-                Diagnostic(
-                    weight: .warning,
-                    text:
-                        "refused a write that node \(sender) forwarded for \(caller?.description ?? "its program"): \(error)"
-                ))
+            note(Diagnostic(weight: .warning, text: Self.text(refusing: request, error.message)))
             return refuse(error.code == .notAuthorized ? .notAuthorized : .corrupt, error.message)
         }
         if let span = request.trace, span.isSampled, settings.tracer != nil {

@@ -183,7 +183,6 @@ final class StateKeeper: Sendable {
 final class QuotaGate: Sendable {
     private struct State {
         weak var node: RaftNode<KeyValueMachine>?
-        var refused: Set<NodeID> = []
     }
     private let state = Locked(State())
 
@@ -191,8 +190,6 @@ final class QuotaGate: Sendable {
 
     func refusal(of member: NodeID) -> String? {
         let isVoter = state.withLock { $0.node }?.status.configuration?.isVoter(member) ?? false
-        guard !isVoter else { return nil }
-        // The learner tries twice a second. An empty reason is not logged.
-        return state.withLock { $0.refused.insert(member).inserted } ? "only the quotas of voters apply" : ""
+        return isVoter ? nil : "only the quotas of voters apply"
     }
 }

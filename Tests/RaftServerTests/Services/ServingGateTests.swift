@@ -163,9 +163,9 @@ struct ServingGateTests {
         await lab.stop()
     }
 
-    @Test("The quota of a member without a vote is always refused, but logged once")
+    @Test("The quota of a member without a vote is always refused with the reason")
     func learnerQuota() {
         let gate = QuotaGate()
-        #expect(([4, 4, 5] as [NodeID]).map { gate.refusal(of: $0)?.isEmpty } == [false, true, false])
+        #expect(([4, 4, 5] as [NodeID]).map { gate.refusal(of: $0)?.isEmpty } == [false, false, false])
     }
 }

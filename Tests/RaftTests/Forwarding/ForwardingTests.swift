@@ -10,6 +10,7 @@ private struct ForwardingCluster {
     let nodes: [RaftNode<Counter>]
     /// The sender and the caller of each forwarded write, as its receiver saw them.
     let seen = Locked<[(from: NodeID, caller: ForwardedCaller?)]>([])
+    let warnings = (1...3).map { _ in Locked<[String]>([]) }
 
     init(_ change: (inout Configuration) -> Void = { _ in }) async throws {
         var nodes: [RaftNode<Counter>] = []
@@ -17,6 +18,7 @@ private struct ForwardingCluster {
             var configuration = LocalCluster.configuration(NodeID(id))
             change(&configuration)
             let loops = NodeLoops.threads(name: "forwarding-\(id)")
+            let log = WarningLog(lines: warnings[nodes.count])
             nodes.append(
                 try RaftNode(
                     configuration: configuration, machine: Counter(), store: MemoryLogStore(),
@@ -25,7 +27,7 @@ private struct ForwardingCluster {
                     refusesForwarded: { [seen] from, caller in
                         seen.withLock { $0.append((from, caller)) }
                         return caller?.identity == "stranger" ? "this caller is not known here" : nil
-                    }, logger: .silent))
+                    }, logger: Logger(label: "test") { _ in log }))
         }
         self.nodes = nodes
         for node in nodes { try await node.start() }
@@ -117,16 +119,20 @@ struct ForwardingTests {
         await cluster.stop()
     }
 
-    @Test("A caller whom the leader refuses is also refused through a follower")
+    @Test("A caller whom the leader refuses is also refused through a follower, and logged once")
     func refused() async throws {
         let cluster = try await ForwardingCluster()
-        let error = await #expect(throws: RaftError.self) {
-            _ = try await served(cluster) {
-                try await $0.propose(
-                    .init(1), forwarding: .toLeader(for: ForwardedCaller(identity: "stranger", method: "put")))
+        for method in ["put", "put", "put", "delete"] {
+            let caller = ForwardedCaller(identity: "stranger", method: method)
+            let error = await #expect(throws: RaftError.self) {
+                _ = try await served(cluster) { try await $0.propose(.init(1), forwarding: .toLeader(for: caller)) }
             }
+            #expect(error?.code == .notAuthorized && error?.outcome == .nothingHappened)
+            #expect(error?.message.contains("not known here") == true)
         }
-        #expect(error?.code == .notAuthorized && error?.outcome == .nothingHappened)
+        var logs: [[String]] { cluster.warnings.map { $0.withLock { $0.filter { $0.contains("stranger") } } } }
+        while !logs.joined().contains(where: { $0.contains("delete") }) { try await Task.sleep(for: .milliseconds(5)) }
+        #expect(logs.allSatisfy { Set($0).count == $0.count })
         await cluster.stop()
     }
 
