@@ -1,3 +1,6 @@
+public import Raft
+package import RaftTransport
+
 /// The error of a client's call, which also tells whether the call may have had an effect.
 public struct RaftClientError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The kind of error.
@@ -25,6 +28,40 @@ public struct RaftClientError: Error, Hashable, Sendable, CustomStringConvertibl
         public static let cancelled = Code("cancelled")
     }
 
+    /// Why a node has failed a call. Later releases may add reasons.
+    public struct Reason: Hashable, Sendable, CustomStringConvertible {
+        /// The name that nodes send.
+        public let description: String
+        private init(_ name: String) { description = name }
+
+        /// Nil if the node has named no reason.
+        init?(_ status: RPCStatus) {
+            guard let name = status.detail?.code, name != "refused" else { return nil }
+            self.init(name)
+        }
+
+        /// The keys and values have reached the cluster's quota.
+        public static let noSpace = Reason("noSpace")
+        /// The user has reached its own limit of bytes, leases or watches.
+        public static let userLimit = Reason("userLimit")
+        /// The lease has ended, or never existed.
+        public static let noLease = Reason("noLease")
+        /// A lease with the chosen id exists already.
+        public static let leaseExists = Reason("leaseExists")
+        /// A put was to keep the value or the lease of a key that does not exist.
+        public static let keyAbsent = Reason("keyAbsent")
+        /// A transaction changes a key twice.
+        public static let duplicateKey = Reason("duplicateKey")
+        /// A list of a transaction is longer than the node allows.
+        public static let tooManyOperations = Reason("tooManyOperations")
+        /// A read asks for a revision that does not exist yet.
+        public static let futureRevision = Reason("futureRevision")
+        /// Permissions were enabled while a command of a session was on its way. It can be repeated.
+        public static let noCaller = Reason("noCaller")
+        /// The node has failed with this code, as in `.node(.quorumAtRisk)`.
+        public static func node(_ code: RaftError.Code) -> Reason { Reason(code.description) }
+    }
+
     /// Whether the call may have had an effect.
     public enum Outcome: Hashable, Sendable {
         case nothingHappened
@@ -35,13 +72,27 @@ public struct RaftClientError: Error, Hashable, Sendable, CustomStringConvertibl
     public let code: Code
     /// What happened, with which values, and what to do about it.
     public let message: String
+    /// The reason of the node that ``message`` quotes; nil if it gave none, or no node has answered. `==` ignores it.
+    public let reason: Reason?
     public var outcome: Outcome { code == .outcomeUnknown ? .unknown : .nothingHappened }
 
     /// Creates an error, for tests and for wrappers of the client.
-    public init(_ code: Code, _ message: String) {
+    public init(_ code: Code, _ message: String) { self.init(code, message, reason: nil) }
+
+    /// Creates an error with a reason.
+    public init(_ code: Code, _ message: String, reason: Reason?) {
         self.code = code
         self.message = message
+        self.reason = reason
     }
+
+    package init(_ code: Code, _ status: RPCStatus, from endpoint: String) {
+        self.init(code, status.message(from: endpoint), reason: Reason(status))
+    }
+
+    // Released programs compare errors with ones that they have created without a reason.
+    public static func == (a: Self, b: Self) -> Bool { a.code == b.code && a.message == b.message }
+    public func hash(into hasher: inout Hasher) { hasher.combine(message) }
 
     public var description: String { message }
 }

@@ -82,6 +82,9 @@ struct BankTests {
         #expect(try await bank.run("status").errors.contains("--group"))
         #expect(try await bank.run("status --group none").code == 3)
 
+        #expect(try await bank.run("group delete none").code == 3)
+        #expect(try await bank.run("group move none --from 1 --to 4").code == 3)
+        #expect(try await bank.run("group move accounts-7 --from 9 --to 4").code == 1)
         try await bank.raft("group move accounts-7 --from 1 --to 4")
         try await bank.until("group list -o json", prints: /"accounts-7","leader":\d,"voters":\[2,3,4\]/)
         try await bank.until("status --group accounts-7", prints: Regex(bank.address(4)))

@@ -22,8 +22,8 @@ extension KeyValueClient {
         do throws(RaftClientError) {
             try await router.call(ClientMethods.changeAccess, request, isRead: false, timeout) { _ in }
         } catch {
-            // Release 0.3.0 gives no code for this.
-            guard error.message.contains("unknown kind") else { throw error }
+            // Release 0.3.0 gives a reason for every change that it can decode.
+            guard change.isNewInVersion4, error.code == .refused, error.reason == nil else { throw error }
             throw RaftClientError(error.code, "\(error.message); update all members first")
         }
     }

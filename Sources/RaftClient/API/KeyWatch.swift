@@ -155,7 +155,7 @@ final class WatchSession {
                 self.stream = nil
                 if Task.isCancelled { throw RaftClientError(.cancelled, "cancelled") }
                 // A watch that resumes keeps trying: the node may still count its earlier stream.
-                if error.isUserLimit, !hasEverBegun { throw RaftClientError(.refused, error.message(from: endpoint)) }
+                if error.isUserLimit, !hasEverBegun { throw RaftClientError(.refused, error, from: endpoint) }
                 try await finder.failed(error, at: endpoint, isRead: true)
             }
         }

@@ -26,7 +26,13 @@ extension ClientOptions {
     @discardableResult
     func make(_ change: AccessChange) async throws -> AccessRules {
         let rules = try await withClient(.admin) { client, _ in
-            try await client.changeAccess(change)
+            do throws(RaftClientError) { try await client.changeAccess(change) } catch {
+                guard case .removePrefix(let user, _) = change, error.reason == .node(.invalidConfiguration),
+                    (try? await client.accessRules())?.users[user] != nil
+                else { throw error }
+                let advice = "If \(user) has them through a role, grant it `none`, or use `etcdctl user revoke-role`"
+                throw Failure(.refused, "\(error.message). \(advice)")
+            }
             do throws(RaftClientError) { return try await client.accessRules() } catch {
                 throw Failure(.unwritten, "the change was made, but the rules cannot be read: \(error.message)")
             }
@@ -86,14 +92,7 @@ struct AuthRevoke: AsyncParsableCommand, TakesBytes {
     @Argument(help: "The prefix, exactly as it was granted.") var prefix: String
     @OptionGroup var options: ClientOptions
 
-    func run() async throws {
-        do {
-            try await options.make(.removePrefix(user: user, ByteText.bytes(ofArgument: prefix)))
-        } catch let failure as Failure where failure.message.hasSuffix(AccessChange.Refusal.noPermission.rawValue) {
-            let advice = "If \(user) has them through a role, grant it `none`, or use `etcdctl user revoke-role`"
-            throw Failure(failure.code, "\(failure.message). \(advice)")
-        }
-    }
+    func run() async throws { try await options.make(.removePrefix(user: user, ByteText.bytes(ofArgument: prefix))) }
 }
 
 struct AuthRemove: AsyncParsableCommand {

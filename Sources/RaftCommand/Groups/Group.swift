@@ -28,14 +28,29 @@ struct Group: ParsableCommand {
                 try await client.change(change, at: endpoint, timeout: deadline - .now)
             } catch {
                 guard error.code == .unavailable else {
-                    if error.message.contains("no host has a group") { throw Failure(.absent, error.message) }
-                    throw error
+                    guard error.reason == .node(.unknownNode), await lacksGroup(change, client, context) else {
+                        throw error
+                    }
+                    throw Failure(.absent, error.message)
                 }
-                let advice = error.message.hasSuffix("repeat the call") ? "" : "; repeat the command"
+                // A host that runs out of time gives this advice itself.
+                let advice = error.reason == .node(.deadlineExceeded) ? "" : "; repeat the command"
                 throw Failure(.unknown, error.message + advice)
             }
         }
         try say(done, options)
+    }
+
+    /// Hosts give the same reason for a missing group and for a missing replica.
+    private static func lacksGroup(_ change: GroupChange, _ client: KeyValueClient, _ context: ClusterContext) async
+        -> Bool
+    {
+        switch change {
+        case .delete: true
+        case .move(let name, _, _):
+            (try? await GroupTable(client, context))?.rows.contains { $0.replica.group == name } == false
+        case .create, .drain, .discard, .forget, .recover: false
+        }
     }
 
     static func say(_ done: String, _ options: ClientOptions) throws {

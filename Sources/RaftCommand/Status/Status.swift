@@ -82,9 +82,8 @@ struct Status: AsyncParsableCommand {
         }
     }
 
-    static func isWithoutReplica(_ error: RaftClientError) -> Bool {
-        error.message.contains(InGroupRequest.absence)
-    }
+    /// - Parameter error: of a call that every member answers itself, so that only a host without one sends the caller on.
+    static func isWithoutReplica(_ error: RaftClientError) -> Bool { error.reason == .node(.notLeader) }
 
     /// Asks the endpoints concurrently. The answers are in their order.
     static func ask(

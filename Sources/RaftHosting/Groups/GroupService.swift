@@ -46,9 +46,9 @@ final class GroupService<Machine: StateMachine>: Sendable {
         let request = try InGroupRequest(decoding: call.request)
         let name = request.group
         guard let group = host.group(name) else {
-            // With this code a client asks the next host.
+            // With this code a client asks the next host. The command line of 0.3.0 looks for these words.
             throw RPCStatus(
-                RaftError(.notLeader, "host \(host.id) \(InGroupRequest.absence) \(name.cut(toBytes: 200))"))
+                RaftError(.notLeader, "host \(host.id) has no replica of group \(name.cut(toBytes: 200))"))
         }
         let table = AdminService(
             node: group.node, snapshots: reader(of: group, name), shared: shared, isWitness: false,

@@ -50,7 +50,8 @@ package enum StoreCommand: Hashable, Sendable {
         case .setQuota(let quota):
             quota.historyBytes > 0 ? KeyValueCommand.versionOfBudgets : KeyValueCommand.versionOfQuotas
         case .request(_, let inner): max(inner.requiredVersion, KeyValueCommand.versionOfRequests)
-        case .refuse, .changeAccess(.setLimits), .changeAccess(.addRoleWithAnyName): KeyValueCommand.versionOfTenants
+        case .refuse: KeyValueCommand.versionOfTenants
+        case .changeAccess(let change) where change.isNewInVersion4: KeyValueCommand.versionOfTenants
         case .changeAccess, .raiseRevision: KeyValueCommand.versionOfRequests
         case .checkpointLeases: LeaseCheckpoint.version
         }

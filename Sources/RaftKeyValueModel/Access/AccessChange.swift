@@ -23,6 +23,13 @@ package enum AccessChange: Hashable, Sendable, CustomStringConvertible {
         AccessRules.isUserName(role) ? .addRole(role) : .addRoleWithAnyName(role)
     }
 
+    package var isNewInVersion4: Bool {
+        switch self {
+        case .setLimits, .addRoleWithAnyName: true
+        default: false
+        }
+    }
+
     /// Why a change is not made. The texts are the outputs of commands, so they must never change.
     package enum Refusal: String, Error, Sendable {
         case userExists = "the user exists already"

@@ -13,9 +13,6 @@ package struct InGroupRequest: Hashable, Sendable {
         (self.group, self.method, self.request) = (group, method, request)
     }
 
-    /// Stands in the refusal of a host without a replica.
-    package static let absence = "has no replica of group"
-
     package func encoded() -> [UInt8] {
         var bytes: [UInt8] = []
         bytes.put(plain: 1, Array(group.utf8))

@@ -36,13 +36,15 @@ extension ClusterAdministration {
                 let outcome = error.code == .outcomeUnknown ? "may not be" : "is not"
                 throw RaftClientError(
                     .outcomeUnknown,
-                    "node \(id) was added, but its zone \(outcome) set; to set it, run `raft member zone \(id) \(zone)`: \(error.message)"
+                    "node \(id) was added, but its zone \(outcome) set; to set it, run `raft member zone \(id) \(zone)`: \(error.message)",
+                    reason: error.reason
                 )
             }
         }
         guard waiting else { return }
         do throws(RaftClientError) { try await change(request, waiting: true, timeout: timeLeft()) } catch {
-            throw RaftClientError(.outcomeUnknown, "node \(id) was added, but has not caught up: \(error.message)")
+            throw RaftClientError(
+                .outcomeUnknown, "node \(id) was added, but has not caught up: \(error.message)", reason: error.reason)
         }
     }
 

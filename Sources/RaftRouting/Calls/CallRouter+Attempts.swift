@@ -109,10 +109,11 @@ extension CallRouter {
             let text =
                 error.code == .unavailable
                 ? "no node served the call within \(timeout): \(error.message)" : error.message
-            guard mayHaveHappened else { throw RaftClientError(error.code, text) }
+            guard mayHaveHappened else { throw RaftClientError(error.code, text, reason: error.reason) }
             throw RaftClientError(
                 .outcomeUnknown,
-                "\(text); an earlier attempt may have been applied, or may still be: check before repeating it")
+                "\(text); an earlier attempt may have been applied, or may still be: check before repeating it",
+                reason: error.reason)
         }
     }
 

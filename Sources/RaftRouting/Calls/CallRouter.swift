@@ -96,7 +96,7 @@ package final class CallRouter: Sendable {
                 case .dataLoss: .refused
                 default: .unavailable
                 }
-            throw RaftClientError(code, error.message(from: endpoint))
+            throw RaftClientError(code, error, from: endpoint)
         }
     }
 

@@ -30,6 +30,7 @@ struct CallErrors {
     }
     private struct Item {
         let text: String
+        let reason: RaftClientError.Reason?
         let weight: Weight
     }
     /// The best ones of this round, and of the one before it.
@@ -42,7 +43,7 @@ struct CallErrors {
         if status.detail != nil { areFromNode = true }
         let weight = Weight(status)
         guard weight >= current?.weight ?? .hint else { return }
-        current = Item(text: status.message(from: endpoint), weight: weight)
+        current = Item(text: status.message(from: endpoint), reason: .init(status), weight: weight)
     }
 
     mutating func beginRound() {
@@ -51,9 +52,7 @@ struct CallErrors {
         areFromNode = false
     }
 
-    var text: String {
-        guard let current else { return previous?.text ?? "no node was asked" }
-        guard let previous, previous.weight > current.weight else { return current.text }
-        return previous.text
-    }
+    private var best: Item? { [current, previous].compactMap { $0 }.max { $0.weight < $1.weight } }
+    var text: String { best?.text ?? "no node was asked" }
+    var reason: RaftClientError.Reason? { best?.reason }
 }

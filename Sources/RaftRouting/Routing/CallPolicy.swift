@@ -21,44 +21,46 @@ enum CallPolicy {
     ///   - isOnce: whether the call is a command of a session, which is applied only once even if it is repeated.
     ///   - endpoint: the node that was asked, for the message.
     static func judge(_ status: RPCStatus, isRead: Bool, isExactlyOnce: Bool = false, endpoint: String) -> Decision {
-        let text = status.message(from: endpoint)
+        func giveUp(_ code: RaftClientError.Code, _ advice: String = "") -> Decision {
+            .give(up: RaftClientError(code, status.message(from: endpoint) + advice, reason: .init(status)))
+        }
         let detail = status.detail
         let mayHaveHappened = !isRead && !isExactlyOnce && self.mayHaveHappened(status)
 
         switch status.code {
         case .permissionDenied:
-            return .give(up: RaftClientError(.notAuthorized, text))
+            return giveUp(.notAuthorized)
         case .unauthenticated where !mayHaveHappened:
             return .elsewhere
         case .cancelled where !mayHaveHappened && (isExactlyOnce || !status.wasSent):
-            return .give(up: RaftClientError(.cancelled, text))
+            return giveUp(.cancelled)
         default: break
         }
         if mayHaveHappened {
             // With this code, the node's message says it already.
             let outcome =
                 detail?.kind == .outcomeUnknown ? "" : "the write may have been applied, or may still be: "
-            return .give(up: RaftClientError(.outcomeUnknown, "\(text); \(outcome)check before repeating it"))
+            return giveUp(.outcomeUnknown, "; \(outcome)check before repeating it")
         }
         switch detail?.kind {
         case .notLeader?, .tooStale?:
             if let address = detail?.leader?.address, address != endpoint { return .follow(address) }
             return .elsewhere
-        case .compacted?: return .give(up: RaftClientError(.compacted, text))
-        case .sessionExpired?: return .give(up: RaftClientError(.sessionExpired, text))
-        case .replyDropped?: return .give(up: RaftClientError(.outcomeUnknown, text))
+        case .compacted?: return giveUp(.compacted)
+        case .sessionExpired?: return giveUp(.sessionExpired)
+        case .replyDropped?: return giveUp(.outcomeUnknown)
         case .overloaded?, .outOfSpace?, .changeInProgress?, .notCommittedInTerm?, .transferInProgress?: return .later
         // These answers of the leader are final: another node cannot change members, transfer leadership or send
         // snapshots.
         case .notInProgress?, .membershipChanged?, .notALearner?, .notAVoter?, .emptyMembership?, .learnerLags?,
             .snapshotFailed?, .alreadyLeader?, .mayNotLead?, .targetLags?, .targetSilent?, .noSuccessor?,
             .transferTimedOut?, .transferFailed?, .quorumAtRisk?:
-            return .give(up: RaftClientError(.refused, text))
+            return giveUp(.refused)
         default: break
         }
         switch status.code {
         case .invalidArgument, .outOfRange, .unimplemented, .alreadyExists, .notFound:
-            return .give(up: RaftClientError(.refused, text))
+            return giveUp(.refused)
         case .resourceExhausted: return .later
         default: return .elsewhere
         }

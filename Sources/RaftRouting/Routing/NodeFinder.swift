@@ -58,7 +58,7 @@ package final class NodeFinder {
     ///   node accepts the certificate, and ``RaftClientError/Code/cancelled``.
     package func next() async throws(RaftClientError) -> Place {
         while true {
-            guard left > .zero else { throw RaftClientError(.unavailable, errors.text) }
+            guard left > .zero else { throw RaftClientError(.unavailable, errors.text, reason: errors.reason) }
             let view = client.survey(purpose)
             switch route.next(view) {
             case .ask(let endpoint, let forwards):
@@ -106,7 +106,9 @@ package final class NodeFinder {
 
     private func refused(_ endpoint: String) throws(RaftClientError) {
         route.refused(endpoint)
-        if route.isRefusedEverywhere(client.endpoints) { throw RaftClientError(.notAuthorized, errors.text) }
+        if route.isRefusedEverywhere(client.endpoints) {
+            throw RaftClientError(.notAuthorized, errors.text, reason: errors.reason)
+        }
     }
 
     /// Decides how to continue after a failed attempt. Pauses if necessary.
@@ -164,7 +166,7 @@ package final class NodeFinder {
                 try await client.clock.pause(length)
             }
         } catch {
-            throw RaftClientError(.cancelled, "cancelled: \(errors.text)")
+            throw RaftClientError(.cancelled, "cancelled: \(errors.text)", reason: errors.reason)
         }
     }
 }

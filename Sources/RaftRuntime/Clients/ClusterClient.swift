@@ -125,12 +125,12 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
         if let last, ![.linearizable, .lease].contains(request.consistency) {
             request.consistency = .atLeast(last.index)
         }
-        var reason = "the answer was not the wanted one in time"
+        var failure = RaftClientError(.unavailable, "the answer was not the wanted one in time")
         while true {
             guard !Task.isCancelled else { throw RaftClientError(.cancelled, "the calling task was cancelled") }
             let longest = timeout + ClientMethods.longestPoll
             let left = deadline.map { $0 - client.clock.now } ?? longest
-            guard left > .zero else { throw RaftClientError(.unavailable, reason) }
+            guard left > .zero else { throw failure }
             do throws(RaftClientError) {
                 let response = try await waits.ask(request, timeout: min(left, longest))
                 guard !response.answer.isEmpty else { continue }
@@ -140,7 +140,7 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
                 if response.answer != request.known { return response }
             } catch {
                 guard error.code == .unavailable, !client.isClosed else { throw error }
-                if last == nil { reason = error.message }
+                if last == nil { failure = error }
             }
         }
     }

@@ -64,6 +64,7 @@ struct LeaseTests {
             #expect(short?.code == .refused)
             let unknown = await #expect(throws: RaftClientError.self) { _ = try await client.put([1], [1], lease: 99) }
             #expect(unknown?.code == .refused && unknown?.message.contains("no lease 99") == true)
+            #expect(unknown?.reason == .noLease && short?.reason == nil)
         }
     }
 }

@@ -31,6 +31,7 @@ struct PastTests {
             #expect(gone?.code == .compacted)
             let future = await #expect(throws: RaftClientError.self) { _ = try await client.get([3], at: 1 << 40) }
             #expect(future?.code == .refused && future?.message.contains("in the future") == true)
+            #expect(future?.reason == .futureRevision)
         }
     }
 
@@ -66,7 +67,7 @@ struct PastTests {
             let taken = await #expect(throws: RaftClientError.self) {
                 try await client.grantLease(4_000_000_000, for: .seconds(60))
             }
-            #expect(taken?.code == .refused)
+            #expect(taken?.code == .refused && taken?.reason == .leaseExists)
             _ = try await client.put([2], [1], lease: 4_000_000_000)
             _ = try await client.put([1], [1], lease: 4_000_000_000)
             let status = try await client.leaseStatus(4_000_000_000, includesKeys: true)

@@ -1,5 +1,6 @@
 import Raft
 import RaftClient
+import RaftKeyValue
 import RaftServer
 import RaftTransport
 import TestSupport
@@ -78,11 +79,21 @@ struct TransactionTests {
             ] {
                 let error = await refusal(transaction, client)
                 #expect(error?.code == .refused)
+                #expect((error?.reason == .tooManyOperations) == reason.contains(/4 (operations|comparisons)/))
                 #expect(error?.message.contains(reason) == true, "\(error?.message ?? "done")")
             }
             let left = try await client.range().entries
             #expect(left.isEmpty)
         }
+    }
+
+    @Test("Clients know the name of each reason for which the store refuses")
+    func reasons() {
+        let reasons: [RefusalReason: RaftClientError.Reason] = [
+            .noLease(1): .noLease, .leaseExists(1): .leaseExists, .keyAbsent: .keyAbsent, .noCaller: .noCaller,
+            .duplicateKey(.puts): .duplicateKey, .noSpace(quota: 1): .noSpace, .userBytes(limit: 1): .userLimit,
+        ]
+        for (stored, reason) in reasons { #expect(stored.code == reason.description) }
     }
 
     @Test("A result that is too large for a message is refused, for commands and for reads")
