@@ -78,9 +78,7 @@ struct SnapshotTrigger: AsyncParsableCommand {
 
     /// The combined failure of the nodes that have no snapshot; nil if every node has one.
     static func failure(_ answers: [Answer]) -> Failure? {
-        let failures = answers.compactMap { answer -> Failure? in
-            if case .failure(let error) = answer.result { Failure(error) } else { nil }
-        }
+        let failures = answers.compactMap(\.result.failure).map { Failure($0) }
         guard let first = failures.first else { return nil }
         let isAlike = failures.count == answers.count && failures.allSatisfy { $0.code == first.code }
         return Failure(isAlike ? first.code : .refused, failures.map(\.message).joined(separator: "\n"))

@@ -116,9 +116,7 @@ struct SnapshotInspect: ParsableCommand {
         case .table: try Console.out(Self.table(found).text(color: Console.usesColor))
         case .json: try Console.out(JSON.array(found.map { Self.json($0.path, $0.manifest) }).text + "\n")
         }
-        let damaged = found.compactMap { entry -> String? in
-            if case .failure(let error) = entry.manifest { error.message } else { nil }
-        }
+        let damaged = found.compactMap { $0.manifest.failure?.message }
         guard damaged.isEmpty else { throw Failure(.refused, damaged.joined(separator: "\n")) }
     }
 

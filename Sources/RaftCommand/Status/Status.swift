@@ -52,8 +52,7 @@ struct Status: AsyncParsableCommand {
         var answers = await ask(client, context.endpoints, timeout: timeout)
         answers += await ask(client, ClusterStatus.missing(answers), timeout: timeout)
         if !answers.contains(where: { (try? $0.result.get()) != nil }) {
-            var errors: [RaftClientError] = []
-            for answer in answers { if case .failure(let error) = answer.result { errors.append(error) } }
+            let errors = answers.compactMap(\.result.failure)
             if errors.allSatisfy(isWithoutReplica), let first = errors.first {
                 throw Failure(.absent, "\(first.message), nor has any other; `raft group list` shows the groups")
             }
