@@ -43,11 +43,9 @@ package final class LeaderPlacement: Sendable {
 }
 
 extension ClientService {
-    func reportWrites(_ call: ServerCall) {
-        answering(call) { () throws(RPCStatus) in
-            let report = try ReportWritesRequest(decoding: call.request)
-            placement?.noteWrites(report.count, near: report.nearest)
-            call.respond(ReportWritesResponse(isWanted: placement != nil).encoded())
-        }
+    func reportWrites(_ call: ServerCall) throws(RPCStatus) {
+        let report = try ReportWritesRequest(decoding: call.request)
+        placement?.noteWrites(report.count, near: report.nearest)
+        call.respond(ReportWritesResponse(isWanted: placement != nil).encoded())
     }
 }

@@ -1,67 +1,54 @@
 internal import Raft
 internal import RaftClient
+internal import RaftHosting
 internal import RaftKeyValue
 internal import RaftKeyValueModel
 internal import RaftTransport
 
 extension ClientService {
     func offerLeases(_ table: inout ServiceTable) {
-        table.register(ClientMethods.grantLease) { call in
-            answering(call) { () throws(RPCStatus) in
-                let request = try GrantLeaseRequest(decoding: call.request)
-                if let reason = KeyValueLimits.refusal(leaseMilliseconds: request.milliseconds) {
-                    throw RPCStatus(refusing: reason)
-                }
-                propose(
-                    .grant(milliseconds: request.milliseconds), WriteContext(call, request.session, request.forwards)
-                ) {
-                    output in
-                    guard case .granted(let lease) = output else { return nil }
-                    return LeaseResponse(lease: lease, milliseconds: request.milliseconds).encoded()
+        table.register(ClientMethods.grantLease, GrantLeaseRequest.init(decoding:)) { call, request in
+            if let reason = KeyValueLimits.refusal(leaseMilliseconds: request.milliseconds) {
+                return call.fail(RPCStatus(refusing: reason))
+            }
+            propose(.grant(milliseconds: request.milliseconds), WriteContext(call, request.session, request.forwards)) {
+                output in
+                guard case .granted(let lease) = output else { return nil }
+                return LeaseResponse(lease: lease, milliseconds: request.milliseconds).encoded()
+            }
+        }
+        table.register(ClientMethods.revokeLease, LeaseRequest.init(decoding:)) { call, request in
+            propose(.revoke(lease: request.lease), WriteContext(call, request.session, request.forwards)) { output in
+                guard case .revoked(let wasThere, let keyCount) = output else { return nil }
+                return LeaseResponse(lease: wasThere ? request.lease : nil, keyCount: keyCount).encoded()
+            }
+        }
+        table.register(ClientMethods.keepLease, LeaseRequest.init(decoding:), isForwardable: true) { call, request in
+            leases.keepAlive(request.lease, for: call.principal.name, within: call.timeout) { result in
+                switch result {
+                case .failure(let error): fail(call, error, forwards: request.forwards)
+                case .success(let milliseconds):
+                    call.respond(
+                        LeaseResponse(
+                            lease: milliseconds.map { _ in request.lease }, milliseconds: milliseconds ?? 0
+                        ).encoded())
                 }
             }
         }
-        table.register(ClientMethods.revokeLease) { call in
-            answering(call) { () throws(RPCStatus) in
-                let request = try LeaseRequest(decoding: call.request)
-                propose(.revoke(lease: request.lease), WriteContext(call, request.session, request.forwards)) {
-                    output in
-                    guard case .revoked(let wasThere, let keyCount) = output else { return nil }
-                    return LeaseResponse(lease: wasThere ? request.lease : nil, keyCount: keyCount).encoded()
-                }
-            }
-        }
-        table.registerForwardable(ClientMethods.keepLease) { call in
-            answering(call) { () throws(RPCStatus) in
-                let request = try LeaseRequest(decoding: call.request)
-                leases.keepAlive(request.lease, for: call.principal.name, within: call.timeout) { result in
-                    switch result {
-                    case .failure(let error): fail(call, error, forwards: request.forwards)
-                    case .success(let milliseconds):
-                        call.respond(
-                            LeaseResponse(
-                                lease: milliseconds.map { _ in request.lease }, milliseconds: milliseconds ?? 0
-                            ).encoded())
+        table.register(ClientMethods.leaseStatus, LeaseStatusRequest.init(decoding:), isForwardable: true) {
+            call, request in
+            leases.status(of: request.lease, for: call.principal.name, within: call.timeout) { result in
+                switch result {
+                case .failure(let error): fail(call, error, forwards: request.forwards)
+                case .success(let status?) where request.includesKeys:
+                    read(.local, call) { state in
+                        try state.check(lease: status.id, state.rights(of: call.principal), writes: false)
+                        var whole = status
+                        whole.keys = try state.keys(ofLease: status.id)
+                        return LeaseStatusResponse(try state.leaseMilliseconds(status.id).map { _ in whole })
+                            .encoded()
                     }
-                }
-            }
-        }
-        table.registerForwardable(ClientMethods.leaseStatus) { call in
-            answering(call) { () throws(RPCStatus) in
-                let request = try LeaseStatusRequest(decoding: call.request)
-                leases.status(of: request.lease, for: call.principal.name, within: call.timeout) { result in
-                    switch result {
-                    case .failure(let error): fail(call, error, forwards: request.forwards)
-                    case .success(let status?) where request.includesKeys:
-                        read(.local, call) { state in
-                            try state.check(lease: status.id, state.rights(of: call.principal), writes: false)
-                            var whole = status
-                            whole.keys = try state.keys(ofLease: status.id)
-                            return LeaseStatusResponse(try state.leaseMilliseconds(status.id).map { _ in whole })
-                                .encoded()
-                        }
-                    case .success(let status): call.respond(LeaseStatusResponse(status).encoded())
-                    }
+                case .success(let status): call.respond(LeaseStatusResponse(status).encoded())
                 }
             }
         }

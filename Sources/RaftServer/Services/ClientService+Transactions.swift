@@ -1,71 +1,59 @@
 internal import Raft
 internal import RaftClient
+internal import RaftHosting
 internal import RaftKeyValue
 internal import RaftKeyValueModel
 internal import RaftTransport
 
 extension ClientService {
-    func transact(_ call: ServerCall) {
-        answering(call) { () throws(RPCStatus) in
-            let request = try TxnRequest(decoding: call.request)
-            let transaction = request.transaction
-            try check(transaction)
-            let form = TransactionForm(transaction, after: newest.revision(of: node), on: node)
-            guard !transaction.isReadOnly else {
-                return read(.linearizable, call, at: transaction.nested?.earliestRevision) { state in
-                    try state.rights(of: call.principal)?.check(transaction.asNested)
-                    switch try state.read(form.command) {
-                    case .transaction(let result): return form.answer(result).encoded()
-                    case .refused(let reason): throw RPCStatus(RefusalReason(decoding: reason))
-                    case let output: throw RaftError(.stateMachine, "the key-value state answered \(output)")
-                    }
+    func transact(_ call: ServerCall) throws(RPCStatus) {
+        let request = try TxnRequest(decoding: call.request)
+        let transaction = request.transaction
+        try check(transaction)
+        let form = TransactionForm(transaction, after: newest.revision(of: node), on: node)
+        guard !transaction.isReadOnly else {
+            return read(.linearizable, call, at: transaction.nested?.earliestRevision) { state in
+                try state.rights(of: call.principal)?.check(transaction.asNested)
+                switch try state.read(form.command) {
+                case .transaction(let result): return form.answer(result).encoded()
+                case .refused(let reason): throw RPCStatus(RefusalReason(decoding: reason))
+                case let output: throw RaftError(.stateMachine, "the key-value state answered \(output)")
                 }
             }
-            propose(.transaction(form.command), WriteContext(call, request.session, request.forwards)) { output in
-                guard case .transaction(let result) = output else { return nil }
-                return form.answer(result).encoded()
+        }
+        propose(.transaction(form.command), WriteContext(call, request.session, request.forwards)) { output in
+            guard case .transaction(let result) = output else { return nil }
+            return form.answer(result).encoded()
+        }
+    }
+
+    func compact(_ call: ServerCall) throws(RPCStatus) {
+        let request = try CompactRequest(decoding: call.request)
+        let action = "delete the history through revision \(request.revision)"
+        audit.changeHistory(action, by: call.principal, published) { end in
+            let call = ServerCall(call, telling: end)
+            propose(.compact(through: request.revision), WriteContext(call, request.session, request.forwards)) {
+                output in
+                guard case .compacted(let revision) = output else { return nil }
+                return CompactResponse(revision: revision).encoded()
             }
         }
     }
 
-    func compact(_ call: ServerCall) {
-        answering(call) { () throws(RPCStatus) in
-            let request = try CompactRequest(decoding: call.request)
-            let action = "delete the history through revision \(request.revision)"
-            audit.changeHistory(action, by: call.principal, published) { end in
-                let call = ServerCall(call, telling: end)
-                propose(.compact(through: request.revision), WriteContext(call, request.session, request.forwards)) {
-                    output in
-                    guard case .compacted(let revision) = output else { return nil }
-                    return CompactResponse(revision: revision).encoded()
-                }
+    func raiseRevision(_ call: ServerCall) throws(RPCStatus) {
+        let wanted = try CompactRequest(decoding: call.request).revision
+        audit.changeHistory("raise the revision to \(wanted)", by: call.principal, published) { end in
+            let call = ServerCall(call, telling: end)
+            propose(KeyValueCommand(.raiseRevision(wanted)), WriteContext(call, nil)) { output in
+                guard case .compacted(let revision) = output else { return nil }
+                return CompactResponse(revision: revision).encoded()
             }
         }
     }
 
-    func raiseRevision(_ call: ServerCall) {
-        answering(call) { () throws(RPCStatus) in
-            let wanted = try CompactRequest(decoding: call.request).revision
-            audit.changeHistory("raise the revision to \(wanted)", by: call.principal, published) { end in
-                let call = ServerCall(call, telling: end)
-                propose(KeyValueCommand(.raiseRevision(wanted)), WriteContext(call, nil)) { output in
-                    guard case .compacted(let revision) = output else { return nil }
-                    return CompactResponse(revision: revision).encoded()
-                }
-            }
-        }
-    }
-
-    func awaitCopies(_ call: ServerCall) {
-        answering(call) { () throws(RPCStatus) in
-            let request = try AwaitCopiesRequest(decoding: call.request)
-            node.untilDurable(inZones: request.zones, timeout: call.timeout) { result in
-                switch result {
-                case .success: call.respond([])
-                case .failure(let error): call.fail(RPCStatus(error))
-                }
-            }
-        }
+    func awaitCopies(_ call: ServerCall) throws(RPCStatus) {
+        let request = try AwaitCopiesRequest(decoding: call.request)
+        node.untilDurable(inZones: request.zones, timeout: call.timeout) { call.answer($0) { _ in [] } }
     }
 
     private func check(_ transaction: KeyValueTransaction) throws(RPCStatus) {

@@ -27,19 +27,20 @@ struct ClientService: Sendable {
 
     var table: ServiceTable {
         var table = ServiceTable()
-        table.register(ClientMethods.put) { put($0) }
-        table.register(ClientMethods.delete) { delete($0) }
-        table.register(ClientMethods.compareAndSwap) { compareAndSwap($0) }
-        table.register(ClientMethods.get) { get($0) }
-        table.register(ClientMethods.range) { range($0) }
-        table.register(ClientMethods.query) { query($0) }
+        table.register(ClientMethods.put) { answering($0, put) }
+        table.register(ClientMethods.delete) { answering($0, delete) }
+        table.register(ClientMethods.compareAndSwap) { answering($0, compareAndSwap) }
+        table.register(ClientMethods.get) { answering($0, get) }
+        table.register(ClientMethods.range) { answering($0, range) }
+        table.register(ClientMethods.query) { answering($0, query) }
         table.register(ClientMethods.txn) { call in
-            if largeWork.isLarge(call.request.count) { largeWork.run { transact(call) } } else { transact(call) }
+            guard largeWork.isLarge(call.request.count) else { return answering(call, transact) }
+            largeWork.run { answering(call, transact) }
         }
-        table.register(ClientMethods.compact) { compact($0) }
-        table.register(ClientMethods.raiseRevision) { raiseRevision($0) }
-        table.register(ClientMethods.awaitCopies) { awaitCopies($0) }
-        table.register(ClientMethods.reportWrites) { reportWrites($0) }
+        table.register(ClientMethods.compact) { answering($0, compact) }
+        table.register(ClientMethods.raiseRevision) { answering($0, raiseRevision) }
+        table.register(ClientMethods.awaitCopies) { answering($0, awaitCopies) }
+        table.register(ClientMethods.reportWrites) { answering($0, reportWrites) }
         table.register(ClientMethods.accessStatus) { call in
             read(.linearizable, call) { AccessStatusResponse(isEnforced: $0.policy.rules.isEnforced).encoded() }
         }
@@ -52,73 +53,67 @@ struct ClientService: Sendable {
 
     // MARK: Writes
 
-    private func put(_ call: ServerCall) {
-        answering(call) { () throws(RPCStatus) in
-            let request = try PutRequest(decoding: call.request)
-            try check(key: request.key, value: request.value)
-            let context = WriteContext(call, request.session, request.forwards)
-            guard KeyValueLimits.refusal(key: request.key) == nil else {
-                return putLongKey(request.key, request.value, context)
-            }
-            propose(.put(key: request.key, value: request.value), context) { output in
-                guard case .done(let revision, let previous) = output else { return nil }
-                return PutResult(revision: revision, previousRevision: previous).encoded()
+    private func put(_ call: ServerCall) throws(RPCStatus) {
+        let request = try PutRequest(decoding: call.request)
+        try check(key: request.key, value: request.value)
+        let context = WriteContext(call, request.session, request.forwards)
+        guard KeyValueLimits.refusal(key: request.key) == nil else {
+            return putLongKey(request.key, request.value, context)
+        }
+        propose(.put(key: request.key, value: request.value), context) { output in
+            guard case .done(let revision, let previous) = output else { return nil }
+            return PutResult(revision: revision, previousRevision: previous).encoded()
+        }
+    }
+
+    private func delete(_ call: ServerCall) throws(RPCStatus) {
+        let request = try DeleteRequest(decoding: call.request)
+        try check(key: request.key)
+        let context = WriteContext(call, request.session, request.forwards)
+        guard KeyValueLimits.refusal(key: request.key) == nil else { return deleteLongKey(request.key, context) }
+        propose(.delete(key: request.key), context) { output in
+            switch output {
+            case .done(let revision, let previous):
+                DeleteResult(revision: revision, previousRevision: previous).encoded()
+            case .unchanged(let current): DeleteResult(revision: nil, previousRevision: current).encoded()
+            case .refused, .transaction, .compacted, .granted, .revoked: nil
             }
         }
     }
 
-    private func delete(_ call: ServerCall) {
-        answering(call) { () throws(RPCStatus) in
-            let request = try DeleteRequest(decoding: call.request)
-            try check(key: request.key)
-            let context = WriteContext(call, request.session, request.forwards)
-            guard KeyValueLimits.refusal(key: request.key) == nil else { return deleteLongKey(request.key, context) }
-            propose(.delete(key: request.key), context) { output in
-                switch output {
-                case .done(let revision, let previous):
-                    DeleteResult(revision: revision, previousRevision: previous).encoded()
-                case .unchanged(let current): DeleteResult(revision: nil, previousRevision: current).encoded()
-                case .refused, .transaction, .compacted, .granted, .revoked: nil
-                }
+    private func compareAndSwap(_ call: ServerCall) throws(RPCStatus) {
+        let request = try CompareAndSwapRequest(decoding: call.request)
+        try check(key: request.key, value: request.value)
+        let expectation: KeyValueCommand.Expectation =
+            switch request.expectation {
+            case .value(let value): .value(value)
+            case .revision(let revision): .revision(revision)
+            case .absent: .absent
             }
-        }
-    }
-
-    private func compareAndSwap(_ call: ServerCall) {
-        answering(call) { () throws(RPCStatus) in
-            let request = try CompareAndSwapRequest(decoding: call.request)
-            try check(key: request.key, value: request.value)
-            let expectation: KeyValueCommand.Expectation =
-                switch request.expectation {
-                case .value(let value): .value(value)
-                case .revision(let revision): .revision(revision)
-                case .absent: .absent
-                }
-            if case .value(let expected) = request.expectation {
-                // Both values must fit into one command.
-                let (count, limit) = (
-                    expected.count + request.value.count, ServerConfiguration.maximumPairBytes
+        if case .value(let expected) = request.expectation {
+            // Both values must fit into one command.
+            let (count, limit) = (
+                expected.count + request.value.count, ServerConfiguration.maximumPairBytes
+            )
+            guard count <= limit else {
+                throw RPCStatus(
+                    refusing:
+                        "the expected and the new value have \(count) bytes together, the limit is \(limit); compare the revision instead"
                 )
-                guard count <= limit else {
-                    throw RPCStatus(
-                        refusing:
-                            "the expected and the new value have \(count) bytes together, the limit is \(limit); compare the revision instead"
-                    )
-                }
             }
-            let command = KeyValueCommand.compareAndSwap(
-                key: request.key, expectation: expectation, value: request.value)
-            let context = WriteContext(call, request.session, request.forwards)
-            guard KeyValueLimits.refusal(key: request.key) == nil else {
-                return swapLongKey(request.key, expectation, request.value, context)
-            }
-            propose(command, context) { output in
-                switch output {
-                case .done(let revision, let previous):
-                    SwapResult(revision: revision, previousRevision: previous).encoded()
-                case .unchanged(let current): SwapResult(revision: nil, previousRevision: current).encoded()
-                case .refused, .transaction, .compacted, .granted, .revoked: nil
-                }
+        }
+        let command = KeyValueCommand.compareAndSwap(
+            key: request.key, expectation: expectation, value: request.value)
+        let context = WriteContext(call, request.session, request.forwards)
+        guard KeyValueLimits.refusal(key: request.key) == nil else {
+            return swapLongKey(request.key, expectation, request.value, context)
+        }
+        propose(command, context) { output in
+            switch output {
+            case .done(let revision, let previous):
+                SwapResult(revision: revision, previousRevision: previous).encoded()
+            case .unchanged(let current): SwapResult(revision: nil, previousRevision: current).encoded()
+            case .refused, .transaction, .compacted, .granted, .revoked: nil
             }
         }
     }
@@ -221,40 +216,34 @@ struct ClientService: Sendable {
 
     // MARK: Reads
 
-    private func get(_ call: ServerCall) {
-        answering(call) { () throws(RPCStatus) in
-            let request = try GetRequest(decoding: call.request)
-            try check(key: request.key)
-            read(request.consistency, call) { state in
-                try state.rights(of: call.principal)?.checkRead(KeyRange(key: request.key))
-                return GetResponse(found: try state.get(request.key)).encoded()
-            }
+    private func get(_ call: ServerCall) throws(RPCStatus) {
+        let request = try GetRequest(decoding: call.request)
+        try check(key: request.key)
+        read(request.consistency, call) { state in
+            try state.rights(of: call.principal)?.checkRead(KeyRange(key: request.key))
+            return GetResponse(found: try state.get(request.key)).encoded()
         }
     }
 
-    private func range(_ call: ServerCall) {
-        answering(call) { () throws(RPCStatus) in
-            let request = try RangeRequest(decoding: call.request)
-            let most = KeyValueLimits.maximumRangeCount
-            let limit = request.limit == 0 ? most : min(Int(request.limit), most)
-            read(request.consistency, call) { state in
-                let range = KeyRange(from: request.from, upTo: request.upTo)
-                try state.rights(of: call.principal)?.checkRead(range)
-                return try state.range(range, limit: limit).encoded()
-            }
+    private func range(_ call: ServerCall) throws(RPCStatus) {
+        let request = try RangeRequest(decoding: call.request)
+        let most = KeyValueLimits.maximumRangeCount
+        let limit = request.limit == 0 ? most : min(Int(request.limit), most)
+        read(request.consistency, call) { state in
+            let range = KeyRange(from: request.from, upTo: request.upTo)
+            try state.rights(of: call.principal)?.checkRead(range)
+            return try state.range(range, limit: limit).encoded()
         }
     }
 
-    private func query(_ call: ServerCall) {
-        answering(call) { () throws(RPCStatus) in
-            let request = try QueryRequest(decoding: call.request)
-            read(request.consistency, call, at: request.query.revision) { state in
-                try state.rights(of: call.principal)?.checkRead(request.query.range)
-                // Only the first entries of a result in key order can be continued, so others may be larger.
-                let limit =
-                    request.query.isInKeyOrder ? KeyValueLimits.maximumRangeBytes : KeyValueLimits.maximumResultBytes
-                return try state.read(request.query, maximumBytes: limit).encoded()
-            }
+    private func query(_ call: ServerCall) throws(RPCStatus) {
+        let request = try QueryRequest(decoding: call.request)
+        read(request.consistency, call, at: request.query.revision) { state in
+            try state.rights(of: call.principal)?.checkRead(request.query.range)
+            // Only the first entries of a result in key order can be continued, so others may be larger.
+            let limit =
+                request.query.isInKeyOrder ? KeyValueLimits.maximumRangeBytes : KeyValueLimits.maximumResultBytes
+            return try state.read(request.query, maximumBytes: limit).encoded()
         }
     }
 
@@ -308,8 +297,9 @@ struct ClientService: Sendable {
     // MARK: Checks
 
     /// Runs `body`, and answers the call with the error if it throws one.
-    func answering(_ call: ServerCall, _ body: () throws(RPCStatus) -> Void) {
-        do throws(RPCStatus) { try body() } catch { call.fail(error) }
+    @inline(__always)
+    private func answering(_ call: ServerCall, _ body: (ServerCall) throws(RPCStatus) -> Void) {
+        do throws(RPCStatus) { try body(call) } catch { call.fail(error) }
     }
 
     private func check(key: [UInt8], value: [UInt8] = []) throws(RPCStatus) {
