@@ -85,12 +85,7 @@ private struct StepChanges {
             others[place] = puts[place].step == puts[place + 1].step ? others[place + 1] : place + 1
         }
         for (range, step) in deletes {
-            // Binary search for the first key that is not before the range.
-            var (low, high) = (0, puts.count)
-            while low < high {
-                let middle = (low + high) / 2
-                if puts[middle].key.lexicographicallyPrecedes(range.from) { low = middle + 1 } else { high = middle }
-            }
+            var low = puts.partitionPoint { !$0.key.lexicographicallyPrecedes(range.from) }
             if low < puts.count, puts[low].step == step { low = others[low] }
             if low < puts.count, range.contains(puts[low].key) { return nil }
         }

@@ -95,12 +95,7 @@ public enum KeyValueLimits {
             return RefusalReason.duplicateKey(.puts).encoded
         }
         for case .delete(let range, _) in operations {
-            // Binary search for the first key that is not before the range.
-            var (low, high) = (0, keys.count)
-            while low < high {
-                let middle = (low + high) / 2
-                if keys[middle].lexicographicallyPrecedes(range.from) { low = middle + 1 } else { high = middle }
-            }
+            let low = keys.partitionPoint { !$0.lexicographicallyPrecedes(range.from) }
             if low < keys.count, range.contains(keys[low]) {
                 return RefusalReason.duplicateKey(.putAndDelete).encoded
             }

@@ -83,14 +83,7 @@ final class CreationOrders: Sendable {
         }
 
         /// The place of the first key that fulfils a condition which all later ones fulfil, too.
-        func place(_ isReached: (Key) -> Bool) -> Int {
-            var (low, high) = (0, keys.count)
-            while low < high {
-                let middle = (low + high) / 2
-                if isReached(keys[middle]) { high = middle } else { low = middle + 1 }
-            }
-            return low
-        }
+        func place(_ isReached: (Key) -> Bool) -> Int { keys.partitionPoint(where: isReached) }
     }
 
     private let orders = Locked<[Order]>([])

@@ -72,13 +72,7 @@ struct UserLedger: Sendable {
 
     /// The first segment that ends after a key.
     private func place(of key: Bytes) -> Int {
-        var (low, high) = (0, segments.count)
-        while low < high {
-            let middle = (low + high) / 2
-            let endsAfter = segments[middle].upTo?.withUnsafeBytes { key.compare($0) < 0 } ?? true
-            if endsAfter { high = middle } else { low = middle + 1 }
-        }
-        return low
+        segments.partitionPoint { $0.upTo?.withUnsafeBytes { key.compare($0) < 0 } ?? true }
     }
 
     mutating func note(_ key: Bytes, from old: Location?, to new: Location?) {

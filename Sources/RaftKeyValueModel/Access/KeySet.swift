@@ -61,14 +61,7 @@ package struct KeySet: Hashable, Sendable {
     }
 
     /// The number of ranges for which a condition holds. They must come before the others.
-    private func count(where holds: (KeyRange) -> Bool) -> Int {
-        var (low, high) = (0, ranges.count)
-        while low < high {
-            let middle = (low + high) / 2
-            if holds(ranges[middle]) { low = middle + 1 } else { high = middle }
-        }
-        return low
-    }
+    private func count(where holds: (KeyRange) -> Bool) -> Int { ranges.partitionPoint { !holds($0) } }
 
     private static func normalized(_ range: KeyRange) -> KeyRange {
         range.from.isEmpty ? KeyRange(from: [0], upTo: range.upTo) : range

@@ -1,3 +1,5 @@
+internal import RaftKeyValueModel
+
 /// Measures, on every member, for how long a lease has certainly not been kept alive while leadership has moved. Pure: the
 /// caller passes the time.
 ///
@@ -28,11 +30,7 @@ struct LeadershipClock {
     /// - Parameter renewed: the term of the lease's last entry.
     func idleTime(after renewed: UInt64) -> Duration {
         // A leader of the first term that was seen may have kept leases alive without entries.
-        var (low, high) = (min(1, terms.count), terms.count)
-        while low < high {
-            let middle = (low + high) / 2
-            if terms[middle].term > renewed { high = middle } else { low = middle + 1 }
-        }
+        let low = max(1, terms.partitionPoint { $0.term > renewed })
         return low < terms.count ? ledTime - terms[low].since : .zero
     }
 }
