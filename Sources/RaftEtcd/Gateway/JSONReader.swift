@@ -1,3 +1,4 @@
+internal import Raft
 internal import RaftTransport
 
 /// Reads JSON as protobuf messages. Fields that a message does not have are skipped.
@@ -5,10 +6,9 @@ struct JSONReader {
     /// Objects and lists within each other. Each level needs some of the stack.
     static let maximumDepth = 64
 
-    private let bytes: [UInt8]
-    private var position = 0
+    private var scanner: JSONScanner
 
-    init(_ bytes: [UInt8]) { self.bytes = bytes }
+    init(_ bytes: [UInt8]) { scanner = JSONScanner(bytes[...], isStrict: false) }
 
     private struct Malformed: Error {
         let reason: String
@@ -17,8 +17,7 @@ struct JSONReader {
 
     /// Returns the next message, encoded for protobuf; nil at the end of the text.
     mutating func next(_ shape: MessageShape) throws(RPCStatus) -> [UInt8]? {
-        skipSpace()
-        guard position < bytes.count else { return nil }
+        guard scanner.peek() != nil else { return nil }
         do {
             var writer = WireWriter()
             try readMessage(shape, into: &writer, depth: 0)
@@ -30,44 +29,42 @@ struct JSONReader {
 
     // MARK: Messages
 
+    /// - Parameter shape: nil skips all fields.
     private mutating func readMessage(
-        _ shape: MessageShape, into writer: inout WireWriter, depth: Int
+        _ shape: MessageShape?, into writer: inout WireWriter, depth: Int
     ) throws(Malformed) {
         guard depth < Self.maximumDepth else {
             throw Malformed("more than \(Self.maximumDepth) values are nested within each other")
         }
-        try expect(UInt8(ascii: "{"))
-        guard !take(UInt8(ascii: "}")) else { return }
+        try expect("{")
+        guard !scanner.take("}") else { return }
         repeat {
-            skipSpace()
             let name = try readString()
-            try expect(UInt8(ascii: ":"))
-            if let field = shape.field(named: name), let kind = field.kind {
+            try expect(":")
+            if let field = shape?.field(named: name), let kind = field.kind {
                 try readField(field, kind, into: &writer, depth: depth + 1)
             } else {
                 try skipValue(depth: depth + 1)
             }
-        } while take(UInt8(ascii: ","))
-        try expect(UInt8(ascii: "}"))
+        } while scanner.take(",")
+        try expect("}")
     }
 
     private mutating func readField(
         _ field: MessageShape.Field, _ kind: MessageShape.Field.Kind, into writer: inout WireWriter, depth: Int
     ) throws(Malformed) {
-        skipSpace()
         // Null stands for a missing field.
-        if takeWord("null") { return }
+        if scanner.take("null") { return }
         guard field.isRepeated else { return try readValue(field, kind, into: &writer, depth: depth) }
-        try expect(UInt8(ascii: "["))
-        guard !take(UInt8(ascii: "]")) else { return }
-        repeat { try readValue(field, kind, into: &writer, depth: depth) } while take(UInt8(ascii: ","))
-        try expect(UInt8(ascii: "]"))
+        try expect("[")
+        guard !scanner.take("]") else { return }
+        repeat { try readValue(field, kind, into: &writer, depth: depth) } while scanner.take(",")
+        try expect("]")
     }
 
     private mutating func readValue(
         _ field: MessageShape.Field, _ kind: MessageShape.Field.Kind, into writer: inout WireWriter, depth: Int
     ) throws(Malformed) {
-        skipSpace()
         let number: UInt64
         switch kind {
         case .message(let shape):
@@ -81,11 +78,11 @@ struct JSONReader {
             return writer.put(element: field.number, value)
         case .text: return writer.put(element: field.number, try readString())
         case .flag:
-            number = takeWord("true") ? 1 : 0
-            guard number == 1 || takeWord("false") else {
+            number = scanner.take("true") ? 1 : 0
+            guard number == 1 || scanner.take("false") else {
                 throw Malformed("\(field.name) is neither true nor false")
             }
-        case .choice where peek() == UInt8(ascii: "\""):
+        case .choice where scanner.peek() == "\"":
             let name = String(decoding: try readString(), as: UTF8.self)
             guard let choice = field.choice(named: name) else { throw Malformed("\(field.name) cannot be \(name)") }
             number = choice
@@ -106,32 +103,10 @@ struct JSONReader {
 
     // MARK: JSON
 
-    private func peek() -> UInt8? { position < bytes.count ? bytes[position] : nil }
-
-    private mutating func skipSpace() {
-        while let byte = peek(), byte == 0x20 || 0x09...0x0D ~= byte { position += 1 }
+    private mutating func expect(_ token: String) throws(Malformed) {
+        guard scanner.take(token) else { throw Malformed("\(token) is missing at byte \(scanner.offset)") }
     }
 
-    private mutating func take(_ byte: UInt8) -> Bool {
-        skipSpace()
-        guard peek() == byte else { return false }
-        position += 1
-        return true
-    }
-
-    private mutating func expect(_ byte: UInt8) throws(Malformed) {
-        guard take(byte) else {
-            throw Malformed("\(Character(UnicodeScalar(byte))) is missing at byte \(position)")
-        }
-    }
-
-    private mutating func takeWord(_ word: StaticString) -> Bool {
-        let isNext = word.withUTF8Buffer { bytes[position...].starts(with: $0) }
-        if isNext { position += word.utf8CodeUnitCount }
-        return isNext
-    }
-
-    /// Reads a number, which may also be a string: 64-bit numbers usually are.
     /// Reads a number, and writes it as digits if it is whole: `30.0` and `1e2` are integers in the JSON of protobuf.
     /// Not through a `Double`, which would round large ones.
     private mutating func readInteger() throws(Malformed) -> String {
@@ -148,85 +123,40 @@ struct JSONReader {
             ? String(digits.dropLast(min(-shift, digits.count - 1))) : text
     }
 
+    /// Reads a number, which may also be a string: 64-bit numbers usually are.
     private mutating func readNumber() throws(Malformed) -> String {
-        if peek() == UInt8(ascii: "\"") { return String(decoding: try readString(), as: UTF8.self) }
-        let start = position
-        while let byte = peek(), "+-.eE0123456789".utf8.contains(byte) { position += 1 }
-        guard position > start else { throw Malformed("there is no number at byte \(start)") }
-        return String(decoding: bytes[start..<position], as: UTF8.self)
+        if scanner.peek() == "\"" { return String(decoding: try readString(), as: UTF8.self) }
+        let text = scanner.number()
+        guard !text.isEmpty else { throw Malformed("there is no number at byte \(scanner.offset)") }
+        return text
     }
 
-    /// Reads a string as UTF-8.
     private mutating func readString() throws(Malformed) -> [UInt8] {
-        guard peek() == UInt8(ascii: "\"") else { throw Malformed("there is no string at byte \(position)") }
-        position += 1
-        var text: [UInt8] = []
-        while let end = bytes[position...].firstIndex(where: { $0 == UInt8(ascii: "\"") || $0 == UInt8(ascii: "\\") }) {
-            text += bytes[position..<end]
-            position = end + 1
-            guard bytes[end] == UInt8(ascii: "\\") else { return text }
-            try readEscape(into: &text)
-        }
-        throw Malformed("a string has no end")
-    }
-
-    private mutating func readEscape(into text: inout [UInt8]) throws(Malformed) {
-        guard let byte = peek() else { throw Malformed("a string has no end") }
-        position += 1
-        switch byte {
-        case UInt8(ascii: "\""), UInt8(ascii: "\\"), UInt8(ascii: "/"): text.append(byte)
-        case UInt8(ascii: "b"): text.append(0x08)
-        case UInt8(ascii: "f"): text.append(0x0C)
-        case UInt8(ascii: "n"): text.append(0x0A)
-        case UInt8(ascii: "r"): text.append(0x0D)
-        case UInt8(ascii: "t"): text.append(0x09)
-        case UInt8(ascii: "u"):
-            var unit = try readCodeUnit()
-            // A character beyond the first 65,536 consists of two units.
-            if 0xD800..<0xDC00 ~= unit, takeWord("\\u") {
-                let second = try readCodeUnit()
-                guard 0xDC00..<0xE000 ~= second else { throw Malformed("half a character in a string") }
-                unit = 0x10000 + (unit - 0xD800) << 10 + (second - 0xDC00)
+        do {
+            if let text = try scanner.string() { return text }
+        } catch {
+            let offset = scanner.offset + (error == .unknownEscape ? 1 : 0)
+            switch error {
+            case .unterminated, .controlCharacter: throw Malformed("a string has no end")
+            case .unknownEscape, .badCodeUnit: throw Malformed("an unknown escape in a string at byte \(offset)")
+            case .loneSurrogate: throw Malformed("half a character in a string")
             }
-            guard let scalar = UnicodeScalar(unit) else { throw Malformed("half a character in a string") }
-            text += Array(String(Character(scalar)).utf8)
-        default: throw Malformed("an unknown escape in a string at byte \(position)")
         }
-    }
-
-    private mutating func readCodeUnit() throws(Malformed) -> UInt32 {
-        let digits = bytes[position...].prefix(4)
-        guard digits.count == 4, digits.allSatisfy({ Character(UnicodeScalar($0)).isHexDigit }),
-            let unit = UInt32(String(decoding: digits, as: UTF8.self), radix: 16)
-        else { throw Malformed("an unknown escape in a string at byte \(position)") }
-        position += 4
-        return unit
+        throw Malformed("there is no string at byte \(scanner.offset)")
     }
 
     private mutating func skipValue(depth: Int) throws(Malformed) {
         guard depth < Self.maximumDepth else {
             throw Malformed("more than \(Self.maximumDepth) values are nested within each other")
         }
-        skipSpace()
-        switch peek() {
-        case UInt8(ascii: "\""): _ = try readString()
-        case UInt8(ascii: "{"):
-            position += 1
-            guard !take(UInt8(ascii: "}")) else { return }
-            repeat {
-                skipSpace()
-                _ = try readString()
-                try expect(UInt8(ascii: ":"))
-                try skipValue(depth: depth + 1)
-            } while take(UInt8(ascii: ","))
-            try expect(UInt8(ascii: "}"))
-        case UInt8(ascii: "["):
-            position += 1
-            guard !take(UInt8(ascii: "]")) else { return }
-            repeat { try skipValue(depth: depth + 1) } while take(UInt8(ascii: ","))
-            try expect(UInt8(ascii: "]"))
-        default:
-            if takeWord("true") || takeWord("false") || takeWord("null") { return }
+        if scanner.peek() == "{" {
+            var unused = WireWriter()
+            try readMessage(nil, into: &unused, depth: depth)
+        } else if scanner.take("[") {
+            guard !scanner.take("]") else { return }
+            repeat { try skipValue(depth: depth + 1) } while scanner.take(",")
+            try expect("]")
+        } else if !scanner.take("true"), !scanner.take("false"), !scanner.take("null") {
             _ = try readNumber()
         }
     }
