@@ -27,17 +27,17 @@ package enum HostConnection {
                     .channelOption(ConnectionSetup.noDelay, value: 1)
                     .channelOption(.recvAllocator, value: ConnectionSetup.receiveBuffers)
                     .channelInitializer { channel in
-                        channel.eventLoop.makeCompletedFuture {
-                            if let tls {
-                                try channel.pipeline.syncOperations.addHandler(
-                                    HostTLSHandler(tls, to: target, on: channel.eventLoop))
-                            }
-                            try initializer(channel)
-                        }
+                        channel.eventLoop.makeCompletedFuture { if tls == nil { try initializer(channel) } }
                     }
                     .connect(toAnyOf: addresses, of: target, on: eventLoop)
-                    // Added on the event loop, so never late: a failed handshake removes the handler, and the reason with it.
-                    .flatMap { tls == nil ? eventLoop.makeSucceededFuture($0) : established($0, timeout) }
+                    .flatMap { channel in
+                        guard let tls else { return eventLoop.makeSucceededFuture(channel) }
+                        let ready = encrypt(channel, tls, to: target, timeout).flatMapThrowing {
+                            try initializer(channel)
+                        }
+                        ready.whenFailure { _ in channel.close(promise: nil) }
+                        return ready.map { channel }
+                    }
             }.get()
         } catch {
             let reason =
@@ -51,17 +51,22 @@ package enum HostConnection {
         }
     }
 
-    /// Returns the channel after its TLS handshake.
-    private static func established(_ channel: any Channel, _ timeout: Duration) -> EventLoopFuture<any Channel> {
+    /// Completes the TLS handshake. The client speaks first, so nothing was missed since the channel connected.
+    private static func encrypt(
+        _ channel: any Channel, _ tls: HostTLSContext, to target: Endpoint, _ timeout: Duration
+    ) -> EventLoopFuture<Void> {
+        let handshake = channel.eventLoop.makePromise(of: Void.self)
         do {
-            let handler = try channel.pipeline.syncOperations.handler(type: HostTLSHandler.self)
-            let deadline = channel.eventLoop.scheduleTask(in: timeout.timeAmount) { channel.close(promise: nil) }
-            handler.established.whenComplete { _ in deadline.cancel() }
-            return handler.established.map { channel }
+            guard let session = HostTLSSession(tls, to: target) else {
+                throw TLSFailure(reason: "\"\(target.host)\" cannot be compared with the name in a certificate")
+            }
+            let handler = TLSHandler(session, deadline: timeout.timeAmount)
+            handler.handshake = handshake
+            try channel.pipeline.syncOperations.addHandler(handler)
         } catch {
-            return channel.eventLoop.makeFailedFuture(
-                TLSFailure(reason: "the connection was closed before the TLS handshake"))
+            handshake.fail(error)
         }
+        return handshake.futureResult
     }
 
     private static func addresses(

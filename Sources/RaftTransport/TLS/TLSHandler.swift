@@ -39,7 +39,7 @@ final class TLSHandler: ChannelDuplexHandler {
         case detached
     }
 
-    private let session: TLSSession
+    private let session: TLSRecords
     private var phase: Phase
     private let deadline: TimeAmount
     private var timer: Scheduled<Void>?
@@ -49,8 +49,11 @@ final class TLSHandler: ChannelDuplexHandler {
     /// Removes the session from those that are checked again after a reload.
     private var withdraw: (() -> Void)?
 
+    /// Completed when the handshake ends, before any plaintext is passed on.
+    var handshake: EventLoopPromise<Void>?
+
     /// - Parameter isEstablished: whether the session completed its handshake on another channel.
-    init(_ session: TLSSession, deadline: TimeAmount, isEstablished: Bool = false) {
+    init(_ session: TLSRecords, deadline: TimeAmount, isEstablished: Bool = false) {
         self.session = session
         self.deadline = deadline
         phase = isEstablished ? .open : .handshake
@@ -58,7 +61,7 @@ final class TLSHandler: ChannelDuplexHandler {
 
     /// Hands the session over to another channel. Called while the event `TLSEstablished` is handled; this channel
     /// never uses the session afterwards.
-    func detach() -> TLSSession {
+    func detach() -> TLSRecords {
         phase = .detached
         leave()
         return session
@@ -92,6 +95,8 @@ final class TLSHandler: ChannelDuplexHandler {
     }
 
     private func announce(_ context: ChannelHandlerContext) {
+        // A server outside the cluster has no identity to announce.
+        guard let session = session as? TLSSession else { return readAll(context) }
         guard var principal = session.principal, let chosen = session.applicationProtocol else { return }
         let bound = NIOLoopBound((self, context), eventLoop: context.eventLoop)
         let eventLoop = context.eventLoop
@@ -124,6 +129,7 @@ final class TLSHandler: ChannelDuplexHandler {
         case .done:
             timer?.cancel()
             phase = .open
+            handshake.take()?.succeed()
             announce(context)
         case .failed(let refusal):
             fail(context, TLSFailure(reason: refusal.reason, rule: refusal.rule, isAlert: refusal.isAlert))
@@ -136,6 +142,7 @@ final class TLSHandler: ChannelDuplexHandler {
         timer?.cancel()
         leave()
         flushOutput(context)
+        handshake.take()?.fail(failure)
         context.fireErrorCaught(failure)
         context.close(promise: nil)
     }
@@ -247,6 +254,7 @@ final class TLSHandler: ChannelDuplexHandler {
     }
 
     func handlerRemoved(context: ChannelHandlerContext) {
+        handshake.take()?.fail(ChannelError.ioOnClosedChannel)
         timer?.cancel()
         leave()
     }
