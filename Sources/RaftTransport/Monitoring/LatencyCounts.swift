@@ -1,22 +1,31 @@
-/// Counts latencies in a few classes, so that all of them fit into every status of a node.
+/// Counts latencies in classes whose width grows with the time, as in HdrHistogram (Tene).
 ///
 /// The counts only grow. The difference of two of them gives the latencies in between, without a clock on the node's side.
 package struct LatencyCounts: Hashable, Sendable {
-    /// The width of the first classes in nanoseconds, as a power of two: 4.096 µs.
-    private static let unitBits: UInt64 = 12
-    /// The number of classes for each doubling of the time.
-    private static let perDoubling = 4
-    /// The last class begins at 30 s and has no end.
-    private static let maximumClassCount = 88
+    package enum Precision: Sendable {
+        /// A quarter or 4 µs, up to 30 s. So few classes fit into every status of a node.
+        case coarse
+        /// 2 %, from nanoseconds on.
+        case fine
+    }
+
+    private var precision = Precision.coarse
+    /// The width of the first classes in nanoseconds, as a power of two.
+    private var unitBits: Int { precision == .coarse ? 12 : 0 }
+    /// The number of classes for each doubling of the time, as a power of two.
+    private var classBits: Int { precision == .coarse ? 2 : 6 }
+    /// The last class has no end.
+    private var maximumClassCount: Int { precision == .coarse ? 88 : 58 * 64 + 1 }
 
     /// The number of latencies in each class, without zeros at the end.
     package private(set) var classes: [UInt64] = []
 
-    package init() {}
+    package init(_ precision: Precision = .coarse) { self.precision = precision }
 
     /// Creates counts from what ``classes`` returned, possibly on another node. Classes that do not exist are ignored.
-    package init(classes: some Sequence<UInt64>) {
-        self.classes = Array(classes.prefix(Self.maximumClassCount))
+    package init(classes: some Sequence<UInt64>, _ precision: Precision = .coarse) {
+        self.precision = precision
+        self.classes = Array(classes.prefix(maximumClassCount))
         while self.classes.last == 0 { self.classes.removeLast() }
     }
 
@@ -26,13 +35,17 @@ package struct LatencyCounts: Hashable, Sendable {
     package mutating func record(_ latency: Duration) {
         let (seconds, attoseconds) = latency.components
         let nanoseconds = UInt64(clamping: seconds).multipliedReportingOverflow(by: 1_000_000_000)
-        let time =
-            nanoseconds.overflow ? .max : nanoseconds.partialValue &+ UInt64(clamping: attoseconds / 1_000_000_000)
-        let position = Self.position(time)
+        let rest = UInt64(clamping: attoseconds / 1_000_000_000)
+        record(nanoseconds: nanoseconds.overflow ? .max : nanoseconds.partialValue &+ rest)
+    }
+
+    package mutating func record(nanoseconds: UInt64) {
+        let position = position(nanoseconds)
         if position >= classes.count { classes += Array(repeating: 0, count: position + 1 - classes.count) }
         classes[position] &+= 1
     }
 
+    /// - Parameter other: counts of the same precision.
     package mutating func add(_ other: LatencyCounts) {
         if other.classes.count > classes.count {
             classes += Array(repeating: 0, count: other.classes.count - classes.count)
@@ -45,11 +58,10 @@ package struct LatencyCounts: Hashable, Sendable {
         LatencyCounts(
             classes: classes.enumerated().map { position, count in
                 position < earlier.classes.count ? count - min(count, earlier.classes[position]) : count
-            })
+            }, precision)
     }
 
-    /// The latency that this share of the calls did not exceed; nil without calls. At most a quarter or
-    /// 4 µs too high.
+    /// The latency that this share of the calls did not exceed; nil without calls. It is the end of a class.
     ///
     /// - Parameter share: from 0 to 1; 0.99 is the 99th percentile.
     package func percentile(_ share: Double) -> Duration? {
@@ -59,23 +71,21 @@ package struct LatencyCounts: Hashable, Sendable {
         var seen: UInt64 = 0
         for (position, more) in classes.enumerated() {
             seen &+= more
-            if Double(seen) >= wanted { return .nanoseconds(Int64(Self.end(position))) }
+            if Double(seen) >= wanted { return .nanoseconds(end(position)) }
         }
-        return .nanoseconds(Int64(Self.end(classes.count - 1)))
+        return .nanoseconds(end(classes.count - 1))
     }
 
-    private static func position(_ nanoseconds: UInt64) -> Int {
+    package func position(_ nanoseconds: UInt64) -> Int {
         let units = nanoseconds >> unitBits
-        guard units >= UInt64(perDoubling) else { return Int(units) }
-        // The three highest bits, of which the first is always set, select the class.
-        let shift = 61 - units.leadingZeroBitCount
-        return min(shift * perDoubling + Int(units >> UInt64(shift)), maximumClassCount - 1)
+        // The highest bits, of which the first is always set, select the class.
+        let shift = max(63 - classBits - units.leadingZeroBitCount, 0)
+        return min(shift << classBits + Int(units >> shift), maximumClassCount - 1)
     }
 
-    /// The time at which a class ends, in nanoseconds.
-    private static func end(_ position: Int) -> UInt64 {
-        guard position >= perDoubling else { return UInt64(position + 1) << unitBits }
-        let shift = position / perDoubling - 1
-        return UInt64(position % perDoubling + perDoubling + 1) << (unitBits + UInt64(shift))
+    /// The first nanosecond after a class.
+    package func end(_ position: Int) -> UInt64 {
+        let shift = max(position >> classBits - 1, 0)
+        return UInt64(position - shift << classBits + 1) << (unitBits + shift)
     }
 }

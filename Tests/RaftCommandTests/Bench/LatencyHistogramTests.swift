@@ -1,4 +1,5 @@
 import Raft
+import RaftTransport
 import Testing
 
 @testable import RaftCommand
@@ -11,15 +12,16 @@ struct LatencyHistogramTests {
         var random = RandomSource(seed: 1)
         for _ in 0..<2000 { times.append(random.next() >> (1 + random.next() % 60)) }
         times.sort()
+        let counts = LatencyCounts(.fine)
         var last = 0
         for time in times {
-            let bucket = LatencyHistogram.bucket(time)
+            let bucket = counts.position(time)
             #expect(bucket >= last, "\(time)")
             last = bucket
-            let end = LatencyHistogram.upperBound(bucket)
+            let end = counts.end(bucket) - 1
             #expect(end >= time && end - time <= time / 50, "\(time) ends at \(end)")
-            #expect(LatencyHistogram.bucket(end) == bucket)
-            #expect(LatencyHistogram.bucket(end + 1) == bucket + 1)
+            #expect(counts.position(end) == bucket)
+            #expect(counts.position(end + 1) == bucket + 1)
         }
         #expect(last < 64 * 64)
     }
