@@ -28,7 +28,7 @@ static int close_other_files(posix_spawn_file_actions_t *actions) {
 #endif
 }
 
-int raft_spawn(char *const *arguments, const int streams[3], int *process) {
+int raft_spawn(char *const *arguments, char *const *variables, const int streams[3], int *process) {
     posix_spawn_file_actions_t actions;
     posix_spawnattr_t attributes;
     posix_spawn_file_actions_init(&actions);
@@ -42,7 +42,7 @@ int raft_spawn(char *const *arguments, const int streams[3], int *process) {
     int error = 0;
     for (int file = 0; file < 3 && !error; file++) error = posix_spawn_file_actions_adddup2(&actions, streams[file], file);
     if (!error) error = close_other_files(&actions);
-    if (!error) error = posix_spawnp(process, arguments[0], &actions, &attributes, arguments, environ);
+    if (!error) error = posix_spawnp(process, arguments[0], &actions, &attributes, arguments, variables);
     posix_spawn_file_actions_destroy(&actions);
     posix_spawnattr_destroy(&attributes);
     return error;

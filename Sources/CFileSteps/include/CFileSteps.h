@@ -30,7 +30,7 @@ int raft_pipe(int ends[2]);
 
 /// Starts a program from PATH in a process group of its own, with default signal handling and no open files but these
 /// standard input, output and error. Returns 0, or an error number.
-int raft_spawn(char *const *arguments, const int streams[3], int *process);
+int raft_spawn(char *const *arguments, char *const *variables, const int streams[3], int *process);
 
 // Faults in mapped files
 

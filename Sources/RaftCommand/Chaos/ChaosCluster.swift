@@ -94,15 +94,11 @@ final class ChaosCluster: Sendable {
 
     /// Starts a node, and returns immediately.
     func launch(_ id: Int) throws {
-        var (program, arguments) = (settings.executable, layout.serveArguments(id) + settings.arguments)
-        arguments += [
+        let timing = [
             "--election-timeout", settings.electionTimeout.formatted.filter { $0 != " " }, "--heartbeat",
             (settings.electionTimeout / 8).formatted.filter { $0 != " " },
         ]
-        if let namespaces {
-            arguments = ["netns", "exec", namespaces.name(id), program] + arguments
-            program = namespaces.ip
-        }
+        let wrapper = namespaces.map { [$0.ip, "netns", "exec", $0.name(id)] } ?? []
         var variables: [String: String] = [:]
         if let shim = settings.shim {
             try makeJournal(id)
@@ -111,8 +107,8 @@ final class ChaosCluster: Sendable {
                 "DROP_UNSYNCED_BOOT_ID": bootID(id),
             ]
         }
-        let process = try ChildProcess.spawn(
-            program, arguments, log: layout.log(id), hiding: ["RAFT_ADVERTISE", "RAFT_JOIN"], adding: variables)
+        let process = try layout.launch(
+            id, wrapper + [settings.executable], options: settings.arguments + timing, variables: variables)
         state.withLock { $0.running[id] = Running(process: process) }
     }
 
@@ -137,7 +133,7 @@ final class ChaosCluster: Sendable {
     func kill(_ id: Int) async -> Bool {
         guard let process = state.withLock({ $0.running.removeValue(forKey: id)?.process }) else { return false }
         process.kill()
-        while process.reap() == nil { try? await Task.sleep(for: .milliseconds(1)) }
+        await process.wait()
         return true
     }
 
@@ -191,8 +187,6 @@ final class ChaosCluster: Sendable {
             state.running[id]?.process.send(SIGCONT)
         }
     }
-
-    var runningNodes: Set<Int> { state.withLock { Set($0.running.keys) } }
 
     /// Checks that no node has ended by itself.
     func check() throws(ChaosFailure) {

@@ -1,3 +1,5 @@
+internal import CFileSteps
+internal import FoundationEssentials
 internal import Glibc
 
 /// A child process that can detect the end of this process: its standard input is a pipe that only this process holds
@@ -7,59 +9,29 @@ struct ChildProcess {
     /// The write end of the child's standard input.
     private let lifeline: Int32
 
-    /// Starts a process.
+    /// Starts a process in its own group, so that Ctrl-C reaches only this process, which stops its children in order.
     ///
     /// - Parameters:
     ///   - log: the file to which its standard output and standard error are appended.
     ///   - hiding: environment variables that it does not inherit.
     ///   - adding: environment variables to add or replace.
     static func spawn(
-        _ executable: String, _ arguments: [String], log: String, hiding: [String], adding: [String: String] = [:]
+        _ executable: String, _ arguments: [String], log: String, hiding: [String] = [], adding: [String: String] = [:]
     ) throws(Failure) -> ChildProcess {
+        let output = open(log, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o600)
+        guard output >= 0 else { throw .system("start", executable) }
+        defer { close(output) }
         var pipes: [Int32] = [0, 0]
-        guard pipe(&pipes) == 0 else { throw .system("make a pipe for", executable) }
+        guard raft_pipe(&pipes) == 0 else { throw .system("make a pipe for", executable) }
         let (theirs, ours) = (pipes[0], pipes[1])
-        // If another child inherited our end of the pipe, this child would not see it close.
-        _ = fcntl(ours, F_SETFD, FD_CLOEXEC)
-        _ = fcntl(theirs, F_SETFD, FD_CLOEXEC)
         defer { close(theirs) }
 
-        var actions = posix_spawn_file_actions_t()
-        posix_spawn_file_actions_init(&actions)
-        defer { posix_spawn_file_actions_destroy(&actions) }
-        posix_spawn_file_actions_adddup2(&actions, theirs, 0)
-        posix_spawn_file_actions_addopen(&actions, 1, log, O_WRONLY | O_CREAT | O_APPEND, 0o600)
-        posix_spawn_file_actions_adddup2(&actions, 1, 2)
-
-        var attributes = posix_spawnattr_t()
-        posix_spawnattr_init(&attributes)
-        defer { posix_spawnattr_destroy(&attributes) }
-        // Its own process group, so that Ctrl-C reaches only this process, which then stops the children in order.
-        // Signal handling is reset to the defaults.
-        var signals = sigset_t()
-        sigemptyset(&signals)
-        posix_spawnattr_setsigmask(&attributes, &signals)
-        for signal in [SIGINT, SIGTERM, SIGCHLD, SIGPIPE] { sigaddset(&signals, signal) }
-        posix_spawnattr_setsigdefault(&attributes, &signals)
-        posix_spawnattr_setpgroup(&attributes, 0)
-        let flags = Int32(POSIX_SPAWN_SETSIGMASK) | Int32(POSIX_SPAWN_SETSIGDEF) | Int32(POSIX_SPAWN_SETPGROUP)
-        posix_spawnattr_setflags(&attributes, Int16(flags))
-
-        var argv: [UnsafeMutablePointer<CChar>?] = ([executable] + arguments).map { strdup($0) } + [nil]
-        defer { for argument in argv { free(argument) } }
-        var variables: [UnsafeMutablePointer<CChar>?] = []
-        var next = environ
-        while let variable = next.pointee {
-            let name = String(cString: variable).prefix { $0 != "=" }
-            if !hiding.contains(String(name)), adding[String(name)] == nil { variables.append(variable) }
-            next += 1
-        }
-        let added = adding.map { strdup("\($0.key)=\($0.value)") }
-        defer { for variable in added { free(variable) } }
-        variables += added
-        variables.append(nil)
+        let environment = ProcessInfo.processInfo.environment.filter { !hiding.contains($0.key) }.merging(adding) { $1 }
+        let words: [UnsafeMutablePointer<CChar>?] = ([executable] + arguments).map { strdup($0) }
+        let variables: [UnsafeMutablePointer<CChar>?] = environment.map { strdup("\($0.key)=\($0.value)") }
+        defer { for text in words + variables { free(text) } }
         var pid = pid_t()
-        let code = posix_spawn(&pid, executable, &actions, &attributes, &argv, &variables)
+        let code = raft_spawn(words + [nil], variables + [nil], [theirs, output, output], &pid)
         guard code == 0 else {
             close(ours)
             throw .system("start", executable, code)
@@ -70,7 +42,7 @@ struct ChildProcess {
     /// Asks the process to shut down.
     func terminate() { send(SIGTERM) }
 
-    func send(_ signal: Int32) { _ = killProcess(pid, signal) }
+    func send(_ signal: Int32) { _ = Glibc.kill(pid, signal) }
 
     /// Kills the process.
     func kill() { send(SIGKILL) }
@@ -84,6 +56,30 @@ struct ChildProcess {
         return signal == 0 ? .exit(status >> 8 & 0xFF) : .signal(signal)
     }
 
+    /// Waits until the process has ended.
+    @discardableResult
+    func wait() async -> Ending {
+        while true {
+            if let ending = reap() { return ending }
+            try? await Task.sleep(for: .milliseconds(1))
+        }
+    }
+
+    /// Runs a program to its end, and throws its first line if it fails.
+    ///
+    /// - Parameter log: a file for its output, which is removed afterwards.
+    static func run(_ program: String, _ arguments: [String], log: String) async throws(Failure) {
+        defer { try? FileManager.default.removeItem(atPath: log) }
+        try? FileManager.default.removeItem(atPath: log)
+        let ending = try await spawn(program, arguments, log: log).wait()
+        guard ending == .exit(0) else {
+            let text = FileManager.default.contents(atPath: log).map { String(decoding: $0, as: UTF8.self) } ?? ""
+            let reason = text.split(separator: "\n").first ?? "it ended with \(ending)"
+            throw Failure(
+                .refused, "\(program.split(separator: "/").last ?? "") \(arguments.joined(separator: " ")): \(reason)")
+        }
+    }
+
     enum Ending: Hashable, CustomStringConvertible {
         case exit(Int32)
         case signal(Int32)
@@ -95,6 +91,3 @@ struct ChildProcess {
         }
     }
 }
-
-// The system call, under a name that the method above does not shadow.
-private func killProcess(_ pid: pid_t, _ signal: Int32) -> Int32 { kill(pid, signal) }

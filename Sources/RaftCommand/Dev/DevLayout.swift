@@ -2,7 +2,7 @@ internal import FoundationEssentials
 internal import Raft
 internal import RaftTransport
 
-/// The files that `raft dev` keeps in its directory.
+/// Sets up and launches a cluster on this machine, for `raft dev`, `raft chaos` and the integration tests.
 struct DevLayout {
     static let cluster = "dev"
 
@@ -10,21 +10,38 @@ struct DevLayout {
     let directory: String
     /// The addresses of node 1, 2, …, each `host:port`.
     let addresses: [String]
+    var name = cluster
+    /// The names in the certificates of the client and the administrator.
+    var users = (client: "dev", admin: "dev")
+    /// The path of a certificate in the directory, without `.pem`, for `ca`, `client`, `admin` or `node-ID`.
+    var stem: @Sendable (String) -> String = { "certificates/\($0)" }
 
     var contextFile: String { directory + "/context.json" }
     func data(_ id: Int) -> String { "\(directory)/node-\(id)" }
     func log(_ id: Int) -> String { "\(directory)/node-\(id).log" }
-    private func certificate(_ name: String) -> String { "\(directory)/certificates/\(name).pem" }
-    private func key(_ name: String) -> String { "\(directory)/certificates/\(name)-key.pem" }
+    private func certificate(_ name: String) -> String { "\(directory)/\(stem(name)).pem" }
+    private func key(_ name: String) -> String { "\(directory)/\(stem(name))-key.pem" }
 
-    /// The arguments of `raft` for the process of one node.
-    func serveArguments(_ id: Int) -> [String] {
-        let members = addresses.enumerated().map { "\($0.offset + 1)=\($0.element)" }.joined(separator: ",")
-        return [
-            "serve", "--id", "\(id)", "--listen", addresses[id - 1], "--data", data(id),
+    /// The arguments of `raft` that give a node its identity, address and data.
+    func serveArguments(_ id: Int, data: String) -> [String] {
+        [
+            "serve", "--id", "\(id)", "--listen", addresses[id - 1], "--data", data, "--cluster", name,
             "--cert", certificate("node-\(id)"), "--key", key("node-\(id)"), "--ca", certificate("ca"),
-            "--cluster", Self.cluster, "--members", members, "--bootstrap", "--stop-on-eof",
         ]
+    }
+
+    /// Starts a node that ends with this process.
+    ///
+    /// - Parameter command: the path of `raft`, after any program that runs it.
+    func launch(
+        _ id: Int, _ command: [String], options: [String] = [], variables: [String: String] = [:]
+    ) throws(Failure) -> ChildProcess {
+        let members = addresses.enumerated().map { "\($0.offset + 1)=\($0.element)" }.joined(separator: ",")
+        let arguments = serveArguments(id, data: data(id)) + ["--members", members, "--bootstrap", "--stop-on-eof"]
+        // Hide variables that have no flag here: they would be meant for another node.
+        return try .spawn(
+            command[0], Array(command.dropFirst()) + arguments + options, log: log(id),
+            hiding: ["RAFT_ADVERTISE", "RAFT_JOIN"], adding: variables)
     }
 
     /// Opens the directory of an earlier run, or creates one with certificates for a new cluster.
@@ -118,16 +135,21 @@ struct DevLayout {
         } catch {
             throw Failure(.refused, "cannot create \(folder): \(Failure.reason(error))")
         }
+        try certify(authority: "raft dev")
+    }
+
+    /// Writes the certificates and then the context file, into folders that exist.
+    func certify(authority: String) throws(Failure) {
         do throws(RaftError) {
-            let authority = try CertificateAuthority(name: "raft dev")
+            let authority = try CertificateAuthority(name: authority)
             try authority.write(certificate: certificate("ca"), key: key("ca"))
             // Every node's certificate names all hosts, since the nodes run on the same machine.
             let hosts = ["127.0.0.1", "localhost"] + addresses.map { String($0.prefix { $0 != ":" }) }
-            var holders = [(name: "client", role: Role.client, holder: "dev"), ("admin", .admin, "dev")]
+            var holders = [(name: "client", role: Role.client, holder: users.client), ("admin", .admin, users.admin)]
             for id in 1...addresses.count { holders.append(("node-\(id)", .peer, "\(id)")) }
             for (name, role, holder) in holders {
                 let issued = try authority.issue(
-                    try Principal(cluster: Self.cluster, role: role, name: holder),
+                    try Principal(cluster: self.name, role: role, name: holder),
                     hosts: role == .peer ? hosts : [])
                 try issued.write(certificate: certificate(name), key: key(name))
             }
@@ -136,10 +158,10 @@ struct DevLayout {
         }
         // Relative paths, so that the directory can be moved.
         func credentials(_ name: String) -> ClusterContext.Credentials {
-            .init(certificate: "certificates/\(name).pem", key: "certificates/\(name)-key.pem")
+            .init(certificate: "\(stem(name)).pem", key: "\(stem(name))-key.pem")
         }
         let context = ClusterContext(
-            cluster: Self.cluster, endpoints: addresses, ca: "certificates/ca.pem", client: credentials("client"),
+            cluster: self.name, endpoints: addresses, ca: "\(stem("ca")).pem", client: credentials("client"),
             admin: credentials("admin"))
         try context.write(contextFile)
     }

@@ -104,11 +104,7 @@ final class DevSupervisor {
         }
     }
 
-    private func start(_ id: Int) throws(Failure) {
-        // Hide variables that have no flag here: they would be meant for another node.
-        children[id] = try ChildProcess.spawn(
-            executable, layout.serveArguments(id), log: layout.log(id), hiding: ["RAFT_ADVERTISE", "RAFT_JOIN"])
-    }
+    private func start(_ id: Int) throws(Failure) { children[id] = try layout.launch(id, [executable]) }
 
     private func reap() throws {
         for (id, child) in children.sorted(by: { $0.key < $1.key }) {

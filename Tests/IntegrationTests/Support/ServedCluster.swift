@@ -9,7 +9,7 @@ final class ServedCluster {
     let directory: TemporaryDirectory
     let addresses: [Int: String]
     private(set) var programs: [Int: RunningProgram] = [:]
-    private let name: String
+    private let layout: DevLayout
     private let electionTimeout: Duration
 
     var members: String { list(addresses.keys.sorted()) }
@@ -18,20 +18,16 @@ final class ServedCluster {
 
     /// Creates the certificates but starts no node.
     init(_ count: Int, name: String = "test", electionTimeout: Duration = .milliseconds(400)) async throws {
-        self.name = name
         self.electionTimeout = electionTimeout
         directory = try TemporaryDirectory()
-        addresses = Dictionary(
-            uniqueKeysWithValues: try Ports.free(count).enumerated().map { ($0.offset + 1, "127.0.0.1:\($0.element)") })
-        try await require("cert", "ca", "--name", "test authority")
-        for (role, owner) in (1...count).map({ ("peer", "\($0)") }) + [("client", "app"), ("admin", "ops")] {
-            try await require("cert", "issue", "--cluster", name, "--role", role, "--name", owner)
-        }
-        let context = ClusterContext(
-            cluster: name, endpoints: (1...count).map { addresses[$0]! }, ca: "ca.pem",
-            client: .init(certificate: "client-app.pem", key: "client-app-key.pem"),
-            admin: .init(certificate: "admin-ops.pem", key: "admin-ops-key.pem"))
-        try context.write(file("context.json"))
+        // The file names that `raft cert` chooses, because tests use it to renew and revoke them.
+        layout = DevLayout(
+            directory: directory.path, addresses: try Ports.free(count).map { "127.0.0.1:\($0)" }, name: name,
+            users: ("app", "ops"),
+            stem: { ["client": "client-app", "admin": "admin-ops"][$0] ?? $0.replacing("node", with: "peer") })
+        addresses = Dictionary(uniqueKeysWithValues: zip(1..., layout.addresses))
+        try layout.certify(authority: "test authority")
+        let context = try ClusterContext.load(layout.contextFile)
         // For requests to one particular node.
         for (id, address) in addresses {
             let alone = ClusterContext(
@@ -87,11 +83,7 @@ final class ServedCluster {
         _ id: Int, data: String, _ options: [String], openFiles: Int? = nil
     ) throws -> RunningProgram {
         try RaftProgram.start(
-            [
-                "serve", "--id", "\(id)", "--cluster", name, "--listen", addresses[id]!, "--data", file(data),
-                "--cert",
-                "peer-\(id).pem", "--key", "peer-\(id)-key.pem", "--ca", "ca.pem",
-            ] + options,
+            layout.serveArguments(id, data: file(data)) + options,
             environment: [
                 "RAFT_ELECTION_TIMEOUT": "\(Int(electionTimeout / .milliseconds(1)))ms",
                 "RAFT_HEARTBEAT": "\(Int(electionTimeout / .milliseconds(8)))ms",
