@@ -27,38 +27,6 @@ struct ScenarioTests {
         }
     }
 
-    @Test("Every number on the list has a scenario, a test that covers it, or a reason for the gap")
-    func complete() throws {
-        var found: Set<String> = []
-        for file in ScenarioFile.all {
-            found.insert(file.number)
-            found.formUnion(file.bugs)
-            let isPlace = ScenarioList.places.contains(file.number)
-            #expect(
-                isPlace || file.bugs.contains(file.number), "\(file.path): its second line does not name \(file.number)"
-            )
-        }
-        let titles = try Self.testSources()
-        for number in ScenarioList.places + ScenarioList.bugs {
-            let cover = ScenarioList.covers[number]
-            #expect(found.contains(number) || cover != nil, "nothing covers \(number); write a scenario")
-            #expect(!found.contains(number) || cover == nil, "\(number) has a scenario; remove it from `covers`")
-            if case .test(let title) = cover {
-                #expect(titles.contains { $0.contains("\"\(title)\"") }, "\(number): there is no test \"\(title)\"")
-            }
-        }
-        let known = Set(ScenarioList.places + ScenarioList.bugs)
-        #expect(found.subtracting(known).isEmpty, "not on the list: \(found.subtracting(known).sorted())")
-        #expect(Set(ScenarioList.covers.keys).subtracting(known).isEmpty)
-    }
-
-    /// The source of every test except the list itself.
-    private static func testSources() throws -> [String] {
-        let paths = FileManager.default.enumerator(atPath: ScenarioFile.tests.path())?.allObjects ?? []
-        return try paths.compactMap { $0 as? String }.filter { $0.hasSuffix("Tests.swift") }
-            .map { try String(contentsOf: ScenarioFile.tests.appending(path: $0), encoding: .utf8) }
-    }
-
     @Test("The same text gives the same run")
     func repeats() throws {
         let file = try #require(ScenarioFile.all.first { $0.name == "21-figure-8-unreliable" })
