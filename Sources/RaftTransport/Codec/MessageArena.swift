@@ -1,80 +1,21 @@
 public import CProtobufC
-internal import Glibc
+internal import Raft
 
-/// Memory for one protobuf-c message. It is freed all at once, and has a limit that hostile messages cannot exceed.
-///
-/// The unpacker of protobuf-c allocates as much as a message *claims* to contain, with one allocation per field. Here
-/// an allocation only moves a pointer forward (2 to 13 times cheaper than malloc), and exceeding the limit fails the
-/// message instead of the process.
+/// Memory for the fields of one outgoing protobuf-c message. It is freed all at once.
 @_documentation(visibility: internal)
 public struct MessageArena: ~Copyable {
-    /// The mutable state. It has a fixed address, because the C allocator points to it.
-    struct State {
-        var next: UnsafeMutableRawPointer?
-        var left = 0
-        var budget: Int
-        /// Whether an allocation has exceeded the budget.
-        var isExceeded = false
-        /// The blocks from malloc, as a linked list: each begins with a pointer to the previous one.
-        var blocks: UnsafeMutableRawPointer?
-    }
-
-    let state: UnsafeMutablePointer<State>
+    let state: UnsafeMutablePointer<Arena>
 
     /// - Parameter budget: the maximum number of bytes that this arena allocates.
     public init(budget: Int) {
         state = .allocate(capacity: 1)
-        state.initialize(to: State(budget: budget))
+        state.initialize(to: Arena(budget: budget))
     }
 
     deinit {
-        Self.freeBlocks(state)
+        state.pointee.release()
         state.deallocate()
     }
-
-    static func freeBlocks(_ state: UnsafeMutablePointer<State>) {
-        var block = state.pointee.blocks
-        while let current = block {
-            block = current.load(as: UnsafeMutableRawPointer?.self)
-            free(current)
-        }
-        state.pointee.blocks = nil
-    }
-
-    /// Allocates memory aligned to 16 bytes; returns nil if the budget is exceeded.
-    static func allocate(_ size: Int, from state: UnsafeMutablePointer<State>) -> UnsafeMutableRawPointer? {
-        guard size >= 0, size <= state.pointee.budget else {
-            state.pointee.isExceeded = true
-            return nil
-        }
-        let size = (size + 15) & ~15
-        if size > state.pointee.left {
-            let room = max(size, 8192)
-            guard let block = malloc(room + 16) else { return nil }
-            block.storeBytes(of: state.pointee.blocks, as: UnsafeMutableRawPointer?.self)
-            state.pointee.blocks = block
-            state.pointee.next = block + 16
-            state.pointee.left = room
-        }
-        let result = state.pointee.next
-        state.pointee.next = result.map { $0 + size }
-        state.pointee.left -= size
-        state.pointee.budget -= size
-        return result
-    }
-
-    /// Returns the allocator for protobuf-c; valid as long as `state` is.
-    static func allocator(_ state: UnsafeMutablePointer<State>) -> ProtobufCAllocator {
-        ProtobufCAllocator(
-            alloc: { data, size in
-                guard let data, size <= Int.max - 16 else { return nil }
-                return MessageArena.allocate(size, from: data.assumingMemoryBound(to: State.self))
-            },
-            free: { _, _ in },
-            allocator_data: UnsafeMutableRawPointer(state))
-    }
-
-    // MARK: For messages being built
 
     /// Copies bytes into the arena. Traps if the budget is exceeded: outgoing messages are limited before they are
     /// built.
@@ -129,7 +70,7 @@ public struct MessageArena: ~Copyable {
     }
 
     private borrowing func room(for count: Int) -> UnsafeMutableRawPointer {
-        guard let room = Self.allocate(count, from: state) else {
+        guard let room = state.pointee.allocate(count) else {
             preconditionFailure("an outgoing message exceeds its memory budget by an allocation of \(count) bytes")
         }
         return room

@@ -1,4 +1,5 @@
 public import CProtobufC
+internal import Raft
 
 /// Packs and unpacks generated protobuf messages, with a memory limit and without a `malloc` per field.
 @_documentation(visibility: internal)
@@ -51,22 +52,12 @@ public enum ProtobufCodec {
         _ body: (UnsafeMutableRawPointer) -> Void
     ) throws(RPCStatus) {
         var refusal: RPCStatus?
-        // Most messages fit into this chunk on the stack.
-        withUnsafeTemporaryAllocation(byteCount: 1024, alignment: 16) { chunk in
-            var state = MessageArena.State(next: chunk.baseAddress, left: chunk.count, budget: budget)
-            withUnsafeMutablePointer(to: &state) { state in
-                defer { MessageArena.freeBlocks(state) }
-                var allocator = MessageArena.allocator(state)
-                let message = bytes.withUnsafeBufferPointer { unpack(&allocator, $0.count, $0.baseAddress) }
-                guard let message else {
-                    let reason =
-                        state.pointee.isExceeded
-                        ? "the message needs more than \(budget) bytes of memory" : "the message cannot be parsed"
-                    refusal = RPCStatus(.invalidArgument, reason)
-                    return
-                }
-                body(message)
-            }
+        Arena.with(budget: budget) { arena in
+            var allocator = ProtobufCAllocator(alloc: Arena.callback, free: { _, _ in }, allocator_data: arena)
+            let message = bytes.withUnsafeBufferPointer { unpack(&allocator, $0.count, $0.baseAddress) }
+            if let message { return body(message) }
+            let problem = arena.pointee.isExceeded ? "needs more than \(budget) bytes of memory" : "cannot be parsed"
+            refusal = RPCStatus(.invalidArgument, "the message \(problem)")
         }
         if let refusal { throw refusal }
     }

@@ -1,3 +1,4 @@
+import Raft
 import Testing
 
 @testable import RaftTransport
@@ -9,7 +10,7 @@ struct ProtobufArenaTests {
         let arena = MessageArena(budget: 100_000)
         var regions: [(start: UInt, end: UInt)] = []
         for size in [1, 16, 17, 9000, 3, 50_000, 0] {
-            guard let start = MessageArena.allocate(size, from: arena.state) else {
+            guard let start = arena.state.pointee.allocate(size) else {
                 Issue.record("\(size) bytes were refused")
                 continue
             }
@@ -19,10 +20,10 @@ struct ProtobufArenaTests {
         }
         regions.sort { $0.start < $1.start }
         for (one, next) in zip(regions, regions.dropFirst()) { #expect(one.end <= next.start) }
-        #expect(MessageArena.allocate(50_000, from: arena.state) == nil)
+        #expect(arena.state.pointee.allocate(50_000) == nil)
         #expect(arena.state.pointee.isExceeded)
-        #expect(MessageArena.allocate(.max, from: arena.state) == nil)
-        #expect(MessageArena.allocate(-1, from: arena.state) == nil)
+        #expect(arena.state.pointee.allocate(.max) == nil)
+        #expect(arena.state.pointee.allocate(-1) == nil)
     }
 
     @Test("It copies everything that a message points to")
