@@ -1,3 +1,4 @@
+internal import Raft
 internal import RaftEtcd
 package import RaftKeyValueModel
 package import RaftTransport

@@ -88,9 +88,9 @@ package enum ClientMethods {
     /// Returns the request of such a method with the field that asks for it. The field has the same number, and is the last
     /// one, in all of them.
     package static func forwarding(_ request: [UInt8]) -> [UInt8] {
-        var request = request
-        request.put(plain: 11, 1)
-        return request
+        var writer = WireWriter(request)
+        writer.put(11, true)
+        return writer.bytes
     }
 
     /// The roles that may call methods that change nothing.

@@ -1,6 +1,7 @@
 import NIOCore
 import NIOEmbedded
 import NIOHTTP2
+import Raft
 import Testing
 
 @testable import RaftEtcd

@@ -1,4 +1,5 @@
 import CEtcdProtos
+import Raft
 import Testing
 
 @testable import RaftEtcd

@@ -11,10 +11,10 @@ package struct ReadAccessResponse: Hashable, Sendable {
     package init(_ rules: AccessRules) { self.rules = rules }
 
     package func encoded() -> [UInt8] {
-        var bytes: [UInt8] = []
-        bytes.put(plain: 1, rules.withoutLimits.encoded())
-        if rules.hasLimits { bytes.put(plain: 2, rules.encoded()) }
-        return bytes
+        var writer = WireWriter()
+        writer.put(1, rules.withoutLimits.encoded())
+        if rules.hasLimits { writer.put(2, rules.encoded()) }
+        return writer.bytes
     }
 
     package init(decoding bytes: [UInt8]) throws(RPCStatus) {
@@ -35,9 +35,9 @@ package struct ChangeAccessRequest: Hashable, Sendable {
     package init(_ change: AccessChange) { self.change = change }
 
     package func encoded() -> [UInt8] {
-        var bytes: [UInt8] = []
-        bytes.put(plain: 1, change.encoded())
-        return bytes
+        var writer = WireWriter()
+        writer.put(1, change.encoded())
+        return writer.bytes
     }
 
     package init(decoding bytes: [UInt8]) throws(RPCStatus) {

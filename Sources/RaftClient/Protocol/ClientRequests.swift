@@ -2,6 +2,7 @@ internal import CKeyValueProtos
 internal import CProtobufC
 package import Raft
 internal import RaftKeyValueModel
+internal import RaftProtocol
 package import RaftTransport
 
 // The requests in Protos/client.proto. The client encodes them, the server decodes them.
@@ -23,25 +24,12 @@ package struct PutRequest: Hashable, Sendable {
     }
 
     package func encoded() -> [UInt8] {
-        if session == nil {
-            var bytes: [UInt8] = []
-            bytes.reserveCapacity(key.count + value.count + 16)
-            bytes.put(plain: 1, key)
-            bytes.put(plain: 2, value)
-            bytes.put(plain: 11, forwards ? 1 : 0)
-            return bytes
-        }
-        var message = Raft__Client__V1__PutRequest()
-        raft__client__v1__put_request__init(&message)
-        return withSession(session) { session in
-            message.session = session
-            message.forward = forwards ? 1 : 0
-            return withFields(key, value) { key, value in
-                message.key = key
-                message.value = value
-                return ProtobufCodec.encode(message)
-            }
-        }
+        var writer = WireWriter(capacity: key.count + value.count + (session == nil ? 16 : 56))
+        writer.put(1, key)
+        writer.put(2, value)
+        writer.put(10, session)
+        writer.put(11, forwards)
+        return writer.bytes
     }
 
     package init(decoding bytes: [UInt8]) throws(RPCStatus) {
@@ -86,16 +74,11 @@ package struct DeleteRequest: Hashable, Sendable {
     }
 
     package func encoded() -> [UInt8] {
-        var message = Raft__Client__V1__DeleteRequest()
-        raft__client__v1__delete_request__init(&message)
-        return withSession(session) { session in
-            message.session = session
-            message.forward = forwards ? 1 : 0
-            return withFields(key, []) { key, _ in
-                message.key = key
-                return ProtobufCodec.encode(message)
-            }
-        }
+        var writer = WireWriter(capacity: key.count + 48)
+        writer.put(1, key)
+        writer.put(10, session)
+        writer.put(11, forwards)
+        return writer.bytes
     }
 
     package init(decoding bytes: [UInt8]) throws(RPCStatus) {
@@ -129,31 +112,17 @@ package struct CompareAndSwapRequest: Hashable, Sendable {
     }
 
     package func encoded() -> [UInt8] {
-        var message = Raft__Client__V1__CompareAndSwapRequest()
-        raft__client__v1__compare_and_swap_request__init(&message)
-        return withSession(session) { session in
-            message.session = session
-            message.forward = forwards ? 1 : 0
-            return withFields(key, value) { key, value in
-                message.key = key
-                message.value = value
-                switch expectation {
-                case .value(let expected):
-                    message.expectation_case = RAFT__CLIENT__V1__COMPARE_AND_SWAP_REQUEST__EXPECTATION_EXPECTED_VALUE
-                    return withFields(expected, []) { expected, _ in
-                        message.expected_value = expected
-                        return ProtobufCodec.encode(message)
-                    }
-                case .revision(let revision):
-                    message.expectation_case = RAFT__CLIENT__V1__COMPARE_AND_SWAP_REQUEST__EXPECTATION_EXPECTED_REVISION
-                    message.expected_revision = revision
-                case .absent:
-                    message.expectation_case = RAFT__CLIENT__V1__COMPARE_AND_SWAP_REQUEST__EXPECTATION_EXPECTED_ABSENT
-                    message.expected_absent = 1
-                }
-                return ProtobufCodec.encode(message)
-            }
+        var writer = WireWriter(capacity: key.count + value.count + 64)
+        writer.put(1, key)
+        writer.put(2, value)
+        switch expectation {
+        case .value(let expected): writer.put(element: 3, expected)
+        case .revision(let revision): writer.put(element: 4, revision)
+        case .absent: writer.put(5, true)
         }
+        writer.put(10, session)
+        writer.put(11, forwards)
+        return writer.bytes
     }
 
     package init(decoding bytes: [UInt8]) throws(RPCStatus) {
@@ -190,12 +159,11 @@ package struct GetRequest: Hashable, Sendable {
     }
 
     package func encoded() -> [UInt8] {
-        var bytes: [UInt8] = []
-        bytes.reserveCapacity(key.count + 24)
-        bytes.put(plain: 1, key)
-        bytes.put(plain: 2, UInt64(consistency.wire.rawValue))
-        bytes.put(plain: 3, consistency.bound)
-        return bytes
+        var writer = WireWriter(capacity: key.count + 24)
+        writer.put(1, key)
+        writer.put(2, UInt64(consistency.wire.rawValue))
+        writer.put(3, consistency.bound)
+        return writer.bytes
     }
 
     package init(decoding bytes: [UInt8]) throws(RPCStatus) {

@@ -9,11 +9,10 @@ package import RaftTransport
 
 extension PutResult {
     package func encoded() -> [UInt8] {
-        var bytes: [UInt8] = []
-        bytes.reserveCapacity(24)
-        bytes.put(plain: 1, revision)
-        bytes.put(plain: 2, previousRevision ?? 0)
-        return bytes
+        var writer = WireWriter(capacity: 24)
+        writer.put(1, revision)
+        writer.put(2, previousRevision ?? 0)
+        return writer.bytes
     }
 
     package init(decoding bytes: [UInt8]) throws(RPCStatus) {
@@ -39,11 +38,10 @@ extension PutResult {
 
 extension DeleteResult {
     package func encoded() -> [UInt8] {
-        var message = Raft__Client__V1__DeleteResponse()
-        raft__client__v1__delete_response__init(&message)
-        message.revision = revision ?? 0
-        message.previous_revision = previousRevision ?? 0
-        return ProtobufCodec.encode(message)
+        var writer = WireWriter(capacity: 24)
+        writer.put(1, revision ?? 0)
+        writer.put(2, previousRevision ?? 0)
+        return writer.bytes
     }
 
     package init(decoding bytes: [UInt8]) throws(RPCStatus) {
@@ -57,12 +55,11 @@ extension DeleteResult {
 
 extension SwapResult {
     package func encoded() -> [UInt8] {
-        var message = Raft__Client__V1__CompareAndSwapResponse()
-        raft__client__v1__compare_and_swap_response__init(&message)
-        message.swapped = isSwapped ? 1 : 0
-        message.revision = revision ?? 0
-        message.previous_revision = previousRevision ?? 0
-        return ProtobufCodec.encode(message)
+        var writer = WireWriter(capacity: 24)
+        writer.put(1, isSwapped)
+        writer.put(2, revision ?? 0)
+        writer.put(3, previousRevision ?? 0)
+        return writer.bytes
     }
 
     package init(decoding bytes: [UInt8]) throws(RPCStatus) {
@@ -81,15 +78,10 @@ package struct GetResponse: Hashable, Sendable {
 
     package func encoded() -> [UInt8] {
         guard let found else { return [] }
-        var bytes: [UInt8] = []
-        bytes.reserveCapacity(found.value.count + 56)
-        bytes.put(plain: 1, 1)
-        bytes.put(plain: 2, found.value)
-        bytes.put(plain: 3, found.revision)
-        bytes.put(plain: 4, found.created)
-        bytes.put(plain: 5, found.version)
-        bytes.put(plain: 6, found.lease ?? 0)
-        return bytes
+        var writer = WireWriter(capacity: found.value.count + 56)
+        writer.put(1, true)
+        writer.put(stateOf: found)
+        return writer.bytes
     }
 
     /// Decodes a response that is encoded exactly as protobuf-c does it. Returns nil for anything else.
@@ -127,28 +119,15 @@ package struct GetResponse: Hashable, Sendable {
 
 extension KeyValuePage {
     package func encoded() -> [UInt8] {
-        // For each entry, the arena needs one copy of its bytes, its struct and a pointer.
-        let byteCount = entries.reduce(0) { $0 + $1.key.count + $1.value.count + 160 }
-        let arena = MessageArena(budget: byteCount + 1024)
-        var message = Raft__Client__V1__RangeResponse()
-        raft__client__v1__range_response__init(&message)
-        message.has_more = hasMore ? 1 : 0
-        var fields: [Raft__Client__V1__RangeEntry] = []
-        fields.reserveCapacity(entries.count)
+        var writer = WireWriter(capacity: entries.reduce(2) { $0 + $1.key.count + $1.value.count + 56 })
         for entry in entries {
-            var field = Raft__Client__V1__RangeEntry()
-            raft__client__v1__range_entry__init(&field)
-            field.key = arena.bytes(entry.key)
-            field.value = arena.bytes(entry.value)
-            field.revision = entry.revision
-            field.created_revision = entry.created
-            field.version = entry.version
-            field.lease = entry.lease ?? 0
-            fields.append(field)
+            writer.put(message: 1) {
+                $0.put(1, entry.key)
+                $0.put(stateOf: entry)
+            }
         }
-        message.n_entries = fields.count
-        message.entries = arena.repeated(fields)
-        return ProtobufCodec.encode(message)
+        writer.put(2, hasMore)
+        return writer.bytes
     }
 
     package init(decoding bytes: [UInt8]) throws(RPCStatus) {
@@ -171,3 +150,14 @@ extension KeyValuePage {
 }
 
 private func optional(_ wire: UInt64) -> UInt64? { wire == 0 ? nil : wire }
+
+extension WireWriter {
+    /// The fields that `GetResponse` and `RangeEntry` share.
+    fileprivate mutating func put(stateOf entry: KeyValue) {
+        put(2, entry.value)
+        put(3, entry.revision)
+        put(4, entry.created)
+        put(5, entry.version)
+        put(6, entry.lease ?? 0)
+    }
+}

@@ -174,17 +174,14 @@ package struct LeaseStatusResponse: Hashable, Sendable {
 
     package func encoded() -> [UInt8] {
         guard let status else { return [] }
-        var message = Raft__Client__V1__LeaseStatusResponse()
-        raft__client__v1__lease_status_response__init(&message)
-        message.lease = status.id
-        message.milliseconds = status.milliseconds
-        message.left_milliseconds = status.leftMilliseconds
         var keys: [UInt8] = []
         for key in status.keys { keys.put(counted: key) }
-        return withFields(keys, []) { keys, _ in
-            message.keys = keys
-            return ProtobufCodec.encode(message)
-        }
+        var writer = WireWriter(capacity: keys.count + 40)
+        writer.put(1, status.id)
+        writer.put(2, status.milliseconds)
+        writer.put(3, status.leftMilliseconds)
+        writer.put(4, keys)
+        return writer.bytes
     }
 
     package init(decoding bytes: [UInt8]) throws(RPCStatus) {

@@ -15,16 +15,13 @@ package struct QueryRequest: Hashable, Sendable {
     }
 
     package func encoded() -> [UInt8] {
-        var message = Raft__Client__V1__QueryRequest()
-        raft__client__v1__query_request__init(&message)
-        message.consistency = consistency.wire
-        message.bound = consistency.bound
         var packed: [UInt8] = []
         query.encode(into: &packed)
-        return withFields(packed, []) { packed, _ in
-            message.query = packed
-            return ProtobufCodec.encode(message)
-        }
+        var writer = WireWriter(capacity: packed.count + 24)
+        writer.put(1, packed)
+        writer.put(2, UInt64(consistency.wire.rawValue))
+        writer.put(3, consistency.bound)
+        return writer.bytes
     }
 
     package init(decoding bytes: [UInt8]) throws(RPCStatus) {
@@ -44,14 +41,11 @@ package struct QueryRequest: Hashable, Sendable {
 
 extension KeyQueryResult {
     package func encoded() -> [UInt8] {
-        var message = Raft__Client__V1__QueryResponse()
-        raft__client__v1__query_response__init(&message)
         var packed: [UInt8] = []
         encode(into: &packed)
-        return withFields(packed, []) { packed, _ in
-            message.result = packed
-            return ProtobufCodec.encode(message)
-        }
+        var writer = WireWriter(capacity: packed.count + 8)
+        writer.put(1, packed)
+        return writer.bytes
     }
 
     package init(decoding bytes: [UInt8]) throws(RPCStatus) {

@@ -2,6 +2,7 @@ internal import CKeyValueProtos
 internal import CProtobufC
 package import Raft
 package import RaftKeyValueModel
+internal import RaftProtocol
 package import RaftTransport
 
 // The messages for transactions in Protos/client.proto.
@@ -19,18 +20,13 @@ package struct TxnRequest: Hashable, Sendable {
     }
 
     package func encoded() -> [UInt8] {
-        var message = Raft__Client__V1__TxnRequest()
-        raft__client__v1__txn_request__init(&message)
-        message.forward = forwards ? 1 : 0
         var packed: [UInt8] = []
         transaction.encode(into: &packed)
-        return withSession(session) { session in
-            message.session = session
-            return withFields(packed, []) { packed, _ in
-                message.transaction = packed
-                return ProtobufCodec.encode(message)
-            }
-        }
+        var writer = WireWriter(capacity: packed.count + 48)
+        writer.put(1, packed)
+        writer.put(10, session)
+        writer.put(11, forwards)
+        return writer.bytes
     }
 
     package init(decoding bytes: [UInt8]) throws(RPCStatus) {
@@ -51,14 +47,11 @@ package struct TxnRequest: Hashable, Sendable {
 
 extension TransactionResult {
     package func encoded() -> [UInt8] {
-        var message = Raft__Client__V1__TxnResponse()
-        raft__client__v1__txn_response__init(&message)
         var packed: [UInt8] = []
         encode(into: &packed)
-        return withFields(packed, []) { packed, _ in
-            message.result = packed
-            return ProtobufCodec.encode(message)
-        }
+        var writer = WireWriter(capacity: packed.count + 8)
+        writer.put(1, packed)
+        return writer.bytes
     }
 
     package init(decoding bytes: [UInt8]) throws(RPCStatus) {

@@ -107,15 +107,12 @@ package struct WatchResponse: Hashable, Sendable {
     }
 
     package func encoded() -> [UInt8] {
-        var message = Raft__Client__V1__WatchResponse()
-        raft__client__v1__watch_response__init(&message)
-        message.revision = position.revision
-        message.ordinal = position.ordinal
-        return withFields(changes, previous) { changes, previous in
-            message.changes = changes
-            message.previous = previous
-            return ProtobufCodec.encode(message)
-        }
+        var writer = WireWriter(capacity: changes.count + previous.count + 32)
+        writer.put(1, changes)
+        writer.put(2, position.revision)
+        writer.put(3, UInt64(position.ordinal))
+        writer.put(4, previous)
+        return writer.bytes
     }
 
     package init(decoding bytes: [UInt8]) throws(RPCStatus) {

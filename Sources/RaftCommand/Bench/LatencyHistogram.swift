@@ -4,17 +4,18 @@ internal import RaftTransport
 struct LatencyHistogram: Hashable, Sendable {
     private var counts = LatencyCounts(.fine)
     private(set) var maximum: UInt64 = 0
-
-    var count: Int { Int(counts.count) }
+    private(set) var count = 0
 
     /// - Parameter nanoseconds: the latency; a negative one counts as zero.
     mutating func record(_ nanoseconds: Int64) {
         counts.record(nanoseconds: UInt64(clamping: nanoseconds))
+        count += 1
         maximum = max(maximum, UInt64(clamping: nanoseconds))
     }
 
     mutating func add(_ other: LatencyHistogram) {
         counts.add(other.counts)
+        count += other.count
         maximum = max(maximum, other.maximum)
     }
 

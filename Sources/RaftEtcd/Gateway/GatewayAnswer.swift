@@ -1,3 +1,4 @@
+internal import Raft
 internal import RaftTransport
 
 /// A complete response.

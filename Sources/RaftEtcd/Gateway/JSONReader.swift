@@ -97,8 +97,7 @@ struct JSONReader {
             number = UInt64(value)
         }
         // Not left out if it is 0: it may be the member of a oneof, or an element of a list.
-        writer.put(varint: UInt64(field.number) << 3)
-        writer.put(varint: number)
+        writer.put(element: field.number, number)
     }
 
     // MARK: JSON

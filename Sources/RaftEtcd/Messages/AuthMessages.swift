@@ -1,5 +1,6 @@
 internal import CEtcdProtos
 internal import CProtobufC
+internal import Raft
 package import RaftKeyValueModel
 internal import RaftTransport
 

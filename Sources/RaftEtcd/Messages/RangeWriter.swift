@@ -1,3 +1,5 @@
+internal import Raft
+
 /// Encodes the response to a read key by key, so that the keys need not be collected first.
 package struct RangeWriter {
     private var writer = WireWriter()

@@ -1,3 +1,5 @@
+internal import Raft
+
 // The responses in Protos/etcd.proto, except those of watches. A nested response has a header with only its revision.
 
 extension WireWriter {
@@ -74,8 +76,7 @@ extension WireWriter {
 extension EtcdHeader {
     /// Returns a response that consists of the header and some other fields.
     func response(_ write: (inout WireWriter) -> Void = { _ in }) -> [UInt8] {
-        var writer = WireWriter()
-        writer.reserve(64)
+        var writer = WireWriter(capacity: 64)
         writer.put(self)
         write(&writer)
         return writer.bytes

@@ -1,5 +1,6 @@
 internal import CEtcdProtos
 internal import CProtobufC
+internal import Raft
 internal import RaftTransport
 
 // Transactions in Protos/etcd.proto.

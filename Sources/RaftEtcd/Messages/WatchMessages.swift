@@ -1,5 +1,6 @@
 internal import CEtcdProtos
 internal import CProtobufC
+internal import Raft
 internal import RaftTransport
 
 // The messages of a Watch stream in Protos/etcd.proto.

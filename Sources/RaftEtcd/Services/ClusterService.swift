@@ -1,4 +1,5 @@
 internal import CEtcdProtos
+internal import Raft
 internal import RaftTransport
 
 /// `etcdserverpb.Cluster`: the members.

@@ -1,4 +1,5 @@
 internal import CEtcdProtos
+internal import Raft
 internal import RaftTransport
 
 /// `v3electionpb.Election`: elections, whose leaders proclaim a value.

@@ -1,4 +1,5 @@
 internal import CEtcdProtos
+internal import Raft
 internal import RaftTransport
 
 /// `grpc.health.v1.Health`, which load balancers and probes ask. As in etcd, a node that answers is serving.

@@ -1,4 +1,5 @@
 internal import CEtcdProtos
+internal import Raft
 internal import RaftTransport
 
 /// `v3lockpb.Lock`: locks, which are held until they are released or their lease ends.

@@ -1,4 +1,5 @@
 internal import CEtcdProtos
+internal import Raft
 internal import RaftTransport
 
 /// `etcdserverpb.Maintenance`: the state of a node, and what operators do with it.

@@ -10,26 +10,25 @@ enum HostCodec {
     private static let maximumTextBytes = 1024
 
     static func encode(_ messages: [HostMessage]) -> [UInt8] {
-        var (batch, head): ([UInt8], [UInt8]) = ([], [])
-        batch.reserveCapacity(messages.count * 128)
+        var (batch, head) = (WireWriter(capacity: messages.count * 128), WireWriter())
         for message in messages {
             let (kind, id, body) = parts(of: message)
             // By hand, because the packer would copy each body once more.
-            head.removeAll(keepingCapacity: true)
-            head.put(plain: 1, UInt64(kind.rawValue))
-            head.put(plain: 2, id)
-            head.append(3 << 3 | 2)
-            Varint.write(UInt64(body.count), to: &head)
-            batch.append(1 << 3 | 2)
-            Varint.write(UInt64(head.count + body.count), to: &batch)
-            batch += head
-            batch += body
+            head.bytes.removeAll(keepingCapacity: true)
+            head.put(1, UInt64(kind.rawValue))
+            head.put(2, id)
+            head.put(varint: 3 << 3 | 2)
+            head.put(varint: UInt64(body.count))
+            batch.put(varint: 1 << 3 | 2)
+            batch.put(varint: UInt64(head.bytes.count + body.count))
+            batch.bytes += head.bytes
+            batch.bytes += body
         }
-        return batch
+        return batch.bytes
     }
 
     private static func parts(of message: HostMessage) -> (Raft__Host__V1__Kind, UInt64, [UInt8]) {
-        var body: [UInt8] = []
+        var body = WireWriter()
         switch message {
         case .request(let link, let request): return (RAFT__HOST__V1__KIND__REQUEST, link, PeerBytes.encode(request))
         case .reply(let link, let reply): return (RAFT__HOST__V1__KIND__REPLY, link, PeerBytes.encode(reply))
@@ -37,89 +36,89 @@ enum HostCodec {
         case .opened(let link, let hello): return (RAFT__HOST__V1__KIND__OPENED, link, PeerBytes.encode(hello))
         case .credit(let count): return (RAFT__HOST__V1__KIND__CREDIT, UInt64(clamping: count), [])
         case .beat(let beat):
-            body.put(plain: 1, Array(beat.address.utf8))
-            body.put(plain: 2, Array((beat.zone ?? "").utf8))
-            body.put(plain: 3, UInt64(clamping: beat.leaderCount))
-            body.put(plain: 4, beat.isDraining ? 1 : 0)
-            body.put(plain: 5, beat.isStalled ? 1 : 0)
-            body.put(plain: 6, packed(beat.unreachable))
+            body.put(1, beat.address)
+            body.put(2, beat.zone ?? "")
+            body.put(3, UInt64(clamping: beat.leaderCount))
+            body.put(4, beat.isDraining)
+            body.put(5, beat.isStalled)
+            body.put(packed: 6, beat.unreachable)
             if let disk = beat.disk {
-                body.put(plain: 7, disk.id)
-                body.put(plain: 8, disk.run)
-                body.put(plain: 9, disk.openedAt)
-                body.put(plain: 10, disk.position)
+                body.put(7, disk.id)
+                body.put(8, disk.run)
+                body.put(9, disk.openedAt)
+                body.put(10, disk.position)
             }
-            body.put(plain: 11, beat.outdatedRun)
-            body.put(plain: 12, beat.hasStalledGroup ? 1 : 0)
-            return (RAFT__HOST__V1__KIND__BEAT, 0, body)
+            body.put(11, beat.outdatedRun)
+            body.put(12, beat.hasStalledGroup)
+            return (RAFT__HOST__V1__KIND__BEAT, 0, body.bytes)
         case .close(let link, let end):
-            body.put(plain: 1, UInt64(end.kind.rawValue))
-            body.put(plain: 2, Array(end.reason.cut(toBytes: maximumTextBytes).utf8))
-            return (RAFT__HOST__V1__KIND__CLOSE, link, body)
+            body.put(1, UInt64(end.kind.rawValue))
+            body.put(2, end.reason.cut(toBytes: maximumTextBytes))
+            return (RAFT__HOST__V1__KIND__CLOSE, link, body.bytes)
         case .ask(let id, let group, let request): return (RAFT__HOST__V1__KIND__ASK, id, encode(request, group))
         case .answer(let id, .failure(let error)):
-            body.put(plain: 1, Array(error.code.description.utf8))
-            body.put(plain: 2, Array(error.message.cut(toBytes: maximumTextBytes).utf8))
-            return (RAFT__HOST__V1__KIND__ANSWER, id, body)
+            body.put(1, error.code.description)
+            body.put(2, error.message.cut(toBytes: maximumTextBytes))
+            return (RAFT__HOST__V1__KIND__ANSWER, id, body.bytes)
         case .answer(let id, .success(let report)):
-            body.put(plain: 3, UInt64(report.knowledge.rawValue))
-            body.put(plain: 4, report.incarnation.rawValue)
-            body.put(plain: 5, report.founding?.encoded ?? [])
-            body.put(plain: 6, report.configuration?.encoded ?? [])
-            body.put(plain: 7, report.leader?.rawValue ?? 0)
-            body.put(plain: 8, report.isDone ? 1 : 0)
-            body.put(plain: 9, report.generation ?? 0)
-            body.put(plain: 10, report.last.term.rawValue)
-            body.put(plain: 11, report.last.index.rawValue)
-            body.put(plain: 12, Array((report.stopReason ?? "").cut(toBytes: maximumTextBytes).utf8))
-            body.put(plain: 13, report.isStarting ? 1 : 0)
-            body.put(plain: 14, packed(report.ended))
-            var memory: [UInt8] = []
-            memory.put(plain: 1, report.claim.promised)
-            memory.put(plain: 2, report.claim.accepted)
-            memory.put(plain: 3, report.claim.founding?.encoded ?? [])
-            memory.put(plain: 4, packed(report.met.map(\.rawValue)))
-            memory.put(plain: 5, report.isRecovering ? 1 : 0)
-            body.put(plain: 15, memory)
-            return (RAFT__HOST__V1__KIND__ANSWER, id, body)
+            body.put(3, UInt64(report.knowledge.rawValue))
+            body.put(4, report.incarnation.rawValue)
+            body.put(5, report.founding?.encoded ?? [])
+            body.put(6, report.configuration?.encoded ?? [])
+            body.put(7, report.leader?.rawValue ?? 0)
+            body.put(8, report.isDone)
+            body.put(9, report.generation ?? 0)
+            body.put(10, report.last.term.rawValue)
+            body.put(11, report.last.index.rawValue)
+            body.put(12, (report.stopReason ?? "").cut(toBytes: maximumTextBytes))
+            body.put(13, report.isStarting)
+            body.put(packed: 14, report.ended)
+            var memory = WireWriter()
+            memory.put(1, report.claim.promised)
+            memory.put(2, report.claim.accepted)
+            memory.put(3, report.claim.founding?.encoded ?? [])
+            memory.put(packed: 4, report.met.map(\.rawValue))
+            memory.put(5, report.isRecovering)
+            body.put(15, memory.bytes)
+            return (RAFT__HOST__V1__KIND__ANSWER, id, body.bytes)
         }
     }
 
     private static func encode(_ request: GroupRequest, _ group: String) -> [UInt8] {
-        var body: [UInt8] = []
-        body.put(plain: 1, Array(group.utf8))
+        var body = WireWriter()
+        body.put(1, group)
         switch request {
-        case .inquire: body.put(plain: 2, 1)
+        case .inquire: body.put(element: 2, 1)
         // 0.3.0 ends the connection at an unknown kind, but answers these two as inquiries.
         case .claim(let ballot, let founding):
-            body.put(plain: 2, 1)
-            body.put(plain: 3, founding?.encoded ?? [])
-            body.put(plain: 7, ballot)
+            body.put(element: 2, 1)
+            body.put(3, founding?.encoded ?? [])
+            body.put(7, ballot)
         case .supersede(let generations):
-            body.put(plain: 2, 1)
-            body.put(plain: 8, packed(generations))
-        case .confirm: body.put(plain: 2, 2)
+            body.put(element: 2, 1)
+            body.put(packed: 8, generations)
+        case .confirm: body.put(element: 2, 2)
         case .found(let founding):
-            body.put(plain: 2, 3)
-            body.put(plain: 3, founding.encoded)
-        case .campaign: body.put(plain: 2, 4)
+            body.put(element: 2, 3)
+            body.put(3, founding.encoded)
+        case .campaign: body.put(element: 2, 4)
         case .join(let replaced, let move):
-            body.put(plain: 2, 5)
-            body.put(plain: 4, replaced?.rawValue ?? 0)
-            body.put(plain: 5, move?.source.rawValue ?? 0)
-            body.put(plain: 8, packed(move.map { [$0.generation] } ?? []))
-            body.put(plain: 9, packed(move?.others ?? []))
+            body.put(element: 2, 5)
+            body.put(4, replaced?.rawValue ?? 0)
+            body.put(5, move?.source.rawValue ?? 0)
+            body.put(packed: 8, move.map { [$0.generation] } ?? [])
+            body.put(packed: 9, move?.others ?? [])
         case .move(let source, let target):
-            body.put(plain: 2, 6)
-            body.put(plain: 5, source.rawValue)
-            body.put(plain: 6, target.rawValue)
-        case .end: body.put(plain: 2, 7)
+            body.put(element: 2, 6)
+            body.put(5, source.rawValue)
+            body.put(6, target.rawValue)
+        case .end: body.put(element: 2, 7)
         case .bury(let lineage):
-            body.put(plain: 2, 8)
-            body.put(plain: 8, packed(lineage))
-        case .catchUp: body.put(plain: 2, 9)
+            body.put(element: 2, 8)
+            body.put(packed: 8, lineage)
+        case .catchUp: body.put(element: 2, 9)
         }
-        return body
+        return body.bytes
     }
 
     // MARK: Decoding

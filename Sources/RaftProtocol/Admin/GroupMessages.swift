@@ -165,11 +165,11 @@ package enum GroupChange: Hashable, Sendable {
             case .discard(let group): (8, group, [])
             case .forget(let host): (9, "", [host])
             }
-        var bytes: [UInt8] = []
-        bytes.put(plain: 1, kind)
-        bytes.put(plain: 2, Array(group.utf8))
-        bytes.put(plain: 3, packed(hosts))
-        return bytes
+        var writer = WireWriter()
+        writer.put(1, kind)
+        writer.put(2, group)
+        writer.put(packed: 3, hosts)
+        return writer.bytes
     }
 
     package init(decoding bytes: [UInt8]) throws(RPCStatus) {

@@ -89,13 +89,10 @@ package struct ReadSnapshotRequest: Hashable, Sendable {
 extension SnapshotPiece {
     /// `raft.admin.v1.ReadSnapshotResponse`. The offset is not encoded: the client knows it from its request.
     package func encoded() -> [UInt8] {
-        var message = Raft__Admin__V1__ReadSnapshotResponse()
-        raft__admin__v1__read_snapshot_response__init(&message)
-        return withFields(manifest.encoded, bytes) { manifest, content in
-            message.manifest = manifest
-            message.content = content
-            return ProtobufCodec.encode(message)
-        }
+        var writer = WireWriter(capacity: bytes.count + 1024)
+        writer.put(1, manifest.encoded)
+        writer.put(2, bytes)
+        return writer.bytes
     }
 
     package init(decoding response: [UInt8], at offset: UInt64) throws(RPCStatus) {

@@ -15,14 +15,11 @@ package struct ProposeRequest: Hashable, Sendable {
     }
 
     package func encoded() -> [UInt8] {
-        withFields(command, []) { command, _ in
-            withSession(session) { session in
-                var message = Raft__Client__V1__ProposeRequest()
-                raft__client__v1__propose_request__init(&message)
-                (message.command, message.session, message.forward) = (command, session, forwards ? 1 : 0)
-                return ProtobufCodec.encode(message)
-            }
-        }
+        var writer = WireWriter(capacity: command.count + 48)
+        writer.put(1, command)
+        writer.put(2, session)
+        writer.put(11, forwards)
+        return writer.bytes
     }
 
     package init(decoding bytes: [UInt8]) throws(RPCStatus) {
@@ -41,9 +38,9 @@ package struct ProposeResponse: Hashable, Sendable {
     package init(output: [UInt8]) { self.output = output }
 
     package func encoded() -> [UInt8] {
-        var bytes: [UInt8] = []
-        bytes.put(plain: 1, output)
-        return bytes
+        var writer = WireWriter(capacity: output.count + 8)
+        writer.put(1, output)
+        return writer.bytes
     }
 
     package init(decoding bytes: [UInt8]) throws(RPCStatus) {
@@ -69,13 +66,13 @@ package struct AskRequest: Hashable, Sendable {
 
     package func encoded() -> [UInt8] {
         let consistency = Consistency(consistency)
-        var bytes: [UInt8] = []
-        bytes.put(plain: 1, Array(name.utf8))
-        bytes.put(plain: 2, query)
-        bytes.put(plain: 3, UInt64(consistency.wire.rawValue))
-        bytes.put(plain: 4, consistency.bound)
-        bytes.put(plain: 5, known)
-        return bytes
+        var writer = WireWriter(capacity: query.count + known.count + 64)
+        writer.put(1, name)
+        writer.put(2, query)
+        writer.put(3, UInt64(consistency.wire.rawValue))
+        writer.put(4, consistency.bound)
+        writer.put(5, known)
+        return writer.bytes
     }
 
     package init(decoding bytes: [UInt8]) throws(RPCStatus) {
@@ -101,10 +98,10 @@ package struct AskResponse: Hashable, Sendable {
     }
 
     package func encoded() -> [UInt8] {
-        var bytes: [UInt8] = []
-        bytes.put(plain: 1, answer)
-        bytes.put(plain: 2, index.rawValue)
-        return bytes
+        var writer = WireWriter(capacity: answer.count + 24)
+        writer.put(1, answer)
+        writer.put(2, index.rawValue)
+        return writer.bytes
     }
 
     package init(decoding bytes: [UInt8]) throws(RPCStatus) {
