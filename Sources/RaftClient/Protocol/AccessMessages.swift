@@ -1,8 +1,9 @@
-internal import CKeyValueProtos
+package import CKeyValueProtos
 internal import CProtobufC
 internal import CRaftProtos
 internal import Raft
 package import RaftKeyValueModel
+package import RaftProtocol
 package import RaftTransport
 
 /// `raft.admin.v1.ReadAccessResponse`.
@@ -51,19 +52,13 @@ package struct ChangeAccessRequest: Hashable, Sendable {
 }
 
 /// `raft.client.v1.AccessStatusResponse`.
-package struct AccessStatusResponse: Hashable, Sendable {
+package struct AccessStatusResponse: Hashable, MappedMessage {
     package var isEnforced: Bool
     package init(isEnforced: Bool) { self.isEnforced = isEnforced }
 
-    package func encoded() -> [UInt8] {
-        var bytes: [UInt8] = []
-        if isEnforced { bytes.put(plain: 1, 1) }
-        return bytes
-    }
-
-    package init(decoding bytes: [UInt8]) throws(RPCStatus) {
-        isEnforced = try ProtobufCodec.decode(bytes, unpack: raft__client__v1__access_status_response__unpack) {
-            $0.pointee.enabled != 0
-        }
+    package static let format = MessageFormat(
+        raft__client__v1__access_status_response__init, Self(isEnforced: false), budget: 1 << 20)
+    package mutating func map(_ message: inout Raft__Client__V1__AccessStatusResponse, _ field: FieldMapper) {
+        field(&isEnforced, &message.enabled)
     }
 }

@@ -207,17 +207,14 @@ package struct RangeRequest: Hashable, Sendable {
     }
 
     package func encoded() -> [UInt8] {
-        var message = Raft__Client__V1__RangeRequest()
-        raft__client__v1__range_request__init(&message)
-        message.consistency = consistency.wire
-        message.bound = consistency.bound
-        message.limit = limit
-        message.has_up_to = upTo == nil ? 0 : 1
-        return withFields(from, upTo ?? []) { from, upTo in
-            message.from = from
-            message.up_to = upTo
-            return ProtobufCodec.encode(message)
-        }
+        var writer = WireWriter(capacity: 2 * from.count + 32)
+        writer.put(1, from)
+        writer.put(2, upTo ?? [])
+        writer.put(3, upTo != nil)
+        writer.put(4, UInt64(limit))
+        writer.put(5, UInt64(consistency.wire.rawValue))
+        writer.put(6, consistency.bound)
+        return writer.bytes
     }
 
     package init(decoding bytes: [UInt8]) throws(RPCStatus) {

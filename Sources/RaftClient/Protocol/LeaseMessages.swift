@@ -1,12 +1,13 @@
-internal import CKeyValueProtos
+package import CKeyValueProtos
 internal import CProtobufC
 package import Raft
 package import RaftKeyValueModel
+package import RaftProtocol
 package import RaftTransport
 
 // The messages for leases in Protos/client.proto.
 
-package struct GrantLeaseRequest: Hashable, Sendable {
+package struct GrantLeaseRequest: Hashable, MappedMessage {
     package var milliseconds: UInt64
     /// The session and sequence number of the command; nil for a command without a session.
     package var session: SessionRequest?
@@ -18,28 +19,16 @@ package struct GrantLeaseRequest: Hashable, Sendable {
         self.forwards = forwards
     }
 
-    package func encoded() -> [UInt8] {
-        var message = Raft__Client__V1__GrantLeaseRequest()
-        raft__client__v1__grant_lease_request__init(&message)
-        message.milliseconds = milliseconds
-        message.forward = forwards ? 1 : 0
-        return withSession(session) { session in
-            message.session = session
-            return ProtobufCodec.encode(message)
-        }
-    }
-
-    package init(decoding bytes: [UInt8]) throws(RPCStatus) {
-        self = try ProtobufCodec.decode(bytes, budget: 4096, unpack: raft__client__v1__grant_lease_request__unpack) {
-            GrantLeaseRequest(
-                milliseconds: $0.pointee.milliseconds, session: SessionRequest($0.pointee.session),
-                forwards: $0.pointee.forward != 0)
-        }
+    package static let format = MessageFormat(raft__client__v1__grant_lease_request__init, Self(milliseconds: 0))
+    package mutating func map(_ message: inout Raft__Client__V1__GrantLeaseRequest, _ field: FieldMapper) {
+        field(&milliseconds, &message.milliseconds)
+        field.message(&session, &message.session)
+        field(&forwards, &message.forward)
     }
 }
 
 /// The request of both keep-alive and revoke.
-package struct LeaseRequest: Hashable, Sendable {
+package struct LeaseRequest: Hashable, MappedMessage {
     package var lease: UInt64
     /// For revoke: the command's session and sequence number; nil for a command without a session.
     package var session: SessionRequest?
@@ -51,27 +40,15 @@ package struct LeaseRequest: Hashable, Sendable {
         self.forwards = forwards
     }
 
-    package func encoded() -> [UInt8] {
-        var message = Raft__Client__V1__LeaseRequest()
-        raft__client__v1__lease_request__init(&message)
-        message.lease = lease
-        message.forward = forwards ? 1 : 0
-        return withSession(session) { session in
-            message.session = session
-            return ProtobufCodec.encode(message)
-        }
-    }
-
-    package init(decoding bytes: [UInt8]) throws(RPCStatus) {
-        self = try ProtobufCodec.decode(bytes, budget: 4096, unpack: raft__client__v1__lease_request__unpack) {
-            LeaseRequest(
-                lease: $0.pointee.lease, session: SessionRequest($0.pointee.session),
-                forwards: $0.pointee.forward != 0)
-        }
+    package static let format = MessageFormat(raft__client__v1__lease_request__init, Self(lease: 0))
+    package mutating func map(_ message: inout Raft__Client__V1__LeaseRequest, _ field: FieldMapper) {
+        field(&lease, &message.lease)
+        field.message(&session, &message.session)
+        field(&forwards, &message.forward)
     }
 }
 
-package struct LeaseResponse: Hashable, Sendable {
+package struct LeaseResponse: Hashable, MappedMessage {
     /// The id of the lease; nil if it does not exist.
     package var lease: UInt64?
     /// The time after which the lease expires unless it is kept alive.
@@ -84,62 +61,26 @@ package struct LeaseResponse: Hashable, Sendable {
         self.keyCount = keyCount
     }
 
-    package func encoded() -> [UInt8] {
-        var message = Raft__Client__V1__LeaseResponse()
-        raft__client__v1__lease_response__init(&message)
-        message.lease = lease ?? 0
-        message.milliseconds = milliseconds
-        message.key_count = keyCount
-        return ProtobufCodec.encode(message)
-    }
-
-    package init(decoding bytes: [UInt8]) throws(RPCStatus) {
-        self = try ProtobufCodec.decode(bytes, budget: 4096, unpack: raft__client__v1__lease_response__unpack) {
-            LeaseResponse(
-                lease: $0.pointee.lease == 0 ? nil : $0.pointee.lease, milliseconds: $0.pointee.milliseconds,
-                keyCount: $0.pointee.key_count)
-        }
+    package static let format = MessageFormat(raft__client__v1__lease_response__init, Self(lease: nil))
+    package mutating func map(_ message: inout Raft__Client__V1__LeaseResponse, _ field: FieldMapper) {
+        field(&lease, &message.lease)
+        field(&milliseconds, &message.milliseconds)
+        field(&keyCount, &message.key_count)
     }
 }
 
-package struct ListLeasesResponse: Hashable, Sendable {
+package struct ListLeasesResponse: Hashable, MappedMessage {
     package var leases: [LeaseSummary]
     package init(leases: [LeaseSummary]) { self.leases = leases }
 
-    package func encoded() -> [UInt8] {
-        let arena = MessageArena(budget: leases.count * 96 + 1024)
-        var message = Raft__Client__V1__ListLeasesResponse()
-        raft__client__v1__list_leases_response__init(&message)
-        message.n_leases = leases.count
-        message.leases = arena.repeated(
-            leases.map { lease in
-                var field = Raft__Client__V1__LeaseResponse()
-                raft__client__v1__lease_response__init(&field)
-                field.lease = lease.id
-                field.milliseconds = lease.milliseconds
-                field.key_count = lease.keyCount
-                return field
-            })
-        return ProtobufCodec.encode(message)
-    }
-
-    package init(decoding bytes: [UInt8]) throws(RPCStatus) {
-        self = try ProtobufCodec.decode(
-            bytes, budget: ClientMethods.unpackBudget, unpack: raft__client__v1__list_leases_response__unpack
-        ) { message in
-            let fields = UnsafeBufferPointer(start: message.pointee.leases, count: message.pointee.n_leases)
-            return ListLeasesResponse(
-                leases: fields.compactMap { field in
-                    field.map {
-                        LeaseSummary(
-                            id: $0.pointee.lease, milliseconds: $0.pointee.milliseconds, keyCount: $0.pointee.key_count)
-                    }
-                })
-        }
+    package static let format = MessageFormat(
+        raft__client__v1__list_leases_response__init, Self(leases: []), budget: ClientMethods.unpackBudget)
+    package mutating func map(_ message: inout Raft__Client__V1__ListLeasesResponse, _ field: FieldMapper) {
+        field.messages(&leases, &message.leases, &message.n_leases)
     }
 }
 
-package struct LeaseStatusRequest: Hashable, Sendable {
+package struct LeaseStatusRequest: Hashable, MappedMessage {
     package var lease: UInt64
     package var includesKeys: Bool
     /// Whether a node that is not the leader forwards the request to it.
@@ -150,20 +91,12 @@ package struct LeaseStatusRequest: Hashable, Sendable {
         self.forwards = forwards
     }
 
-    package func encoded() -> [UInt8] {
-        var message = Raft__Client__V1__LeaseStatusRequest()
-        raft__client__v1__lease_status_request__init(&message)
-        message.lease = lease
-        message.with_keys = includesKeys ? 1 : 0
-        message.forward = forwards ? 1 : 0
-        return ProtobufCodec.encode(message)
-    }
-
-    package init(decoding bytes: [UInt8]) throws(RPCStatus) {
-        self = try ProtobufCodec.decode(bytes, budget: 4096, unpack: raft__client__v1__lease_status_request__unpack) {
-            LeaseStatusRequest(
-                lease: $0.pointee.lease, includesKeys: $0.pointee.with_keys != 0, forwards: $0.pointee.forward != 0)
-        }
+    package static let format = MessageFormat(
+        raft__client__v1__lease_status_request__init, Self(lease: 0, includesKeys: false))
+    package mutating func map(_ message: inout Raft__Client__V1__LeaseStatusRequest, _ field: FieldMapper) {
+        field(&lease, &message.lease)
+        field(&includesKeys, &message.with_keys)
+        field(&forwards, &message.forward)
     }
 }
 
@@ -200,5 +133,15 @@ package struct LeaseStatusResponse: Hashable, Sendable {
             }
             return LeaseStatusResponse(status)
         }
+    }
+}
+
+extension LeaseSummary: MappedMessage {
+    package static let format = MessageFormat(
+        raft__client__v1__lease_response__init, Self(id: 0, milliseconds: 0, keyCount: 0))
+    package mutating func map(_ message: inout Raft__Client__V1__LeaseResponse, _ field: FieldMapper) {
+        field(&id, &message.lease)
+        field(&milliseconds, &message.milliseconds)
+        field(&keyCount, &message.key_count)
     }
 }

@@ -1,12 +1,13 @@
-internal import CKeyValueProtos
+package import CKeyValueProtos
 internal import CProtobufC
 package import Raft
 package import RaftKeyValueModel
+package import RaftProtocol
 package import RaftTransport
 
 // The messages for watches and the history in Protos/client.proto.
 
-package struct WatchRequest: Hashable, Sendable {
+package struct WatchRequest: Hashable, MappedMessage {
     package var range: KeyRange
     /// The position after which the watch begins; nil for only the changes after everything that was acknowledged
     /// before the node received the request.
@@ -23,40 +24,23 @@ package struct WatchRequest: Hashable, Sendable {
         options == WatchOptions() ? ClientMethods.watch : ClientMethods.watchWithOptions
     }
 
-    package func encoded() -> [UInt8] {
-        var message = Raft__Client__V1__WatchRequest()
-        raft__client__v1__watch_request__init(&message)
-        message.has_up_to = range.upTo == nil ? 0 : 1
-        message.has_position = position == nil ? 0 : 1
-        message.after_revision = position?.revision ?? 0
-        message.after_ordinal = position?.ordinal ?? 0
-        message.with_previous = options.includesPrevious ? 1 : 0
-        message.without_puts = options.includesPuts ? 0 : 1
-        message.without_deletes = options.includesDeletes ? 0 : 1
-        return withFields(range.from, range.upTo ?? []) { from, upTo in
-            message.from = from
-            message.up_to = upTo
-            return ProtobufCodec.encode(message)
-        }
-    }
-
-    package init(decoding bytes: [UInt8]) throws(RPCStatus) {
-        self = try ProtobufCodec.decode(bytes, unpack: raft__client__v1__watch_request__unpack) { pointer in
-            let message = pointer.pointee
-            return WatchRequest(
-                KeyRange(
-                    from: ProtobufCodec.bytes(message.from),
-                    upTo: message.has_up_to == 0 ? nil : ProtobufCodec.bytes(message.up_to)),
-                after: message.has_position == 0
-                    ? nil : ChangePosition(revision: message.after_revision, ordinal: message.after_ordinal),
-                WatchOptions(
-                    includesPrevious: message.with_previous != 0, includesPuts: message.without_puts == 0,
-                    includesDeletes: message.without_deletes == 0))
-        }
+    package static let format = MessageFormat(
+        raft__client__v1__watch_request__init, Self(KeyRange(from: [], upTo: nil), after: nil), budget: 1 << 20)
+    package mutating func map(_ message: inout Raft__Client__V1__WatchRequest, _ field: FieldMapper) {
+        let upTo: [UInt8] = field.value(range.upTo ?? [], &message.up_to)
+        let hasEnd = field.value(range.upTo != nil, &message.has_up_to)
+        range = KeyRange(from: field.value(range.from, &message.from), upTo: hasEnd ? upTo : nil)
+        let after = ChangePosition(
+            revision: field.value(position?.revision ?? 0, &message.after_revision),
+            ordinal: field.value(position?.ordinal ?? 0, &message.after_ordinal))
+        position = field.value(position != nil, &message.has_position) ? after : nil
+        field(&options.includesPrevious, &message.with_previous)
+        options.includesPuts = !field.value(!options.includesPuts, &message.without_puts)
+        options.includesDeletes = !field.value(!options.includesDeletes, &message.without_deletes)
     }
 }
 
-package struct WatchProgress: Hashable, Sendable {
+package struct WatchProgress: Hashable, MappedMessage {
     /// The total size of the messages that the client has consumed since the stream began.
     package var takenBytes: UInt64
     /// Whether the node shall report its position as soon as it has sent everything that it has applied by now.
@@ -66,18 +50,10 @@ package struct WatchProgress: Hashable, Sendable {
         self.wantsPosition = wantsPosition
     }
 
-    package func encoded() -> [UInt8] {
-        var message = Raft__Client__V1__WatchProgress()
-        raft__client__v1__watch_progress__init(&message)
-        message.taken_bytes = takenBytes
-        message.wants_position = wantsPosition ? 1 : 0
-        return ProtobufCodec.encode(message)
-    }
-
-    package init(decoding bytes: [UInt8]) throws(RPCStatus) {
-        self = try ProtobufCodec.decode(bytes, budget: 4096, unpack: raft__client__v1__watch_progress__unpack) {
-            WatchProgress(takenBytes: $0.pointee.taken_bytes, wantsPosition: $0.pointee.wants_position != 0)
-        }
+    package static let format = MessageFormat(raft__client__v1__watch_progress__init, Self(takenBytes: 0))
+    package mutating func map(_ message: inout Raft__Client__V1__WatchProgress, _ field: FieldMapper) {
+        field(&takenBytes, &message.taken_bytes)
+        field(&wantsPosition, &message.wants_position)
     }
 }
 
@@ -126,7 +102,7 @@ package struct WatchResponse: Hashable, Sendable {
     }
 }
 
-package struct CompactRequest: Hashable, Sendable {
+package struct CompactRequest: Hashable, MappedMessage {
     package var revision: UInt64
     /// The session and sequence number of the command; nil for a command without a session.
     package var session: SessionRequest?
@@ -138,41 +114,21 @@ package struct CompactRequest: Hashable, Sendable {
         self.forwards = forwards
     }
 
-    package func encoded() -> [UInt8] {
-        var message = Raft__Client__V1__CompactRequest()
-        raft__client__v1__compact_request__init(&message)
-        message.revision = revision
-        message.forward = forwards ? 1 : 0
-        return withSession(session) { session in
-            message.session = session
-            return ProtobufCodec.encode(message)
-        }
-    }
-
-    package init(decoding bytes: [UInt8]) throws(RPCStatus) {
-        self = try ProtobufCodec.decode(bytes, budget: 4096, unpack: raft__client__v1__compact_request__unpack) {
-            CompactRequest(
-                revision: $0.pointee.revision, session: SessionRequest($0.pointee.session),
-                forwards: $0.pointee.forward != 0)
-        }
+    package static let format = MessageFormat(raft__client__v1__compact_request__init, Self(revision: 0))
+    package mutating func map(_ message: inout Raft__Client__V1__CompactRequest, _ field: FieldMapper) {
+        field(&revision, &message.revision)
+        field.message(&session, &message.session)
+        field(&forwards, &message.forward)
     }
 }
 
-package struct CompactResponse: Hashable, Sendable {
+package struct CompactResponse: Hashable, MappedMessage {
     /// The last revision whose history is deleted.
     package var revision: UInt64
     package init(revision: UInt64) { self.revision = revision }
 
-    package func encoded() -> [UInt8] {
-        var message = Raft__Client__V1__CompactResponse()
-        raft__client__v1__compact_response__init(&message)
-        message.revision = revision
-        return ProtobufCodec.encode(message)
-    }
-
-    package init(decoding bytes: [UInt8]) throws(RPCStatus) {
-        self = try ProtobufCodec.decode(bytes, budget: 4096, unpack: raft__client__v1__compact_response__unpack) {
-            CompactResponse(revision: $0.pointee.revision)
-        }
+    package static let format = MessageFormat(raft__client__v1__compact_response__init, Self(revision: 0))
+    package mutating func map(_ message: inout Raft__Client__V1__CompactResponse, _ field: FieldMapper) {
+        field(&revision, &message.revision)
     }
 }

@@ -1,89 +1,55 @@
-internal import CProtobufC
-internal import CRaftProtos
+package import CRaftProtos
 package import Raft
-package import RaftTransport
+internal import RaftTransport
 
-extension MemberStatus.Activity {
-    init(_ message: Raft__Admin__V1__Activity) {
-        func latencies(_ classes: UnsafeMutablePointer<UInt64>?, _ count: Int) -> LatencyCounts {
-            LatencyCounts(classes: UnsafeBufferPointer(start: classes, count: count))
+extension MemberStatus.Activity: MappedMessage {
+    package static let format = MessageFormat(raft__admin__v1__activity__init, Self(uptime: .zero))
+    package mutating func map(_ message: inout Raft__Admin__V1__Activity, _ field: FieldMapper) {
+        func latencies(_ counts: inout LatencyCounts, _ first: inout UnsafeMutablePointer<UInt64>?, _ count: inout Int)
+        {
+            var classes = counts.classes
+            field.list(&classes, &first, &count)
+            counts = LatencyCounts(classes: classes)
         }
-        self.init(uptime: .milliseconds(message.uptime))
-        writeCount = message.write_count
-        readCount = message.read_count
-        failureCount = message.failure_count
-        writes = latencies(message.write_latencies, message.n_write_latencies)
-        reads = latencies(message.read_latencies, message.n_read_latencies)
-        syncs = latencies(message.sync_latencies, message.n_sync_latencies)
-        connectionCount = message.connection_count
-        logBytes = message.log_bytes
-        diskBytes = message.disk_bytes
-        freeDiskBytes = message.free_disk_bytes
-        (scrubCount, damageCount) = (message.scrub_count, message.damage_count)
-        space.stateBytes = message.state_bytes
-        space.historyBytes = message.history_bytes
-        space.quotaBytes = message.quota_bytes
-        space.quotaMember = message.quota_member
-        space.ownQuotaBytes = message.own_quota_bytes
-        space.neededQuotaBytes = message.needed_quota_bytes
-        space.leftoverBytes = message.leftover_bytes
-        encodedPermissions = ProtobufCodec.bytes(message.permissions)
-    }
-
-    func message(_ arena: borrowing MessageArena) -> Raft__Admin__V1__Activity {
-        var message = Raft__Admin__V1__Activity()
-        raft__admin__v1__activity__init(&message)
-        message.uptime = uptime.milliseconds
-        message.write_count = writeCount
-        message.read_count = readCount
-        message.failure_count = failureCount
-        message.n_write_latencies = writes.classes.count
-        message.write_latencies = arena.numbers(writes.classes)
-        message.n_read_latencies = reads.classes.count
-        message.read_latencies = arena.numbers(reads.classes)
-        message.n_sync_latencies = syncs.classes.count
-        message.sync_latencies = arena.numbers(syncs.classes)
-        message.connection_count = connectionCount
-        (message.scrub_count, message.damage_count) = (scrubCount, damageCount)
-        message.log_bytes = logBytes
-        message.disk_bytes = diskBytes
-        message.free_disk_bytes = freeDiskBytes
-        message.state_bytes = space.stateBytes
-        message.history_bytes = space.historyBytes
-        message.quota_bytes = space.quotaBytes
-        message.quota_member = space.quotaMember
-        message.own_quota_bytes = space.ownQuotaBytes
-        message.needed_quota_bytes = space.neededQuotaBytes
-        message.leftover_bytes = space.leftoverBytes
-        message.permissions = arena.bytes(encodedPermissions)
-        return message
+        uptime = field.milliseconds(uptime, &message.uptime)
+        field(&writeCount, &message.write_count)
+        field(&readCount, &message.read_count)
+        field(&failureCount, &message.failure_count)
+        latencies(&writes, &message.write_latencies, &message.n_write_latencies)
+        latencies(&reads, &message.read_latencies, &message.n_read_latencies)
+        latencies(&syncs, &message.sync_latencies, &message.n_sync_latencies)
+        field(&connectionCount, &message.connection_count)
+        field(&logBytes, &message.log_bytes)
+        field(&diskBytes, &message.disk_bytes)
+        field(&freeDiskBytes, &message.free_disk_bytes)
+        field(&scrubCount, &message.scrub_count)
+        field(&damageCount, &message.damage_count)
+        field(&space.stateBytes, &message.state_bytes)
+        field(&space.historyBytes, &message.history_bytes)
+        field(&space.quotaBytes, &message.quota_bytes)
+        field(&space.quotaMember, &message.quota_member)
+        field(&space.ownQuotaBytes, &message.own_quota_bytes)
+        field(&space.neededQuotaBytes, &message.needed_quota_bytes)
+        field(&space.leftoverBytes, &message.leftover_bytes)
+        field(&encodedPermissions, &message.permissions)
     }
 }
 
-extension MemberStatus.Backups {
-    init(_ message: Raft__Admin__V1__Backups) {
-        self.init(
-            interval: .milliseconds(message.interval), count: message.count,
-            newest: message.newest_index == 0
-                ? nil : Newest(index: LogIndex(message.newest_index), age: .milliseconds(message.newest_age)),
-            isWriting: message.is_writing != 0, problem: ProtobufCodec.text(message.problem))
-    }
-
-    func message(_ arena: borrowing MessageArena) -> Raft__Admin__V1__Backups {
-        var message = Raft__Admin__V1__Backups()
-        raft__admin__v1__backups__init(&message)
-        message.interval = interval.milliseconds
-        message.count = count
-        message.newest_index = newest?.index.rawValue ?? 0
-        message.newest_age = newest?.age.milliseconds ?? 0
-        message.is_writing = isWriting ? 1 : 0
-        message.problem = arena.string(problem ?? "")
-        return message
+extension MemberStatus.Backups: MappedMessage {
+    package static let format = MessageFormat(
+        raft__admin__v1__backups__init, Self(interval: .zero, count: 0, newest: nil, isWriting: false, problem: nil))
+    package mutating func map(_ message: inout Raft__Admin__V1__Backups, _ field: FieldMapper) {
+        interval = field.milliseconds(interval, &message.interval)
+        field(&count, &message.count)
+        let age = field.milliseconds(newest?.age ?? .zero, &message.newest_age)
+        newest = field.value(newest?.index, &message.newest_index).map { Newest(index: $0, age: age) }
+        field(&isWriting, &message.is_writing)
+        field(&problem, &message.problem)
     }
 }
 
 /// `raft.admin.v1.RequestBackupTurnRequest`: what a member reports to the leader about its backups.
-package struct RequestBackupTurnRequest: Hashable, Sendable {
+package struct RequestBackupTurnRequest: Hashable, MappedMessage {
     /// The time between two backups of the cluster.
     package var interval: Duration
     /// The age of the newest complete backup that the member has; nil if it has none.
@@ -100,45 +66,26 @@ package struct RequestBackupTurnRequest: Hashable, Sendable {
         self.isReady = isReady
     }
 
-    package func encoded() -> [UInt8] {
-        var message = Raft__Admin__V1__RequestBackupTurnRequest()
-        raft__admin__v1__request_backup_turn_request__init(&message)
-        message.interval = interval.milliseconds
-        message.has_backup = newestAge == nil ? 0 : 1
-        message.newest_age = newestAge?.milliseconds ?? 0
-        message.is_writing = isWriting ? 1 : 0
-        message.is_ready = isReady ? 1 : 0
-        return ProtobufCodec.encode(message)
-    }
-
-    package init(decoding bytes: [UInt8]) throws(RPCStatus) {
-        self = try ProtobufCodec.decode(
-            bytes, budget: 4096, unpack: raft__admin__v1__request_backup_turn_request__unpack
-        ) {
-            RequestBackupTurnRequest(
-                interval: .milliseconds($0.pointee.interval),
-                newestAge: $0.pointee.has_backup == 0 ? nil : .milliseconds($0.pointee.newest_age),
-                isWriting: $0.pointee.is_writing != 0, isReady: $0.pointee.is_ready != 0)
-        }
+    package static let format = MessageFormat(
+        raft__admin__v1__request_backup_turn_request__init,
+        Self(interval: .zero, newestAge: nil, isWriting: false, isReady: false))
+    package mutating func map(_ message: inout Raft__Admin__V1__RequestBackupTurnRequest, _ field: FieldMapper) {
+        interval = field.milliseconds(interval, &message.interval)
+        let age = field.milliseconds(newestAge ?? .zero, &message.newest_age)
+        newestAge = field.value(newestAge != nil, &message.has_backup) ? age : nil
+        field(&isWriting, &message.is_writing)
+        field(&isReady, &message.is_ready)
     }
 }
 
 /// `raft.admin.v1.RequestBackupTurnResponse`.
-package struct RequestBackupTurnResponse: Hashable, Sendable {
+package struct RequestBackupTurnResponse: Hashable, MappedMessage {
     /// The entry that the backup must include; nil if the member must not begin one now.
     package var through: LogIndex?
     package init(through: LogIndex?) { self.through = through }
 
-    package func encoded() -> [UInt8] {
-        var message = Raft__Admin__V1__RequestBackupTurnResponse()
-        raft__admin__v1__request_backup_turn_response__init(&message)
-        message.through = through?.rawValue ?? 0
-        return ProtobufCodec.encode(message)
-    }
-
-    package init(decoding bytes: [UInt8]) throws(RPCStatus) {
-        self = try ProtobufCodec.decode(
-            bytes, budget: 4096, unpack: raft__admin__v1__request_backup_turn_response__unpack
-        ) { RequestBackupTurnResponse(through: $0.pointee.through == 0 ? nil : LogIndex($0.pointee.through)) }
+    package static let format = MessageFormat(raft__admin__v1__request_backup_turn_response__init, Self(through: nil))
+    package mutating func map(_ message: inout Raft__Admin__V1__RequestBackupTurnResponse, _ field: FieldMapper) {
+        field(&through, &message.through)
     }
 }

@@ -1,11 +1,11 @@
 internal import CProtobufC
-internal import CRaftProtos
+package import CRaftProtos
 package import Raft
 package import RaftTransport
 
 // The messages for hosts of many groups in Protos/admin.proto.
 
-package struct InGroupRequest: Hashable, Sendable {
+package struct InGroupRequest: Hashable, MappedMessage {
     package var group: String
     package var method: UInt32
     package var request: [UInt8]
@@ -13,45 +13,30 @@ package struct InGroupRequest: Hashable, Sendable {
         (self.group, self.method, self.request) = (group, method, request)
     }
 
-    package func encoded() -> [UInt8] {
-        var bytes: [UInt8] = []
-        bytes.put(plain: 1, Array(group.utf8))
-        bytes.put(plain: 2, UInt64(method))
-        bytes.put(plain: 3, request)
-        return bytes
-    }
-
-    package init(decoding bytes: [UInt8]) throws(RPCStatus) {
-        self = try ProtobufCodec.decode(bytes, unpack: raft__admin__v1__in_group_request__unpack) {
-            InGroupRequest(
-                group: ProtobufCodec.string($0.pointee.group), method: $0.pointee.method,
-                request: ProtobufCodec.bytes($0.pointee.request))
-        }
+    package static let format = MessageFormat(
+        raft__admin__v1__in_group_request__init, Self(group: "", method: 0, request: []), budget: 1 << 20)
+    package mutating func map(_ message: inout Raft__Admin__V1__InGroupRequest, _ field: FieldMapper) {
+        field(&group, &message.group)
+        field(&method, &message.method)
+        field(&request, &message.request)
     }
 }
 
-package struct ListGroupsRequest: Hashable, Sendable {
+package struct ListGroupsRequest: Hashable, MappedMessage {
     package var after: String
     package init(after: String = "") { self.after = after }
 
     /// No name comes after this one.
     package static let afterAll = "\u{7F}"
 
-    package func encoded() -> [UInt8] {
-        var bytes: [UInt8] = []
-        bytes.put(plain: 1, Array(after.utf8))
-        return bytes
-    }
-
-    package init(decoding bytes: [UInt8]) throws(RPCStatus) {
-        after = try ProtobufCodec.decode(bytes, unpack: raft__admin__v1__list_groups_request__unpack) {
-            ProtobufCodec.string($0.pointee.after)
-        }
+    package static let format = MessageFormat(raft__admin__v1__list_groups_request__init, Self(), budget: 1 << 20)
+    package mutating func map(_ message: inout Raft__Admin__V1__ListGroupsRequest, _ field: FieldMapper) {
+        field(&after, &message.after)
     }
 }
 
 /// The replicas on one host.
-package struct GroupList: Hashable, Sendable {
+package struct GroupList: Hashable, MappedMessage {
     package struct Replica: Hashable, Sendable {
         package var group: String
         package var role = NodeRole.stopped.rawValue
@@ -82,65 +67,17 @@ package struct GroupList: Hashable, Sendable {
 
     package init(host: NodeID) { self.host = host }
 
-    package func encoded() -> [UInt8] {
-        var bytes: [UInt8] = []
-        bytes.put(plain: 1, host.rawValue)
-        bytes.put(plain: 2, isDraining ? 1 : 0)
-        for replica in replicas {
-            var field: [UInt8] = []
-            field.put(plain: 1, Array(replica.group.utf8))
-            field.put(plain: 2, Array(replica.role.utf8))
-            field.put(plain: 3, replica.term)
-            field.put(plain: 4, replica.leader?.rawValue ?? 0)
-            field.put(plain: 5, replica.applied)
-            field.put(plain: 6, packed(replica.voters))
-            field.put(plain: 7, replica.isResting ? 1 : 0)
-            field.put(plain: 8, Array((replica.problem ?? "").utf8))
-            field.put(plain: 9, replica.generation)
-            field.put(plain: 10, packed(replica.learners))
-            field.put(plain: 11, replica.movingFrom?.rawValue ?? 0)
-            bytes.put(plain: 3, field)
-        }
-        bytes.put(plain: 4, hasMore ? 1 : 0)
-        for address in addresses { bytes.put(plain: 5, Array(address.utf8)) }
-        bytes.put(plain: 6, Array((problem ?? "").utf8))
-        for line in setAside { bytes.put(plain: 7, Array(line.utf8)) }
-        return bytes
-    }
-
-    package init(decoding bytes: [UInt8]) throws(RPCStatus) {
-        self = try ProtobufCodec.decode(
-            bytes, budget: ClientMethods.unpackBudget, unpack: raft__admin__v1__list_groups_response__unpack
-        ) {
-            let message = $0.pointee
-            var list = GroupList(host: NodeID(message.host))
-            (list.isDraining, list.hasMore) = (message.is_draining != 0, message.has_more != 0)
-            list.addresses = UnsafeBufferPointer(start: message.addresses, count: message.n_addresses).map {
-                ProtobufCodec.string($0)
-            }
-            let problem = ProtobufCodec.string(message.problem)
-            list.problem = problem.isEmpty ? nil : problem
-            list.setAside = UnsafeBufferPointer(start: message.set_aside, count: message.n_set_aside).map {
-                ProtobufCodec.string($0)
-            }
-            for case let pointer? in UnsafeBufferPointer(start: message.replicas, count: message.n_replicas) {
-                let (field, problem) = (pointer.pointee, ProtobufCodec.string(pointer.pointee.problem))
-                var replica = Replica(of: ProtobufCodec.string(field.group))
-                (replica.role, replica.term, replica.applied) = (
-                    ProtobufCodec.string(field.role), field.term, field.applied
-                )
-                replica.leader = field.leader == 0 ? nil : NodeID(field.leader)
-                replica.voters = UnsafeBufferPointer(start: field.voters, count: field.n_voters).map { NodeID($0) }
-                (replica.isResting, replica.problem) = (field.is_resting != 0, problem.isEmpty ? nil : problem)
-                replica.generation = field.generation
-                replica.movingFrom = field.moving_from == 0 ? nil : NodeID(field.moving_from)
-                replica.learners = UnsafeBufferPointer(start: field.learners, count: field.n_learners).map {
-                    NodeID($0)
-                }
-                list.replicas.append(replica)
-            }
-            return list
-        }
+    package static let format = MessageFormat(
+        raft__admin__v1__list_groups_response__init, Self(host: 0), budget: ClientMethods.unpackBudget)
+    package mutating func map(_ message: inout Raft__Admin__V1__ListGroupsResponse, _ field: FieldMapper) {
+        field(&host, &message.host)
+        field(&isDraining, &message.is_draining)
+        field.messages(&replicas, &message.replicas, &message.n_replicas)
+        field(&hasMore, &message.has_more)
+        addresses.removeAll(where: \.isEmpty)
+        field.list(&addresses, &message.addresses, &message.n_addresses)
+        field(&problem, &message.problem)
+        field.list(&setAside, &message.set_aside, &message.n_set_aside)
     }
 }
 
@@ -193,6 +130,19 @@ package enum GroupChange: Hashable, Sendable {
     }
 }
 
-/// The bytes of a repeated field of numbers.
-package func packed(_ numbers: [UInt64]) -> [UInt8] { numbers.reduce(into: []) { Varint.write($1, to: &$0) } }
-package func packed(_ ids: [NodeID]) -> [UInt8] { packed(ids.map(\.rawValue)) }
+extension GroupList.Replica: MappedMessage {
+    package static let format = MessageFormat(raft__admin__v1__replica__init, Self(of: ""))
+    package mutating func map(_ message: inout Raft__Admin__V1__Replica, _ field: FieldMapper) {
+        field(&group, &message.group)
+        field(&role, &message.role)
+        field(&term, &message.term)
+        field(&leader, &message.leader)
+        field(&applied, &message.applied)
+        field.list(&voters, &message.voters, &message.n_voters)
+        field.list(&learners, &message.learners, &message.n_learners)
+        field(&isResting, &message.is_resting)
+        field(&problem, &message.problem)
+        field(&generation, &message.generation)
+        field(&movingFrom, &message.moving_from)
+    }
+}

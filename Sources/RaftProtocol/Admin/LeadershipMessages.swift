@@ -1,7 +1,5 @@
-internal import CProtobufC
-internal import CRaftProtos
+package import CRaftProtos
 package import Raft
-package import RaftTransport
 
 extension LeadershipPreference {
     var message: Raft__Admin__V1__LeadershipPreference {
@@ -23,32 +21,20 @@ extension LeadershipPreference {
 }
 
 /// `raft.admin.v1.TransferLeadershipRequest`.
-package struct TransferLeadershipRequest: Hashable, Sendable {
+package struct TransferLeadershipRequest: Hashable, MappedMessage {
     /// The new leader; nil for the most suitable voter.
     package var target: NodeID?
     package init(target: NodeID?) { self.target = target }
 
-    package func encoded() -> [UInt8] {
-        var message = Raft__Admin__V1__TransferLeadershipRequest()
-        raft__admin__v1__transfer_leadership_request__init(&message)
-        message.target = target?.rawValue ?? 0
-        return ProtobufCodec.encode(message)
-    }
-
-    package init(decoding bytes: [UInt8]) throws(RPCStatus) {
-        self = try ProtobufCodec.decode(
-            bytes, budget: 4096, unpack: raft__admin__v1__transfer_leadership_request__unpack
-        ) { TransferLeadershipRequest(target: $0.pointee.target == 0 ? nil : NodeID($0.pointee.target)) }
+    package static let format = MessageFormat(raft__admin__v1__transfer_leadership_request__init, Self(target: nil))
+    package mutating func map(_ message: inout Raft__Admin__V1__TransferLeadershipRequest, _ field: FieldMapper) {
+        field(&target, &message.target)
     }
 }
 
 /// `raft.admin.v1.TransferLeadershipResponse`: the old leader no longer leads.
-package struct TransferLeadershipResponse: Hashable, Sendable {
+package struct TransferLeadershipResponse: Hashable, MappedMessage {
     package init() {}
-    package func encoded() -> [UInt8] { [] }
-    package init(decoding bytes: [UInt8]) throws(RPCStatus) {
-        self = try ProtobufCodec.decode(
-            bytes, budget: 4096, unpack: raft__admin__v1__transfer_leadership_response__unpack
-        ) { _ in TransferLeadershipResponse() }
-    }
+    package static let format = MessageFormat(raft__admin__v1__transfer_leadership_response__init, Self())
+    package mutating func map(_ message: inout Raft__Admin__V1__TransferLeadershipResponse, _ field: FieldMapper) {}
 }

@@ -1,5 +1,5 @@
 internal import CProtobufC
-internal import CRaftProtos
+package import CRaftProtos
 package import Raft
 package import RaftTransport
 
@@ -24,94 +24,67 @@ package struct ChangeMembershipRequest: Hashable, Sendable {
     }
 
     package func encoded() -> [UInt8] {
-        let textBytes =
-            switch request {
-            case .membership(.add(_, let address, _)), .membership(.changeAddress(_, let address)): address.utf8.count
-            case .add(_, let address, _, let zone, _): address.utf8.count + (zone?.utf8.count ?? 0)
-            case .zone(_, let zone), .preferredZone(let zone): zone?.utf8.count ?? 0
-            case .membership, .durableZones, .version, .standby: 0
-            }
-        let arena = MessageArena(budget: textBytes + 1024)
-        var message = Raft__Admin__V1__ChangeMembershipRequest()
-        raft__admin__v1__change_membership_request__init(&message)
+        let arena = MessageArena(budget: .max)
+        var message = emptyMessage(raft__admin__v1__change_membership_request__init)
         message.seen_term = seen?.term.rawValue ?? 0
         message.seen_index = seen?.index.rawValue ?? 0
         message.force = forced ? 1 : 0
         switch request {
-        case .membership(let request): return Self.encoded(request, waiting: waiting, &message, arena)
+        case .membership(let request): Self.set(request, waiting: waiting, &message, arena)
         case .add(let id, let address, let isPromoted, let zone, let isWitness):
-            return Self.encoded(
+            Self.set(
                 .add(id, address: address, promotedWhenReady: isPromoted), waiting: waiting, zone: zone,
                 isWitness: isWitness, &message, arena)
         case .zone(let id, let zone):
-            var field = Raft__Admin__V1__PlaceMember()
-            raft__admin__v1__place_member__init(&field)
+            var field = emptyMessage(raft__admin__v1__place_member__init)
             field.id = id.rawValue
             field.zone = arena.string(zone ?? "")
             message.change_case = RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE_PLACE
-            return withUnsafeMutablePointer(to: &field) {
-                message.place = $0
-                return ProtobufCodec.encode(message)
-            }
+            message.place = arena.one(field)
         case .preferredZone(let zone):
             message.change_case = RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE_PREFERRED_ZONE
             message.preferred_zone = arena.string(zone ?? "")
-            return ProtobufCodec.encode(message)
         case .durableZones(let count):
             message.change_case = RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE_DURABLE_ZONES
             message.durable_zones = UInt32(clamping: count)
-            return ProtobufCodec.encode(message)
         case .standby(.mark(let id, true)):
             message.change_case = RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE_MARK_STANDBY
             message.mark_standby = id.rawValue
-            return ProtobufCodec.encode(message)
         case .standby(.mark(let id, false)):
             message.change_case = RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE_UNMARK_STANDBY
             message.unmark_standby = id.rawValue
-            return ProtobufCodec.encode(message)
         case .standby(.delay(let delay)):
             message.change_case = RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE_STANDBY_DELAY
             message.standby_delay = wireNanoseconds(delay)
-            return ProtobufCodec.encode(message)
         case .standby(.pause(let isOn)):
             message.change_case = RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE_PAUSE_STANDBYS
             message.pause_standbys = isOn ? 1 : 0
-            return ProtobufCodec.encode(message)
         case .version(let version, _):
             message.change_case = RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE_VERSION
             message.version = UInt32(version.rawValue)
-            return ProtobufCodec.encode(message)
         }
+        return withExtendedLifetime(arena) { ProtobufCodec.encode(message) }
     }
 
-    private static func encoded(
+    private static func set(
         _ request: MembershipRequest, waiting: Bool, zone: String? = nil, isWitness: Bool = false,
         _ message: inout Raft__Admin__V1__ChangeMembershipRequest, _ arena: borrowing MessageArena
-    ) -> [UInt8] {
+    ) {
         switch request {
         case .promoteWhenReady(let id, let isWanted):
-            var field = Raft__Admin__V1__PromoteWhenReady()
-            raft__admin__v1__promote_when_ready__init(&field)
+            var field = emptyMessage(raft__admin__v1__promote_when_ready__init)
             field.id = id.rawValue
             field.wanted = isWanted ? 1 : 0
             message.change_case = RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE_PROMOTE_WHEN_READY
-            return withUnsafeMutablePointer(to: &field) {
-                message.promote_when_ready = $0
-                return ProtobufCodec.encode(message)
-            }
+            message.promote_when_ready = arena.one(field)
         case .prefer(let id, let preference):
-            var field = Raft__Admin__V1__Prefer()
-            raft__admin__v1__prefer__init(&field)
+            var field = emptyMessage(raft__admin__v1__prefer__init)
             field.id = id.rawValue
             field.preference = preference.message
             message.change_case = RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE_PREFER
-            return withUnsafeMutablePointer(to: &field) {
-                message.prefer = $0
-                return ProtobufCodec.encode(message)
-            }
+            message.prefer = arena.one(field)
         case .add(let id, let address, let isPromoted):
-            var field = Raft__Admin__V1__AddMember()
-            raft__admin__v1__add_member__init(&field)
+            var field = emptyMessage(raft__admin__v1__add_member__init)
             field.zone = arena.string(zone ?? "")
             field.is_witness = isWitness ? 1 : 0
             field.id = id.rawValue
@@ -120,63 +93,36 @@ package struct ChangeMembershipRequest: Hashable, Sendable {
             field.promoted_when_ready = isPromoted == true ? 1 : 0
             field.has_promotion = isPromoted == nil ? 0 : 1
             message.change_case = RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE_ADD
-            return withUnsafeMutablePointer(to: &field) {
-                message.add = $0
-                return ProtobufCodec.encode(message)
-            }
+            message.add = arena.one(field)
         case .promote(let id):
             message.change_case = RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE_PROMOTE
             message.promote = id.rawValue
-            return ProtobufCodec.encode(message)
         case .demote(let id):
             message.change_case = RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE_DEMOTE
             message.demote = id.rawValue
-            return ProtobufCodec.encode(message)
         case .remove(let id):
             message.change_case = RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE_REMOVE
             message.remove = id.rawValue
-            return ProtobufCodec.encode(message)
         case .replaceVoters(let voters, let keepingOthers):
-            var field = Raft__Admin__V1__ReplaceVoters()
-            raft__admin__v1__replace_voters__init(&field)
+            var field = emptyMessage(raft__admin__v1__replace_voters__init)
             field.keep_others = keepingOthers ? 1 : 0
-            var ids = voters.map(\.rawValue)
-            return ids.withUnsafeMutableBufferPointer { ids in
-                field.n_voters = ids.count
-                field.voters = ids.baseAddress
-                return withUnsafeMutablePointer(to: &field) {
-                    message.change_case = RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE_REPLACE
-                    message.replace = $0
-                    return ProtobufCodec.encode(message)
-                }
-            }
+            (field.voters, field.n_voters) = (arena.list(voters.map(\.rawValue)), voters.count)
+            message.change_case = RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE_REPLACE
+            message.replace = arena.one(field)
         case .changeAddress(let id, let address):
-            var field = Raft__Admin__V1__MoveMember()
-            raft__admin__v1__move_member__init(&field)
+            var field = emptyMessage(raft__admin__v1__move_member__init)
             field.id = id.rawValue
             field.address = arena.string(address)
             message.change_case = RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE_MOVE
-            return withUnsafeMutablePointer(to: &field) {
-                message.move = $0
-                return ProtobufCodec.encode(message)
-            }
+            message.move = arena.one(field)
         case .allowLeases(let window):
             message.change_case = RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE_LEASE_WINDOW
             message.lease_window = window.map(wireNanoseconds) ?? 0
-            return ProtobufCodec.encode(message)
         case .redirect(let voters):
-            var field = Raft__Admin__V1__VoterList()
-            raft__admin__v1__voter_list__init(&field)
-            var ids = voters.map(\.rawValue)
-            return ids.withUnsafeMutableBufferPointer { ids in
-                field.n_voters = ids.count
-                field.voters = ids.baseAddress
-                return withUnsafeMutablePointer(to: &field) {
-                    message.change_case = RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE_REDIRECT
-                    message.redirect = $0
-                    return ProtobufCodec.encode(message)
-                }
-            }
+            var field = emptyMessage(raft__admin__v1__voter_list__init)
+            (field.voters, field.n_voters) = (arena.list(voters.map(\.rawValue)), voters.count)
+            message.change_case = RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE_REDIRECT
+            message.redirect = arena.one(field)
         }
     }
 
@@ -264,32 +210,21 @@ package struct ChangeMembershipRequest: Hashable, Sendable {
 }
 
 /// `raft.admin.v1.ChangeMembershipResponse`: the change is committed.
-package struct ChangeMembershipResponse: Hashable, Sendable {
+package struct ChangeMembershipResponse: Hashable, MappedMessage {
     /// Whether the entry that added a member has recorded its zone, and whether it is a witness.
     package var hasRecordedPlace: Bool
 
     package init(hasRecordedPlace: Bool = false) { self.hasRecordedPlace = hasRecordedPlace }
 
-    package func encoded() -> [UInt8] {
-        var message = Raft__Admin__V1__ChangeMembershipResponse()
-        raft__admin__v1__change_membership_response__init(&message)
-        message.has_recorded_place = hasRecordedPlace ? 1 : 0
-        return ProtobufCodec.encode(message)
-    }
-
-    package init(decoding bytes: [UInt8]) throws(RPCStatus) {
-        self = try ProtobufCodec.decode(
-            bytes, budget: 4096, unpack: raft__admin__v1__change_membership_response__unpack
-        ) { ChangeMembershipResponse(hasRecordedPlace: $0.pointee.has_recorded_place != 0) }
+    package static let format = MessageFormat(raft__admin__v1__change_membership_response__init, Self())
+    package mutating func map(_ message: inout Raft__Admin__V1__ChangeMembershipResponse, _ field: FieldMapper) {
+        field(&hasRecordedPlace, &message.has_recorded_place)
     }
 }
 
 /// Converts a duration to nanoseconds for a message. The result is at least 1, since 0 means nil on the wire.
 func wireNanoseconds(_ duration: Duration) -> UInt64 {
-    let (seconds, attoseconds) = duration.components
-    guard duration > .zero else { return 1 }
-    let (whole, overflows) = UInt64(seconds).multipliedReportingOverflow(by: 1_000_000_000)
-    return overflows ? .max : max(whole.addingReportingOverflow(UInt64(attoseconds / 1_000_000_000)).partialValue, 1)
+    max(UInt64(clamping: duration.attoseconds / 1_000_000_000), 1)
 }
 
 func duration(wireNanoseconds: UInt64) -> Duration { .nanoseconds(Int64(clamping: wireNanoseconds)) }

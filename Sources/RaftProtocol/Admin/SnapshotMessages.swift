@@ -1,65 +1,41 @@
 internal import CProtobufC
-internal import CRaftProtos
+package import CRaftProtos
 package import Raft
 package import RaftTransport
 
 /// `raft.admin.v1.TriggerSnapshotRequest`.
-package struct TriggerSnapshotRequest: Hashable, Sendable {
+package struct TriggerSnapshotRequest: Hashable, MappedMessage {
     package init() {}
-    package func encoded() -> [UInt8] { [] }
-    package init(decoding bytes: [UInt8]) throws(RPCStatus) {
-        self = try ProtobufCodec.decode(
-            bytes, budget: 4096, unpack: raft__admin__v1__trigger_snapshot_request__unpack
-        ) { _ in TriggerSnapshotRequest() }
-    }
+    package static let format = MessageFormat(raft__admin__v1__trigger_snapshot_request__init, Self())
+    package mutating func map(_ message: inout Raft__Admin__V1__TriggerSnapshotRequest, _ field: FieldMapper) {}
 }
 
 /// `raft.admin.v1.PushSnapshotRequest`.
-package struct PushSnapshotRequest: Hashable, Sendable {
+package struct PushSnapshotRequest: Hashable, MappedMessage {
     /// The member that receives the snapshot; nil for all members but the leader.
     package var peer: NodeID?
     package init(peer: NodeID?) { self.peer = peer }
 
-    package func encoded() -> [UInt8] {
-        var message = Raft__Admin__V1__PushSnapshotRequest()
-        raft__admin__v1__push_snapshot_request__init(&message)
-        message.peer = peer?.rawValue ?? 0
-        return ProtobufCodec.encode(message)
-    }
-
-    package init(decoding bytes: [UInt8]) throws(RPCStatus) {
-        self = try ProtobufCodec.decode(bytes, budget: 4096, unpack: raft__admin__v1__push_snapshot_request__unpack) {
-            PushSnapshotRequest(peer: $0.pointee.peer == 0 ? nil : NodeID($0.pointee.peer))
-        }
+    package static let format = MessageFormat(raft__admin__v1__push_snapshot_request__init, Self(peer: nil))
+    package mutating func map(_ message: inout Raft__Admin__V1__PushSnapshotRequest, _ field: FieldMapper) {
+        field(&peer, &message.peer)
     }
 }
 
-extension SnapshotSummary {
-    /// `raft.admin.v1.SnapshotResponse`.
-    package func encoded() -> [UInt8] {
-        var message = Raft__Admin__V1__SnapshotResponse()
-        raft__admin__v1__snapshot_response__init(&message)
-        message.builder = id.builder.rawValue
-        message.number = id.number
-        message.last_term = last.term.rawValue
-        message.last_index = last.index.rawValue
-        message.byte_count = byteCount
-        return ProtobufCodec.encode(message)
-    }
-
-    package init(decoding bytes: [UInt8]) throws(RPCStatus) {
-        self = try ProtobufCodec.decode(bytes, budget: 4096, unpack: raft__admin__v1__snapshot_response__unpack) {
-            let message = $0.pointee
-            return SnapshotSummary(
-                id: SnapshotID(builder: Incarnation(rawValue: message.builder), number: message.number),
-                last: LogID(term: Term(message.last_term), index: LogIndex(message.last_index)),
-                byteCount: message.byte_count)
-        }
+extension SnapshotSummary: MappedMessage {
+    package static let format = MessageFormat(
+        raft__admin__v1__snapshot_response__init, Self(id: .blank, last: .zero, byteCount: 0))
+    package mutating func map(_ message: inout Raft__Admin__V1__SnapshotResponse, _ field: FieldMapper) {
+        self = Self(
+            id: id.mapped(&message.builder, &message.number, field),
+            last: LogID(
+                term: field.value(last.term, &message.last_term), index: field.value(last.index, &message.last_index)),
+            byteCount: field.value(byteCount, &message.byte_count))
     }
 }
 
 /// `raft.admin.v1.ReadSnapshotRequest`.
-package struct ReadSnapshotRequest: Hashable, Sendable {
+package struct ReadSnapshotRequest: Hashable, MappedMessage {
     package var id: SnapshotID
     package var offset: UInt64
     package init(id: SnapshotID, offset: UInt64) {
@@ -67,22 +43,10 @@ package struct ReadSnapshotRequest: Hashable, Sendable {
         self.offset = offset
     }
 
-    package func encoded() -> [UInt8] {
-        var message = Raft__Admin__V1__ReadSnapshotRequest()
-        raft__admin__v1__read_snapshot_request__init(&message)
-        message.builder = id.builder.rawValue
-        message.number = id.number
-        message.offset = offset
-        return ProtobufCodec.encode(message)
-    }
-
-    package init(decoding bytes: [UInt8]) throws(RPCStatus) {
-        self = try ProtobufCodec.decode(bytes, budget: 4096, unpack: raft__admin__v1__read_snapshot_request__unpack) {
-            let message = $0.pointee
-            return ReadSnapshotRequest(
-                id: SnapshotID(builder: Incarnation(rawValue: message.builder), number: message.number),
-                offset: message.offset)
-        }
+    package static let format = MessageFormat(raft__admin__v1__read_snapshot_request__init, Self(id: .blank, offset: 0))
+    package mutating func map(_ message: inout Raft__Admin__V1__ReadSnapshotRequest, _ field: FieldMapper) {
+        id = id.mapped(&message.builder, &message.number, field)
+        field(&offset, &message.offset)
     }
 }
 
@@ -104,5 +68,14 @@ extension SnapshotPiece {
         } catch {
             throw RPCStatus(.internal, error.message)
         }
+    }
+}
+
+extension SnapshotID {
+    fileprivate static let blank = SnapshotID(builder: Incarnation(rawValue: 0), number: 0)
+
+    fileprivate func mapped(_ first: inout UInt64, _ second: inout UInt64, _ field: FieldMapper) -> SnapshotID {
+        Self(
+            builder: Incarnation(rawValue: field.value(builder.rawValue, &first)), number: field.value(number, &second))
     }
 }

@@ -1,10 +1,8 @@
-internal import CProtobufC
-internal import CRaftProtos
+package import CRaftProtos
 package import Raft
-package import RaftTransport
 
 /// `raft.client.v1.ReportWritesRequest`.
-package struct ReportWritesRequest: Hashable, Sendable {
+package struct ReportWritesRequest: Hashable, MappedMessage {
     /// The member that is nearest to the client.
     package var nearest: NodeID
     /// The number of the client's writes since its last report.
@@ -15,37 +13,21 @@ package struct ReportWritesRequest: Hashable, Sendable {
         self.count = count
     }
 
-    package func encoded() -> [UInt8] {
-        var message = Raft__Client__V1__ReportWritesRequest()
-        raft__client__v1__report_writes_request__init(&message)
-        message.nearest = nearest.rawValue
-        message.count = count
-        return ProtobufCodec.encode(message)
-    }
-
-    package init(decoding bytes: [UInt8]) throws(RPCStatus) {
-        self = try ProtobufCodec.decode(bytes, budget: 4096, unpack: raft__client__v1__report_writes_request__unpack) {
-            ReportWritesRequest(nearest: NodeID($0.pointee.nearest), count: $0.pointee.count)
-        }
+    package static let format = MessageFormat(raft__client__v1__report_writes_request__init, Self(nearest: 0, count: 0))
+    package mutating func map(_ message: inout Raft__Client__V1__ReportWritesRequest, _ field: FieldMapper) {
+        field(&nearest, &message.nearest)
+        field(&count, &message.count)
     }
 }
 
 /// `raft.client.v1.ReportWritesResponse`.
-package struct ReportWritesResponse: Hashable, Sendable {
+package struct ReportWritesResponse: Hashable, MappedMessage {
     /// Whether the node uses such reports.
     package var isWanted: Bool
     package init(isWanted: Bool) { self.isWanted = isWanted }
 
-    package func encoded() -> [UInt8] {
-        var message = Raft__Client__V1__ReportWritesResponse()
-        raft__client__v1__report_writes_response__init(&message)
-        message.wanted = isWanted ? 1 : 0
-        return ProtobufCodec.encode(message)
-    }
-
-    package init(decoding bytes: [UInt8]) throws(RPCStatus) {
-        self = try ProtobufCodec.decode(bytes, budget: 4096, unpack: raft__client__v1__report_writes_response__unpack) {
-            ReportWritesResponse(isWanted: $0.pointee.wanted != 0)
-        }
+    package static let format = MessageFormat(raft__client__v1__report_writes_response__init, Self(isWanted: false))
+    package mutating func map(_ message: inout Raft__Client__V1__ReportWritesResponse, _ field: FieldMapper) {
+        field(&isWanted, &message.wanted)
     }
 }

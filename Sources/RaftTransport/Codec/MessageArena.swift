@@ -53,13 +53,11 @@ public struct MessageArena: ~Copyable {
         return pointers
     }
 
-    /// Copies the elements of a repeated number into the arena.
-    package borrowing func numbers(_ numbers: [UInt64]) -> UnsafeMutablePointer<UInt64>? {
-        guard !numbers.isEmpty else { return nil }
-        let copy = room(for: numbers.count * MemoryLayout<UInt64>.stride)
-            .bindMemory(to: UInt64.self, capacity: numbers.count)
-        _ = UnsafeMutableBufferPointer(start: copy, count: numbers.count).initialize(from: numbers)
-        return copy
+    /// Copies the elements of a repeated field into the arena.
+    package borrowing func list<Element>(_ elements: [Element]) -> UnsafeMutablePointer<Element>? {
+        guard !elements.isEmpty else { return nil }
+        return room(for: elements.count * MemoryLayout<Element>.stride)
+            .initializeMemory(as: Element.self, from: elements, count: elements.count)
     }
 
     /// Copies a nested message into the arena.
