@@ -87,10 +87,6 @@ struct MembershipHistory: Sendable {
 extension ClusterConfiguration {
     /// The generation id of a cluster that began with this configuration. It distinguishes clusters that were
     /// bootstrapped separately. It is not a means of access control.
-    package var bootstrapID: UInt64 { Self.generationID(of: encoded) }
+    package var bootstrapID: UInt64 { StableHash.fnv(encoded) }
 
-    /// The 64-bit FNV-1a hash.
-    static func generationID(of bytes: [UInt8]) -> UInt64 {
-        bytes.reduce(0xCBF2_9CE4_8422_2325) { ($0 ^ UInt64($1)) &* 0x0000_0100_0000_01B3 }
-    }
 }

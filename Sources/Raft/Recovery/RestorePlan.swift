@@ -59,7 +59,7 @@ public struct RestorePlan: Hashable, Sendable {
         // The zero separates the name from the members: a name has no zero byte, and a manifest contains its own
         // length.
         var origin = source.encoded + Array(cluster.utf8) + [0] + members.encoded
-        let usual = IndexGap.length(ClusterConfiguration.generationID(of: origin), attempt: attempt)
+        let usual = IndexGap.length(StableHash.fnv(origin), attempt: attempt)
         let gap = succession.widening(usual, after: source.last)
         guard let id = IndexGap.entry(behind: source.last, term: source.last.term, gap: gap) else {
             throw refuse("no entry can follow entry \(source.last) of the snapshot")
@@ -76,7 +76,7 @@ public struct RestorePlan: Hashable, Sendable {
         self.id = id
         // Include the entry, so that a release which chooses another one creates a different cluster.
         for number in [id.index.rawValue, succession.revisionFloor] + configuration.ancestors { origin.put(number) }
-        mark = ClusterConfiguration.generationID(of: origin)
+        mark = StableHash.fnv(origin)
     }
 
     /// The term and vote with which the member begins.

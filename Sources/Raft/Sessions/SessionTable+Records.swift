@@ -135,9 +135,7 @@ extension SessionTable {
     }
 
     /// A checksum of the table, by which simulations compare tables.
-    var digest: UInt64 {
-        encoded.reduce(0xCBF2_9CE4_8422_2325) { ($0 ^ UInt64($1)) &* 0x0000_0100_0000_01B3 }
-    }
+    var digest: UInt64 { StableHash.fnv(encoded) }
 }
 
 extension SessionTable.Session {

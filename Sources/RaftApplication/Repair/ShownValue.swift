@@ -15,9 +15,7 @@ struct ShownValue {
     }
 
     /// The same on every member: FNV-1a of the bytes.
-    var id: String {
-        String(bytes.reduce(0xCBF2_9CE4_8422_2325 as UInt64) { ($0 ^ UInt64($1)) &* 0x100_0000_01B3 }, radix: 16)
-    }
+    var id: String { String(StableHash.fnv(bytes), radix: 16) }
 }
 
 /// The error of an application's `fire`, with its timer.

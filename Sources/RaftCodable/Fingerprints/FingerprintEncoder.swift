@@ -1,3 +1,5 @@
+internal import Raft
+
 /// Adds one value to the sums of a ``Fingerprinter``.
 struct FingerprintEncoder: Encoder, SingleValueEncodingContainer {
     /// Deeper fields are left out: a recursive type has ever more of them.
@@ -61,7 +63,7 @@ struct FingerprintEncoder: Encoder, SingleValueEncodingContainer {
 
     fileprivate func add(bytes: some Collection<UInt8>) throws {
         try owner.step(weight: bytes.count / 16 * weight)
-        add(Fingerprinter.mix(Fingerprinter.hash(bytes.prefix(256 * sampleCount)), UInt64(bytes.count)))
+        add(Fingerprinter.mix(StableHash.fnv(bytes.prefix(256 * sampleCount)), UInt64(bytes.count)))
     }
 
     /// Adds the size of a collection. Returns the encoder of its elements, of which it gets one in `stride`.
@@ -120,7 +122,7 @@ struct FingerprintEncoder: Encoder, SingleValueEncodingContainer {
 
         private func take(_ key: Key) -> FingerprintEncoder {
             // Another case is another value, and not another field.
-            if encoder.shape.style == .enum { encoder.add(Fingerprinter.hash(key.stringValue.utf8)) }
+            if encoder.shape.style == .enum { encoder.add(StableHash.fnv(key.stringValue.utf8)) }
             return encoder.inner(key.stringValue)
         }
 

@@ -92,18 +92,13 @@ package final class Fingerprinter {
         return value ^ (value >> 31)
     }
 
-    /// FNV-1a.
-    static func hash(_ bytes: some Sequence<UInt8>) -> UInt64 {
-        bytes.reduce(0xCBF2_9CE4_8422_2325) { ($0 ^ UInt64($1)) &* 0x100_0000_01B3 }
-    }
-
     /// Hashes of a value and of the name of its case, which is 0 unless it is an enum. Nil if it cannot be encoded.
     package static func hashes(of value: some Encodable) -> (content: UInt64, kind: UInt64)? {
         guard let bytes = try? CodedValue.message(value) else { return nil }
         // As the compiler codes a case.
         guard Mirror(reflecting: value).displayStyle == .enum, case .map(let entries)? = try? Item.reading(bytes[...]),
             entries.count == 1, case .map = entries[0].value
-        else { return (hash(bytes), 0) }
-        return (hash(bytes), hash(entries[0].key.utf8))
+        else { return (StableHash.fnv(bytes), 0) }
+        return (StableHash.fnv(bytes), StableHash.fnv(entries[0].key.utf8))
     }
 }

@@ -1,3 +1,4 @@
+internal import Raft
 package import RaftKeyValueModel
 package import RaftTransport
 
@@ -142,9 +143,7 @@ package struct EtcdHeader: Hashable, Sendable {
     package var term: UInt64
 
     /// The id of one of our clusters: the same number on every member (FNV-1a).
-    package static func clusterID(of name: String) -> UInt64 {
-        name.utf8.reduce(0xCBF2_9CE4_8422_2325) { ($0 ^ UInt64($1)) &* 0x100_0000_01B3 }
-    }
+    package static func clusterID(of name: String) -> UInt64 { StableHash.fnv(name.utf8) }
 
     /// The id after a restore or a recovery. Its upper half stays that of the name.
     ///

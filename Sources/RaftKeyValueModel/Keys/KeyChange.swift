@@ -134,17 +134,6 @@ extension KeyChange {
         return (KeyChange(revision: here.revision, ordinal: here.ordinal, key: key, entry: entry), here)
     }
 
-    /// Removes the first change, and returns it still encoded.
-    ///
-    /// - Throws: ``RaftError/Code/corrupt`` if the bytes do not begin with a change.
-    package static func takeBytes(
-        _ rest: inout ByteReader
-    ) throws(RaftError) -> (bytes: ArraySlice<UInt8>, position: ChangePosition) {
-        let whole = rest.rest
-        let position = try Fields(&rest).position
-        return (whole.dropLast(rest.rest.count), position)
-    }
-
     /// The fields of an encoded change, as slices of its bytes.
     private struct Fields {
         let position: ChangePosition

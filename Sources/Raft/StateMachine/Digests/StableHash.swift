@@ -1,4 +1,5 @@
 /// Hashes that are the same in every process. They find accidents, not attacks.
+@usableFromInline
 package enum StableHash {
     /// Combines two numbers, in this order, with the finalizer of SplitMix64.
     package static func mix(_ a: UInt64, _ b: UInt64) -> UInt64 {
@@ -6,6 +7,11 @@ package enum StableHash {
         z = (z ^ (z >> 30)) &* 0xBF58_476D_1CE4_E5B9
         z = (z ^ (z >> 27)) &* 0x94D0_49BB_1331_11EB
         return z ^ (z >> 31)
+    }
+
+    /// The 64-bit FNV-1a hash.
+    @inlinable package static func fnv(_ bytes: some Sequence<UInt8>) -> UInt64 {
+        bytes.reduce(0xCBF2_9CE4_8422_2325) { ($0 ^ UInt64($1)) &* 0x100_0000_01B3 }
     }
 
     static func of(_ text: String) -> UInt64 {
