@@ -28,13 +28,9 @@ package struct QueryRequest: Hashable, Sendable {
         self = try ProtobufCodec.decode(
             bytes, budget: ClientMethods.unpackBudget, unpack: raft__client__v1__query_request__unpack
         ) { message throws(RPCStatus) in
-            let packed = ProtobufCodec.bytes(message.pointee.query)
             let consistency = try Consistency(message.pointee.consistency, bound: message.pointee.bound)
-            do throws(RaftError) {
-                return QueryRequest(try KeyQuery(decoding: packed[...]), consistency: consistency)
-            } catch {
-                throw RPCStatus(.invalidArgument, error.message)
-            }
+            return QueryRequest(
+                try ProtobufCodec.parse(message.pointee.query, KeyQuery.init(decoding:)), consistency: consistency)
         }
     }
 }
@@ -52,10 +48,7 @@ extension KeyQueryResult {
         self = try ProtobufCodec.decode(
             bytes, budget: ClientMethods.unpackBudget, unpack: raft__client__v1__query_response__unpack
         ) { message throws(RPCStatus) in
-            let packed = ProtobufCodec.bytes(message.pointee.result)
-            do throws(RaftError) { return try KeyQueryResult(decoding: packed[...]) } catch {
-                throw RPCStatus(.invalidArgument, error.message)
-            }
+            try ProtobufCodec.parse(message.pointee.result, KeyQueryResult.init(decoding:))
         }
     }
 }

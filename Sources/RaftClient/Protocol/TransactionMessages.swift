@@ -33,14 +33,10 @@ package struct TxnRequest: Hashable, Sendable {
         self = try ProtobufCodec.decode(
             bytes, budget: ClientMethods.unpackBudget, unpack: raft__client__v1__txn_request__unpack
         ) { message throws(RPCStatus) in
-            let packed = ProtobufCodec.bytes(message.pointee.transaction)
-            do throws(RaftError) {
-                return TxnRequest(
-                    try KeyValueTransaction(decoding: packed[...]), session: SessionRequest(message.pointee.session),
-                    forwards: message.pointee.forward != 0)
-            } catch {
-                throw RPCStatus(.invalidArgument, error.message)
-            }
+            TxnRequest(
+                try ProtobufCodec.parse(message.pointee.transaction, KeyValueTransaction.init(decoding:)),
+                session: SessionRequest(message.pointee.session),
+                forwards: message.pointee.forward != 0)
         }
     }
 }
@@ -58,10 +54,7 @@ extension TransactionResult {
         self = try ProtobufCodec.decode(
             bytes, budget: ClientMethods.unpackBudget, unpack: raft__client__v1__txn_response__unpack
         ) { message throws(RPCStatus) in
-            let packed = ProtobufCodec.bytes(message.pointee.result)
-            do throws(RaftError) { return try TransactionResult(decoding: packed[...]) } catch {
-                throw RPCStatus(.invalidArgument, error.message)
-            }
+            try ProtobufCodec.parse(message.pointee.result, TransactionResult.init(decoding:))
         }
     }
 }

@@ -14,8 +14,6 @@ extension PeerCodec {
 
     static func encode(_ forward: ForwardRequest) -> [UInt8] {
         let arena = MessageArena(budget: 4096)
-        var envelope = Raft__Peer__V1__PeerRequest()
-        raft__peer__v1__peer_request__init(&envelope)
         var body = Raft__Peer__V1__ForwardRequest()
         raft__peer__v1__forward_request__init(&body)
         body.sender = forward.sender.rawValue
@@ -34,11 +32,7 @@ extension PeerCodec {
         body.identity = arena.string(forward.caller?.identity ?? "")
         body.method = arena.string(forward.caller?.method ?? "")
         if let trace = forward.trace { body.trace = arena.string(trace.text) }
-        var bytes = withUnsafeMutablePointer(to: &body) { body in
-            envelope.body_case = RAFT__PEER__V1__PEER_REQUEST__BODY_FORWARD
-            envelope.forward = body
-            return ProtobufCodec.encode(envelope, reserve: forward.payload.count + 8)
-        }
+        var bytes = envelope(body, as: RAFT__PEER__V1__PEER_REQUEST__BODY_FORWARD, reserve: forward.payload.count + 8)
         beginEntries(forward.payload.count, in: &bytes)
         bytes.append(contentsOf: forward.payload)
         return bytes
@@ -83,8 +77,6 @@ extension PeerCodec {
 
     static func encode(_ forward: ForwardReply) -> [UInt8] {
         let arena = MessageArena(budget: 8192)
-        var envelope = Raft__Peer__V1__PeerReply()
-        raft__peer__v1__peer_reply__init(&envelope)
         var body = Raft__Peer__V1__ForwardReply()
         raft__peer__v1__forward_reply__init(&body)
         body.id = forward.id
@@ -103,11 +95,7 @@ extension PeerCodec {
         }
         return output.withUnsafeMutableBufferPointer { output in
             body.output = ProtobufCBinaryData(len: output.count, data: output.baseAddress)
-            return withUnsafeMutablePointer(to: &body) { body in
-                envelope.body_case = RAFT__PEER__V1__PEER_REPLY__BODY_FORWARD
-                envelope.forward = body
-                return ProtobufCodec.encode(envelope)
-            }
+            return envelope(body, as: RAFT__PEER__V1__PEER_REPLY__BODY_FORWARD)
         }
     }
 

@@ -5,8 +5,6 @@ internal import Raft
 /// Replies and the hello.
 extension PeerCodec {
     static func encode(_ reply: PeerReply) -> [UInt8] {
-        var envelope = Raft__Peer__V1__PeerReply()
-        raft__peer__v1__peer_reply__init(&envelope)
         switch reply {
         case .vote(let vote):
             var body = Raft__Peer__V1__VoteReply()
@@ -16,11 +14,7 @@ extension PeerCodec {
             body.wall_clock = vote.wallClock
             body.term = vote.term.rawValue
             body.is_granted = vote.isGranted ? 1 : 0
-            return withUnsafeMutablePointer(to: &body) { body in
-                envelope.body_case = RAFT__PEER__V1__PEER_REPLY__BODY_VOTE
-                envelope.vote = body
-                return ProtobufCodec.encode(envelope)
-            }
+            return envelope(body, as: RAFT__PEER__V1__PEER_REPLY__BODY_VOTE)
         case .append(let append):
             var body = Raft__Peer__V1__AppendReply()
             raft__peer__v1__append_reply__init(&body)
@@ -38,11 +32,7 @@ extension PeerCodec {
                 body.hint_index = hint.index.rawValue
             case .rejected: body.outcome = RAFT__PEER__V1__APPEND_OUTCOME__REJECTED
             }
-            return withUnsafeMutablePointer(to: &body) { body in
-                envelope.body_case = RAFT__PEER__V1__PEER_REPLY__BODY_APPEND
-                envelope.append = body
-                return ProtobufCodec.encode(envelope)
-            }
+            return envelope(body, as: RAFT__PEER__V1__PEER_REPLY__BODY_APPEND)
         case .heartbeat(let heartbeat):
             var body = Raft__Peer__V1__HeartbeatReply()
             raft__peer__v1__heartbeat_reply__init(&body)
@@ -69,11 +59,7 @@ extension PeerCodec {
                 if !zone.isEmpty { body.zone = zone.baseAddress }
                 return reached.withUnsafeMutableBufferPointer { reached in
                     (body.reached, body.n_reached) = (reached.baseAddress, reached.count)
-                    return withUnsafeMutablePointer(to: &body) { body in
-                        envelope.body_case = RAFT__PEER__V1__PEER_REPLY__BODY_HEARTBEAT
-                        envelope.heartbeat = body
-                        return ProtobufCodec.encode(envelope)
-                    }
+                    return envelope(body, as: RAFT__PEER__V1__PEER_REPLY__BODY_HEARTBEAT)
                 }
             }
         case .snapshot(let snapshot):
@@ -93,11 +79,7 @@ extension PeerCodec {
                 body.position = index.rawValue
             case .unable: body.outcome = RAFT__PEER__V1__SNAPSHOT_OUTCOME__SNAPSHOT_UNABLE
             }
-            return withUnsafeMutablePointer(to: &body) { body in
-                envelope.body_case = RAFT__PEER__V1__PEER_REPLY__BODY_SNAPSHOT
-                envelope.snapshot = body
-                return ProtobufCodec.encode(envelope)
-            }
+            return envelope(body, as: RAFT__PEER__V1__PEER_REPLY__BODY_SNAPSHOT)
         case .readIndex(let answer):
             var body = Raft__Peer__V1__ReadIndexReply()
             raft__peer__v1__read_index_reply__init(&body)
@@ -105,11 +87,7 @@ extension PeerCodec {
             body.id = answer.id
             body.has_index = answer.index == nil ? 0 : 1
             body.index = answer.index?.rawValue ?? 0
-            return withUnsafeMutablePointer(to: &body) { body in
-                envelope.body_case = RAFT__PEER__V1__PEER_REPLY__BODY_READ_INDEX
-                envelope.read_index = body
-                return ProtobufCodec.encode(envelope)
-            }
+            return envelope(body, as: RAFT__PEER__V1__PEER_REPLY__BODY_READ_INDEX)
         case .forward(let forward): return encode(forward)
         }
     }

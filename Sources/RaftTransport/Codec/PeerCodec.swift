@@ -20,8 +20,6 @@ enum PeerCodec {
     /// - Parameter compress: Returns the compressed form of entries or of a piece of a snapshot, or nil to send them as they
     ///   are.
     static func encode(_ request: PeerRequest, compress: (([UInt8]) -> [UInt8]?)? = nil) -> [UInt8] {
-        var envelope = Raft__Peer__V1__PeerRequest()
-        raft__peer__v1__peer_request__init(&envelope)
         switch request {
         case .vote(let vote):
             var body = Raft__Peer__V1__VoteRequest()
@@ -33,11 +31,7 @@ enum PeerCodec {
             body.last_log_index = vote.lastLog.index.rawValue
             body.round = vote.round
             body.is_transfer = vote.isTransfer ? 1 : 0
-            return withUnsafeMutablePointer(to: &body) { body in
-                envelope.body_case = RAFT__PEER__V1__PEER_REQUEST__BODY_VOTE
-                envelope.vote = body
-                return ProtobufCodec.encode(envelope)
-            }
+            return envelope(body, as: RAFT__PEER__V1__PEER_REQUEST__BODY_VOTE)
         case .append(let append):
             guard !append.passOn.isEmpty || !append.traced.isEmpty else {
                 return encode(append, passOn: nil, traced: nil, compress)
@@ -73,11 +67,8 @@ enum PeerCodec {
             body.carrier = snapshot.carrier?.rawValue ?? 0
             var bytes = manifest.withUnsafeMutableBufferPointer { manifest in
                 body.manifest = ProtobufCBinaryData(len: manifest.count, data: manifest.baseAddress)
-                return withUnsafeMutablePointer(to: &body) { body in
-                    envelope.body_case = RAFT__PEER__V1__PEER_REQUEST__BODY_SNAPSHOT
-                    envelope.snapshot = body
-                    return ProtobufCodec.encode(envelope, reserve: snapshot.bytes.count + 8)
-                }
+                return envelope(
+                    body, as: RAFT__PEER__V1__PEER_REQUEST__BODY_SNAPSHOT, reserve: snapshot.bytes.count + 8)
             }
             if let compress, !snapshot.bytes.isEmpty, let compressed = compress(snapshot.bytes) {
                 appendCompressed(compressed, of: snapshot.bytes.count, to: &bytes)
@@ -107,11 +98,7 @@ enum PeerCodec {
             let stored = heartbeat.stored.flatMap { [$0.node.rawValue, $0.incarnation.rawValue, $0.index.rawValue] }
             return stored.withUnsafeBufferPointer { stored in
                 (body.stored, body.n_stored) = (UnsafeMutablePointer(mutating: stored.baseAddress), stored.count)
-                return withUnsafeMutablePointer(to: &body) { body in
-                    envelope.body_case = RAFT__PEER__V1__PEER_REQUEST__BODY_HEARTBEAT
-                    envelope.heartbeat = body
-                    return ProtobufCodec.encode(envelope)
-                }
+                return envelope(body, as: RAFT__PEER__V1__PEER_REQUEST__BODY_HEARTBEAT)
             }
         case .timeoutNow(let timeout):
             var body = Raft__Peer__V1__TimeoutNowRequest()
@@ -120,11 +107,7 @@ enum PeerCodec {
             body.leader = timeout.leader.rawValue
             body.last_log_term = timeout.lastLog.term.rawValue
             body.last_log_index = timeout.lastLog.index.rawValue
-            return withUnsafeMutablePointer(to: &body) { body in
-                envelope.body_case = RAFT__PEER__V1__PEER_REQUEST__BODY_TIMEOUT_NOW
-                envelope.timeout_now = body
-                return ProtobufCodec.encode(envelope)
-            }
+            return envelope(body, as: RAFT__PEER__V1__PEER_REQUEST__BODY_TIMEOUT_NOW)
         case .readIndex(let question):
             var body = Raft__Peer__V1__ReadIndexRequest()
             raft__peer__v1__read_index_request__init(&body)
@@ -132,11 +115,7 @@ enum PeerCodec {
             body.asker = question.asker.rawValue
             body.id = question.id
             body.may_use_lease = question.mayUseLease ? 1 : 0
-            return withUnsafeMutablePointer(to: &body) { body in
-                envelope.body_case = RAFT__PEER__V1__PEER_REQUEST__BODY_READ_INDEX
-                envelope.read_index = body
-                return ProtobufCodec.encode(envelope)
-            }
+            return envelope(body, as: RAFT__PEER__V1__PEER_REQUEST__BODY_READ_INDEX)
         case .forward(let forward): return encode(forward)
         }
     }
@@ -150,8 +129,6 @@ enum PeerCodec {
         traced: UnsafeMutablePointer<UnsafeMutablePointer<Raft__Peer__V1__TracedEntry>?>?,
         _ compress: (([UInt8]) -> [UInt8]?)?
     ) -> [UInt8] {
-        var envelope = Raft__Peer__V1__PeerRequest()
-        raft__peer__v1__peer_request__init(&envelope)
         var body = Raft__Peer__V1__AppendRequest()
         raft__peer__v1__append_request__init(&body)
         body.term = append.term.rawValue
@@ -167,11 +144,7 @@ enum PeerCodec {
         body.n_traced = append.traced.count
         body.traced = traced
         let count = append.byteCount
-        var bytes = withUnsafeMutablePointer(to: &body) { body in
-            envelope.body_case = RAFT__PEER__V1__PEER_REQUEST__BODY_APPEND
-            envelope.append = body
-            return ProtobufCodec.encode(envelope, reserve: count + 8)
-        }
+        var bytes = envelope(body, as: RAFT__PEER__V1__PEER_REQUEST__BODY_APPEND, reserve: count + 8)
         if let compress, count > 0, let compressed = compress(append.entries.flatMap(\.bytes)) {
             appendCompressed(compressed, of: count, to: &bytes)
             return bytes
@@ -179,6 +152,20 @@ enum PeerCodec {
         beginEntries(count, in: &bytes)
         for batch in append.entries { bytes.append(contentsOf: batch.bytes) }
         return bytes
+    }
+
+    /// Packs a `PeerRequest` or `PeerReply` around a generated message. The case of a oneof is its field's number.
+    static func envelope<Body>(_ body: Body, as field: some RawRepresentable<UInt32>, reserve: Int = 0) -> [UInt8] {
+        withUnsafePointer(to: body) { pointer in
+            let base = UnsafeRawPointer(pointer).assumingMemoryBound(to: ProtobufCMessage.self)
+            let size = protobuf_c_message_get_packed_size(base)
+            var writer = WireWriter(capacity: size + reserve + 8)
+            writer.put(element: field.rawValue, repeatElement(0, count: size))
+            _ = writer.bytes.withUnsafeMutableBufferPointer {
+                protobuf_c_message_pack(base, $0.baseAddress! + $0.count - size)
+            }
+            return writer.bytes
+        }
     }
 
     /// Begins the entries field by hand: a tag and a length, followed by the bytes. The protobuf packer would copy the

@@ -1,5 +1,5 @@
 public import CProtobufC
-internal import Raft
+public import Raft
 
 /// Packs and unpacks generated protobuf messages, with a memory limit and without a `malloc` per field.
 @_documentation(visibility: internal)
@@ -78,6 +78,14 @@ public enum ProtobufCodec {
     /// Returns a copy of a bytes field.
     public static func bytes(_ field: ProtobufCBinaryData) -> [UInt8] {
         field.len == 0 ? [] : Array(UnsafeBufferPointer(start: field.data, count: field.len))
+    }
+
+    /// Reads a bytes field that has an encoding of its own.
+    @inlinable
+    package static func parse<Value>(
+        _ field: ProtobufCBinaryData, _ decode: (ArraySlice<UInt8>) throws(RaftError) -> Value
+    ) throws(RPCStatus) -> Value {
+        do { return try decode(bytes(field)[...]) } catch { throw RPCStatus(.invalidArgument, error.message) }
     }
 
     /// Returns a copy of a string field. Invalid UTF-8 is repaired.
