@@ -15,7 +15,7 @@ extension CodedValue {
         case .float(let value): value.isFinite ? "\(value)" : "\"\(value)\""
         case .double(let value): value.isFinite ? "\(value)" : "\"\(value)\""
         case .bytes(let bytes), .numbers(let bytes):
-            "\"0x\(bytes.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined())\""
+            "\"0x\(bytes.map { hexadecimal($0, digits: 2) }.joined())\""
         case .text(let text): JSONText.quoted(text)
         case .array(let items): "[\(items.map(json(of:)).joined(separator: ","))]"
         case .map(let entries):

@@ -1,4 +1,5 @@
 internal import CChecksum
+internal import Raft
 
 /// The format of the files in a data directory. All numbers are little-endian, all checksums are CRC-32C.
 ///
@@ -122,9 +123,4 @@ extension UnsafeMutableRawBufferPointer {
 extension UInt32 {
     /// Eight hexadecimal digits, as error messages show a checksum.
     var hex: String { hexadecimal(UInt64(self), digits: 8) }
-}
-
-func hexadecimal(_ value: UInt64, digits: Int) -> String {
-    let text = String(value, radix: 16)
-    return String(repeating: "0", count: max(0, digits - text.count)) + text
 }

@@ -47,38 +47,35 @@ extension ClusterConfiguration {
         let version = format
         let isPlain = version == Self.plainVersion
         var bytes: [UInt8] = [version, UInt8(voterSets.count)]
-        func put<T: FixedWidthInteger>(_ value: T, into bytes: inout [UInt8]) {
-            withUnsafeBytes(of: value.littleEndian) { bytes.append(contentsOf: $0) }
-        }
         for set in voterSets {
-            put(UInt32(set.count), into: &bytes)
-            for id in set { put(id.rawValue, into: &bytes) }
+            bytes.put(UInt32(set.count))
+            for id in set { bytes.put(id.rawValue) }
         }
-        put(UInt32(members.count), into: &bytes)
+        bytes.put(UInt32(members.count))
         for member in members {
-            put(member.id.rawValue, into: &bytes)
-            put(UInt16(member.address.utf8.count), into: &bytes)
+            bytes.put(member.id.rawValue)
+            bytes.put(UInt16(member.address.utf8.count))
             bytes.append(contentsOf: member.address.utf8)
-            if !isPlain { put(member.incarnation?.rawValue ?? 0, into: &bytes) }
+            if !isPlain { bytes.put(member.incarnation?.rawValue ?? 0) }
             if version >= Self.preferringVersion {
                 bytes.append(member.preference.rawValue | (member.isPromotedWhenReady ? 4 : 0))
             }
         }
         guard !isPlain else { return bytes }
-        put(UInt32(leaving.count), into: &bytes)
-        for id in leaving { put(id.rawValue, into: &bytes) }
+        bytes.put(UInt32(leaving.count))
+        for id in leaving { bytes.put(id.rawValue) }
         let marked = removed + (historyID.map { [Removed(id: 0, incarnation: Incarnation(rawValue: $0))] } ?? [])
-        put(UInt32(marked.count), into: &bytes)
+        bytes.put(UInt32(marked.count))
         for gone in marked {
-            put(gone.id.rawValue, into: &bytes)
-            put(gone.incarnation?.rawValue ?? 0, into: &bytes)
+            bytes.put(gone.id.rawValue)
+            bytes.put(gone.incarnation?.rawValue ?? 0)
         }
-        if version >= Self.leasedVersion { put(leaseWindow?.wholeNanoseconds ?? 0, into: &bytes) }
+        if version >= Self.leasedVersion { bytes.put(leaseWindow?.wholeNanoseconds ?? 0) }
         guard version >= Self.placedVersion else { return bytes }
         let properties = properties
-        put(UInt16(properties.count), into: &bytes)
+        bytes.put(UInt16(properties.count))
         for property in properties {
-            put(property.node.rawValue, into: &bytes)
+            bytes.put(property.node.rawValue)
             bytes += [property.kind.rawValue, UInt8(property.bytes.count)] + property.bytes
         }
         return bytes
@@ -277,7 +274,7 @@ extension ClusterConfiguration {
 }
 
 extension Duration {
-    var wholeNanoseconds: Int64 {
+    package var wholeNanoseconds: Int64 {
         let (seconds, attoseconds) = components
         return seconds * 1_000_000_000 + attoseconds / 1_000_000_000
     }

@@ -62,7 +62,7 @@ package enum MemberText {
         guard text.unicodeScalars.contains(where: isEscaped) else { return text }
         return text.unicodeScalars.map { scalar in
             guard isEscaped(scalar) else { return String(scalar) }
-            return scalar.utf8.map { "\\x" + ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
+            return scalar.utf8.map { "\\x" + hexadecimal($0, digits: 2) }.joined()
         }.joined()
     }
 }

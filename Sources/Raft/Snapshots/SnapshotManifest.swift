@@ -86,20 +86,17 @@ extension SnapshotManifest {
     ///     the configuration, as in its entry
     public var encoded: [UInt8] {
         var bytes: [UInt8] = [sessionBytes == 0 ? Self.versions.plain : Self.versions.withSessions]
-        func put<T: FixedWidthInteger>(_ value: T) {
-            withUnsafeBytes(of: value.littleEndian) { bytes.append(contentsOf: $0) }
-        }
-        put(id.builder.rawValue)
-        put(id.number)
-        put(last.term.rawValue)
-        put(last.index.rawValue)
-        put(configurationID.term.rawValue)
-        put(configurationID.index.rawValue)
-        put(UInt8(bootstrap == nil ? 0 : 1))
-        put(bootstrap ?? 0)
-        put(byteCount)
-        put(checksum)
-        if sessionBytes > 0 { put(sessionBytes) }
+        bytes.put(id.builder.rawValue)
+        bytes.put(id.number)
+        bytes.put(last.term.rawValue)
+        bytes.put(last.index.rawValue)
+        bytes.put(configurationID.term.rawValue)
+        bytes.put(configurationID.index.rawValue)
+        bytes.put(UInt8(bootstrap == nil ? 0 : 1))
+        bytes.put(bootstrap ?? 0)
+        bytes.put(byteCount)
+        bytes.put(checksum)
+        if sessionBytes > 0 { bytes.put(sessionBytes) }
         bytes += configuration.encoded
         return bytes
     }

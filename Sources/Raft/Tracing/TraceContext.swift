@@ -104,10 +104,7 @@ public struct TraceContext: Hashable, Sendable {
     }
 
     /// The 16 digits of the id of a span, or of half the id of a trace.
-    package static func hex(_ value: UInt64) -> String {
-        let digits = String(value, radix: 16)
-        return String(repeating: "0", count: 16 - digits.count) + digits
-    }
+    package static func hex(_ value: UInt64) -> String { hexadecimal(value, digits: 16) }
 }
 
 /// The 16 bytes that all spans of one trace share.

@@ -100,8 +100,7 @@ struct Bench: AsyncParsableCommand {
     /// A unique prefix for this run's keys if a history is recorded, since every key in a history begins absent.
     private var tag: String {
         guard history != nil else { return "" }
-        let digits = String(UInt32.random(in: .min ... .max), radix: 16)
-        return String(repeating: "0", count: 8 - digits.count) + digits + "-"
+        return hexadecimal(UInt32.random(in: .min ... .max), digits: 8) + "-"
     }
 
     func plan(tag: String) -> BenchPlan {

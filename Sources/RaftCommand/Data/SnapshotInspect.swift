@@ -154,7 +154,7 @@ struct SnapshotInspect: ParsableCommand {
                                 .init("promotedWhenReady", .bool($0.isPromotedWhenReady)),
                             ])
                         })),
-                .init("leaseMilliseconds", .number(configuration.leaseWindow.map(\.wholeMilliseconds))),
+                .init("leaseMilliseconds", .number(configuration.leaseWindow.map(\.milliseconds))),
             ]
     }
 }

@@ -237,7 +237,7 @@ struct MemberView: Hashable {
             .init("entry", .string("\(entry)")),
             .init("changing", .bool(isJoint)), .init("durableZones", .number(UInt64(policy.durableZones))),
             .init("preferredZone", .string(policy.preferredZone)),
-            .init("leaseMilliseconds", .number(leaseWindow.map(\.wholeMilliseconds))),
+            .init("leaseMilliseconds", .number(leaseWindow.map(\.milliseconds))),
             .init("mayFail", failureTolerance.map { $0 < 0 ? .null : .number(UInt64($0)) } ?? .null),
             .init(
                 "members",
@@ -252,7 +252,7 @@ struct MemberView: Hashable {
                                 .init("lag", .number(row.lag)),
                                 .init("reachable", row.isReachable.map { .bool($0) } ?? .null),
                                 .init("incarnation", .string(row.incarnation)),
-                                .init("heardMillisecondsAgo", .number(row.heardBefore.map(\.wholeMilliseconds))),
+                                .init("heardMillisecondsAgo", .number(row.heardBefore.map(\.milliseconds))),
                                 .init("steady", row.isSteady.map { .bool($0) } ?? .null),
                                 .init("preference", .string(row.preference.word)),
                                 .init("promotedWhenReady", .bool(row.isPromotedWhenReady)),
@@ -265,7 +265,7 @@ struct MemberView: Hashable {
                                 .init("standby", .bool(row.isStandby)),
                             ] + peer)
                     })),
-            .init("standbyMilliseconds", .number(policy.standbyDelay.wholeMilliseconds)),
+            .init("standbyMilliseconds", .number(policy.standbyDelay.milliseconds)),
             .init("standbysPaused", .bool(policy.areStandbysPaused)),
             .init("copies", copies?.json ?? .null),
         ])
@@ -280,12 +280,6 @@ extension LeadershipPreference {
         case .preferred: "preferred"
         case .never: "never"
         }
-    }
-}
-
-extension Duration {
-    var wholeMilliseconds: UInt64 {
-        UInt64(clamping: components.seconds) * 1000 + UInt64(clamping: components.attoseconds / 1_000_000_000_000_000)
     }
 }
 

@@ -1,3 +1,5 @@
+internal import Raft
+
 /// A command whose arguments include keys or values, which may be any bytes.
 protocol TakesBytes {}
 
@@ -114,8 +116,6 @@ enum ByteText {
     }
 
     private static func escaped(_ byte: UInt8) -> String {
-        if byte == 0x5C { return "\\\\" }
-        let hex = String(byte, radix: 16)
-        return "\\x" + (hex.count < 2 ? "0" : "") + hex
+        byte == 0x5C ? "\\\\" : "\\x" + hexadecimal(byte, digits: 2)
     }
 }

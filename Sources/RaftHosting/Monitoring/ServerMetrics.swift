@@ -51,8 +51,7 @@ final class ServerMetrics: Sendable {
 
     /// Records the duration of a sync of the log. Can be called from any thread.
     func noteSync(_ time: Duration) {
-        let (seconds, attoseconds) = time.components
-        syncs.recordNanoseconds(seconds * 1_000_000_000 + attoseconds / 1_000_000_000)
+        syncs.recordNanoseconds(time.wholeNanoseconds)
     }
 
     /// Records the state of the memory account for the next page.

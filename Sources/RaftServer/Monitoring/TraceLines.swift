@@ -44,8 +44,7 @@ struct TraceLines: Sendable {
 
     /// Numbers of 64 bits are strings in the JSON form of protobuf.
     private static func nanoseconds(_ time: Duration) -> String {
-        let (seconds, attoseconds) = time.components
-        return "\(seconds * 1_000_000_000 + attoseconds / 1_000_000_000)"
+        "\(time.wholeNanoseconds)"
     }
 
     private static func attribute(_ key: String, _ type: String, _ value: String) -> String {

@@ -208,7 +208,7 @@ final class X509Certificate: @unchecked Sendable {
     var serial: String { Self.hex(Self.octets(X509_get0_serialNumber(pointer))) }
 
     static func hex(_ bytes: some Sequence<UInt8>) -> String {
-        bytes.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
+        bytes.map { hexadecimal($0, digits: 2) }.joined()
     }
 
     var isCA: Bool { X509_check_ca(pointer) == 1 }
