@@ -40,28 +40,28 @@ extension StoreCommand {
     }
 
     fileprivate func encode(into bytes: inout [UInt8]) {
-        func write(_ kind: Kind, key: [UInt8] = [], _ value: [UInt8], as field: UInt8 = 3) {
-            bytes.reserveCapacity(bytes.count + key.count + value.count + 16)
-            bytes.put(plain: 1, kind.rawValue)
-            bytes.put(plain: 2, key)
-            bytes.put(plain: field, value)
+        var writer = WireWriter()
+        swap(&writer.bytes, &bytes)
+        defer { swap(&writer.bytes, &bytes) }
+        func write(_ kind: Kind, key: [UInt8] = [], _ value: [UInt8], as field: UInt32 = 3) {
+            writer.reserve(writer.bytes.count + key.count + value.count + 16)
+            writer.put(1, kind.rawValue)
+            writer.put(2, key)
+            writer.put(field, value)
         }
-        func write(_ kind: Kind, number: UInt64, as field: UInt8) {
-            bytes.put(plain: 1, kind.rawValue)
-            bytes.put(plain: field, number)
+        func write(_ kind: Kind, number: UInt64, as field: UInt32) {
+            writer.put(1, kind.rawValue)
+            writer.put(field, number)
         }
         switch self {
         case .put(let key, let value): write(.put, key: key, value)
         case .delete(let key): write(.delete, key: key, [])
         case .compareAndSwap(let key, let expectation, let value):
             write(.compareAndSwap, key: key, value)
-            // A field of a `oneof` is written even if it is empty or 0.
             switch expectation {
-            case .value([]): bytes += [4 << 3 | 2, 0]
-            case .value(let expected): bytes.put(plain: 4, expected)
-            case .revision(0): bytes += [5 << 3, 0]
-            case .revision(let revision): bytes.put(plain: 5, revision)
-            case .absent: bytes.put(plain: 6, 1)
+            case .value(let expected): writer.put(element: 4, expected)
+            case .revision(let revision): writer.put(element: 5, revision)
+            case .absent: writer.put(6, true)
             }
         case .transaction(let transaction):
             var packed: [UInt8] = []
@@ -72,8 +72,8 @@ extension StoreCommand {
         case .revoke(let lease): write(.revoke, number: lease, as: 10)
         case .setQuota(let quota):
             write(.setQuota, number: quota.member, as: 11)
-            bytes.put(plain: 12, quota.byteCount)
-            bytes.put(plain: 13, quota.historyBytes)
+            writer.put(12, quota.byteCount)
+            writer.put(13, quota.historyBytes)
         case .request(let caller, let command):
             var inner: [UInt8] = []
             command.encode(into: &inner)
@@ -133,17 +133,18 @@ extension StoreCommand {
         // Enough memory to unpack any valid command: the message and a copy of its fields, each rounded up. It is on
         // the stack unless the command is large.
         let byteCount = MemoryLayout<Raft__Storage__V1__KeyValueCommand>.size + bytes.count + 384
-        self = try UnpackArena.withAllocator(byteCount: byteCount) { allocator in
-            let unpacked = bytes.withUnsafeBytes { raw in
-                raft__storage__v1__key_value_command__unpack(
-                    allocator, raw.count, raw.baseAddress?.assumingMemoryBound(to: UInt8.self))
+        var command: Result<StoreCommand, any Error>?
+        Arena.with(budget: byteCount & ~15) { arena in
+            var allocator = ProtobufCAllocator(alloc: Arena.callback, free: { _, _ in }, allocator_data: arena)
+            let message = bytes.withUnsafeBufferPointer {
+                raft__storage__v1__key_value_command__unpack(&allocator, $0.count, $0.baseAddress)
             }
-            // No need to free the message: all of it is in the arena.
-            guard let message = unpacked?.pointee else {
-                throw RaftError(.corrupt, "log entry of \(bytes.count) bytes is not a key-value command")
-            }
-            return try StoreCommand(message)
+            if let message { command = Result { try StoreCommand(message.pointee) } }
         }
+        guard let command else {
+            throw RaftError(.corrupt, "log entry of \(bytes.count) bytes is not a key-value command")
+        }
+        self = try command.get()
     }
 
     private init(_ message: Raft__Storage__V1__KeyValueCommand) throws {

@@ -1,28 +1,7 @@
-// A fast path for protobuf messages that consist of a few numbers and byte fields. It is used for every call and every
-// command. protobuf-c needs five times as many instructions for the same bytes, because it looks up the description of
-// each message.
-//
-// The reader accepts only the exact encoding of protobuf-c: fields in the order of their numbers, without default
-// values. The caller passes everything else, including damaged messages, to protobuf-c.
-
-extension [UInt8] {
-    /// Appends a number as `field`, 1 to 15, unless it is 0.
-    package mutating func put(plain field: UInt8, _ number: UInt64) {
-        guard number != 0 else { return }
-        append(field << 3)
-        Varint.write(number, to: &self)
-    }
-
-    /// Appends bytes as `field`, 1 to 15, unless they are empty.
-    package mutating func put(plain field: UInt8, _ bytes: [UInt8]) {
-        guard !bytes.isEmpty else { return }
-        append(field << 3 | 2)
-        Varint.write(UInt64(bytes.count), to: &self)
-        append(contentsOf: bytes)
-    }
-}
-
-/// Reads the fields of one message, in the order of their numbers. A missing field is 0 or empty.
+/// Reads the fields of a frequent protobuf message, with a fifth of protobuf-c's instructions. A missing field is 0 or empty.
+///
+/// It accepts only fields 1 to 15, in the order of their numbers. The caller passes everything else, including damaged
+/// messages, to protobuf-c.
 package struct PlainReader {
     private let bytes: UnsafeRawBufferPointer
     private var position = 0
