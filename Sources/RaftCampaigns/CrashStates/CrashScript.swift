@@ -147,20 +147,6 @@ extension CrashRecording {
         Self.entries(behind: expected.last, term, sizes: sizes, kind: kind)
     }
 
-    /// Creates entries after `last`. None of their bytes is zero, because a lost sector cannot be distinguished from
-    /// one with only zeros.
-    static func entries(
-        behind last: LogID, _ term: Term, sizes: [Int], kind: EntryKind = .command
-    ) -> LogOperation {
-        var builder = EntryBatch.Builder(first: last.index.next, term: max(term, last.term))
-        for (position, size) in sizes.enumerated() {
-            let byte = UInt8(truncatingIfNeeded: last.index.rawValue &* 7 &+ UInt64(position) &* 31) | 1
-            builder.append(kind, [UInt8](repeating: byte, count: size))
-        }
-        guard let batch = builder.finish() else { return .truncate(through: last) }
-        return .append(batch)
-    }
-
     /// Checks that the store accepts one more change of each kind, and still has them after a restart.
     func goOn() throws {
         let term = Term(max(expected.hardState.currentTerm, expected.last.term).rawValue + 1)
