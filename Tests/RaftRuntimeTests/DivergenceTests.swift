@@ -26,7 +26,7 @@ struct DivergenceTests {
         let lab = try RuntimeLab(nodes: 1...3)
         // No other test uses this address, so its ports stay free.
         let host = "127.0.0.63"
-        var (members, channels): ([NodeID: String], [any Channel]) = ([:], [])
+        var (members, channels): ([NodeID: String], [any NIOCore.Channel]) = ([:], [])
         for id in [1, 2, 3] as [NodeID] {
             let bootstrap = ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
             channels.append(try await bootstrap.bind(host: host, port: 0).get())
