@@ -188,6 +188,8 @@ final class ChaosCluster: Sendable {
         }
     }
 
+    var runningNodes: Set<Int> { state.withLock { Set($0.running.keys) } }
+
     /// Checks that no node has ended by itself.
     func check() throws(ChaosFailure) {
         let ended = state.withLock { state -> (Int, ChildProcess.Ending)? in
