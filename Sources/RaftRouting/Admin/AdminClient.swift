@@ -14,6 +14,7 @@ public struct AdminClient: ClusterAdministration {
     ///   - endpoints: `host:port` of some members; any one of them is enough.
     ///   - name: for hosts of many groups, the group to administer.
     ///   - tls: a certificate of role `admin`.
+    ///   - options: timeouts and retries.
     /// - Throws: `RaftError.Code.transport` for a certificate that cannot be used, `invalidConfiguration` without endpoints.
     public init(
         endpoints: [String], inGroup name: String? = nil, tls: TLSFiles, options: RaftClientOptions = .init()

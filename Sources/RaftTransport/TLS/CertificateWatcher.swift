@@ -56,9 +56,7 @@ public final class CertificateWatcher: Sendable {
     }
 
     /// Reloads the files immediately, whether they have changed or not. `completion` is called on the loop with the
-    /// result.
-    ///
-    /// - Parameter cause: the reason for the reload, for the log.
+    /// result. `cause` is the reason for the reload, for the log.
     public func reload(
         _ cause: String, completion: @escaping @Sendable (Result<[DroppedConnection], RaftError>) -> Void = { _ in }
     ) {

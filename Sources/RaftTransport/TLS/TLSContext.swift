@@ -29,7 +29,7 @@ public final class TLSContext: Sendable {
     private let loading = Locked(())
     let live = LiveConnections()
 
-    /// - Throws: ``RaftError/Code/transport``, naming the file, what is wrong with it, and what to do.
+    /// - Throws: `RaftError.Code.transport`, naming the file, what is wrong with it, and what to do.
     public init(_ files: TLSFiles) throws(RaftError) {
         let reading = TLSReading(files)
         let checked = try TLSCheck(reading.complete(), files, runningAs: nil)
@@ -42,7 +42,7 @@ public final class TLSContext: Sendable {
 
     /// - Parameters: paths of PEM files: the certificate followed by the intermediates up to its authority, its key,
     ///   and the trusted authorities. The key must not be readable by group or others.
-    /// - Throws: ``RaftError/Code/transport``, naming the file, what is wrong with it, and what to do.
+    /// - Throws: `RaftError.Code.transport`, naming the file, what is wrong with it, and what to do.
     public convenience init(certificate: String, key: String, ca: String) throws(RaftError) {
         try self.init(TLSFiles(certificate: certificate, key: key, ca: ca))
     }
@@ -77,7 +77,7 @@ public final class TLSContext: Sendable {
     /// Blocks while files are read and certificates are verified, which takes about 0.2 ms per connection.
     ///
     /// - Returns: the closed connections.
-    /// - Throws: ``RaftError/Code/transport`` if a file cannot be used. Its earlier contents stay in use, and the other
+    /// - Throws: `RaftError.Code.transport` if a file cannot be used. Its earlier contents stay in use, and the other
     ///   files are loaded.
     public func reload() throws(RaftError) -> [DroppedConnection] {
         let (dropped, failure) = load()
