@@ -1,13 +1,12 @@
 internal import DequeModule
 internal import Logging
 
-// The actor that runs the node. It owns the mailbox, the current role, the replication streams, the log writer and the
-// Applier, and lives as long as the node.
-//
-// It passes every message to the current role and starts the next role when one ends. It makes no Raft decisions
-// itself. It never restarts the log writer or the Applier: if one of them fails, the node stops, and
-// ``NodeStatus/stopReason`` gives the reason.
-
+/// The actor that runs the node. It owns the mailbox, the current role, the replication streams, the log writer and the
+/// Applier, and lives as long as the node.
+///
+/// It passes every message to the current role and starts the next role when one ends. It makes no Raft decisions
+/// itself. It never restarts the log writer or the Applier: if one of them fails, the node stops, and
+/// ``NodeStatus/stopReason`` gives the reason.
 actor Supervisor: Activated {
     nonisolated let unownedExecutor: UnownedSerialExecutor
     nonisolated let handle: NodeHandle
