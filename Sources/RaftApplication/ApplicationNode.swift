@@ -47,7 +47,7 @@ public final class ApplicationNode<Machine: Application>: Sendable {
         self.clock = clock
         raft = try makeNode(configuration)
         state = raft.state.part { $0.application }
-        duties = Duties(raft, clock, maximumCommandBytes: configuration.maximumCommandBytes, logger: logger)
+        duties = Duties(raft, clock, configuration, logger: logger)
     }
 
     /// The current status of the node.

@@ -29,71 +29,11 @@ extension ApplicationNode {
         maximumConcurrent: Int = 16, timeout: Duration = .seconds(60),
         _ perform: @escaping @Sendable (Machine.Effect, EffectID, EffectAttempt) async throws -> Void
     ) async throws(RaftError) {
-        guard maximumConcurrent > 0, timeout > .zero else {
-            throw RaftError(
-                .invalidConfiguration,
-                "maximumConcurrent is \(maximumConcurrent) and timeout \(timeout); both must be above zero")
-        }
-        let (attempts, queue) = AsyncStream.makeStream(of: Attempt.self)
-        let performer = EffectPerformer<Machine.Effect>(maximumConcurrent: maximumConcurrent, timeout: timeout) {
-            effect, id, which, ended in
-            let attempt = Attempt(term: which.term, run: { try await perform(effect, id, which) }, ended: ended)
-            if case .terminated = queue.yield(attempt) { ended(CancellationError()) }
-        }
-        guard setPerformer(performer) else {
+        let runner = try EffectRunner(maximumConcurrent: maximumConcurrent, timeout: timeout)
+        guard setPerformer(runner.performer(on: raft, perform)) else {
             throw RaftError(.invalidConfiguration, "performEffects is already running on this node; call it once")
         }
         defer { setPerformer(nil) }
-        let (ends, end) = AsyncStream.makeStream(of: Void.self)
-        // Not a child task: an attempt that ignores its cancellation would keep the program from ending.
-        let worker = Task { [raft] in
-            await withDiscardingTaskGroup { group in
-                for await attempt in attempts { group.addTask { await attempt.make(on: raft, within: timeout) } }
-            }
-            end.finish()
-        }
-        try? await endingAtShutdown { [raft] in _ = try? await raft.until { _ in false } }
-        queue.finish()
-        worker.cancel()
-        await wait(for: ends, atMost: DutyRules.grace)
-    }
-}
-
-/// Waits for the end of a stream, also if the caller is cancelled and the node's loop has ended.
-private func wait(for stream: AsyncStream<Void>, atMost limit: Duration) async {
-    await Task {
-        await withTaskGroup(of: Void.self) { group in
-            group.addTask { for await _ in stream {} }
-            group.addTask { try? await Task.sleep(for: limit) }
-            await group.next()
-            group.cancelAll()
-        }
-    }.value
-}
-
-private struct Attempt: Sendable {
-    let term: Term
-    let run: @Sendable () async throws -> Void
-    let ended: @Sendable ((any Error)?) -> Void
-
-    func make(on node: RaftNode<some StateMachine>, within timeout: Duration) async {
-        await withTaskGroup { group in
-            group.addTask {
-                do {
-                    try Task.checkCancellation()
-                    try await run()
-                    // A stream, for one, ends without an error when its task is cancelled.
-                    try Task.checkCancellation()
-                    ended(nil)
-                } catch is CancellationError where Task.isCancelled {
-                    ended(RaftError(.cancelled, "the attempt was cancelled; its timeout is \(timeout)"))
-                } catch {
-                    ended(error)
-                }
-            }
-            group.addTask { _ = try? await node.until(within: timeout) { !$0.leads(in: term) } }
-            await group.next()
-            group.cancelAll()
-        }
+        await runner.run { try? await endingAtShutdown { [raft] in _ = try? await raft.until { _ in false } } }
     }
 }

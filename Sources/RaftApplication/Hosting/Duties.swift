@@ -44,15 +44,17 @@ final class Duties<Machine: Application>: Sendable {
     private let loop: any Loop
     private let clock: NodeTime
     private let maximumReportCount: Int
+    private let isOnHost: Bool
     private let logger: Logger
     private let state = Locked(State())
 
-    init(_ node: Node, _ clock: NodeTime, maximumCommandBytes: Int, logger: Logger) {
+    init(_ node: Node, _ clock: NodeTime, _ settings: Configuration, logger: Logger) {
         self.node = node
         self.clock = clock
         self.logger = logger
         loop = node.loop
-        maximumReportCount = min(max((maximumCommandBytes - 16) / 24, 1), 1000)
+        isOnHost = settings.share != nil
+        maximumReportCount = min(max((settings.maximumCommandBytes - 16) / 24, 1), 1000)
         node.onLeadershipChange { [self] change in
             let term: Term? = if case .gained(let term) = change { term } else { nil }
             state.withLock { ($0.term, $0.rules, $0.counts) = (term, nil, (0, 0, 0)) }
@@ -100,7 +102,8 @@ final class Duties<Machine: Application>: Sendable {
     private func catchUp(_ term: Term) {
         guard state.withLock({ $0.term == term }) else { return }
         node?.lookWithIndex(.linearizable, timeout: nil) { [self] machine, index in
-            state.withLock { if $0.term == term { $0.rules = DutyRules(maximumReportCount: maximumReportCount) } }
+            let rules = DutyRules(maximumReportCount: maximumReportCount, isOnHost: isOnHost)
+            state.withLock { if $0.term == term { $0.rules = rules } }
             follow(term, machine, index)
         } failure: { [self] _ in
             loop.after(DutyRules.pauses.lowerBound, Block { [self] in catchUp(term) })
@@ -123,13 +126,25 @@ final class Duties<Machine: Application>: Sendable {
             return true
         }
         guard isNeeded else { return }
-        node?.look(.local, timeout: nil) { [self] machine in
+        look { [self] machine in
             state.withLock { $0.isLooking = false }
             act(on: machine.context)
         } failure: { [self] _ in
             state.withLock { $0.isLooking = false }
             loop.after(DutyRules.pauses.lowerBound, Block { [self] in lookSoon() })
         }
+    }
+
+    private func look(
+        _ body: @escaping @Sendable (borrowing HostedApplication<Machine>) -> Void,
+        failure: @escaping @Sendable (RaftError) -> Void
+    ) {
+        guard let node else { return }
+        guard isOnHost else { return node.look(.local, timeout: nil, body, failure: failure) }
+        // Wakes the group: only the answers to heartbeats tell whether the other clocks have jumped, too.
+        if clock.needsReadings { node.look(.linearizable, timeout: nil, { _ in }, failure: { _ in }) }
+        // The node does not notice this, so the group goes on resting.
+        node.look(after: .zero, { machine, _ in body(machine) }, failure: failure)
     }
 
     private func act(on context: ApplicationContext<Machine>) {

@@ -29,7 +29,7 @@ struct DutyRules {
 
     static let pauses = Duration.milliseconds(100)...Duration.seconds(30)
     /// The wall clock can jump, so it is read at least this often while a timer is set.
-    private static let longestSleep = Duration.seconds(1)
+    private let longestSleep: Duration
 
     /// How long a cancelled attempt may keep its slot.
     static let grace = Duration.seconds(5)
@@ -55,7 +55,11 @@ struct DutyRules {
     /// New effects and retries take turns, so that neither kind starves the other.
     private var prefersRetry = false
 
-    init(maximumReportCount: Int) { self.maximumReportCount = maximumReportCount }
+    /// - Parameter isOnHost: whether the process may lead thousands of groups.
+    init(maximumReportCount: Int, isOnHost: Bool = false) {
+        self.maximumReportCount = maximumReportCount
+        longestSleep = .seconds(isOnHost ? 10 : 1)
+    }
 
     /// - Parameters:
     ///   - isAhead: whether `time` is ahead of the wall clocks.
@@ -80,9 +84,9 @@ struct DutyRules {
         }
         var wake = running.count < slotCount && runningRetryCount < retrySlotCount ? retries.min?.due : nil
         // A wake cannot be cancelled, so none is set far ahead.
-        if !running.isEmpty { wake = min(wake ?? now + Self.longestSleep, now + Self.longestSleep) }
+        if !running.isEmpty { wake = min(wake ?? now + .seconds(1), now + .seconds(1)) }
         if !isProposing {
-            let forTimers = nextUpkeep(context, isAhead: isAhead, now).map { now + min($0 - time, Self.longestSleep) }
+            let forTimers = nextUpkeep(context, isAhead: isAhead, now).map { now + min($0 - time, longestSleep) }
             if let wanted = done.isEmpty ? forTimers : now {
                 let due = max(wanted, proposesAfter ?? wanted)
                 if due <= now { step.upkeep = takeReport() } else { wake = min(wake ?? due, due) }

@@ -27,6 +27,11 @@ struct MemberClocks {
         return (own - time).magnitude <= Self.tolerance ? own : time
     }
 
+    /// Whether old readings keep this node from following its own clock, as when the clocks jump while a group rests.
+    func needsReadings(of voters: VoterQuorum, own: LeaderTime, now: Instant) -> Bool {
+        samples.values.allSatisfy { now - $0.at > Self.lifetime } && agreed(by: voters, own: own, now: now) != own
+    }
+
     /// How far the clock of each member that answers is ahead of `time`, in the order of their ids.
     func skews(from time: LeaderTime, own: LeaderTime, now: Instant) -> [(member: NodeID, skew: Duration)] {
         (samples.filter { $0.value.reading != nil }.keys + [me]).sorted().compactMap { member in

@@ -59,6 +59,14 @@ final class NodeTime: CommandClock {
         return Reading(time: state.clock.time(atLeast: least, now: now), agreed: agreed)
     }
 
+    /// See ``MemberClocks/needsReadings(of:own:now:)``.
+    var needsReadings: Bool {
+        state.withLock { state in
+            guard let voters = state.leadership?.voters else { return false }
+            return state.members.needsReadings(of: voters, own: wallClock(), now: loop.now)
+        }
+    }
+
     func skews(from time: LeaderTime) -> [(member: NodeID, skew: Duration)] {
         state.withLock { $0.members.skews(from: time, own: wallClock(), now: loop.now) }
     }

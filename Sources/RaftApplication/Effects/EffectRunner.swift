@@ -1,0 +1,86 @@
+package import Raft
+
+/// Runs the attempts of effects as tasks, for one node or for all replicas of a host.
+package struct EffectRunner: Sendable {
+    private let maximumConcurrent: Int
+    private let timeout: Duration
+    private let queue = AsyncStream.makeStream(of: (@Sendable () async -> Void).self)
+
+    /// - Parameter maximumConcurrent: for each node.
+    package init(maximumConcurrent: Int, timeout: Duration) throws(RaftError) {
+        guard maximumConcurrent > 0, timeout > .zero else {
+            throw RaftError(
+                .invalidConfiguration,
+                "maximumConcurrent is \(maximumConcurrent) and timeout \(timeout); both must be above zero")
+        }
+        (self.maximumConcurrent, self.timeout) = (maximumConcurrent, timeout)
+    }
+
+    package func performer<Effect: Sendable>(
+        on node: RaftNode<some StateMachine>,
+        _ perform: @escaping @Sendable (Effect, EffectID, EffectAttempt) async throws -> Void
+    ) -> EffectPerformer<Effect> {
+        EffectPerformer(maximumConcurrent: maximumConcurrent, timeout: timeout) {
+            [weak node] effect, id, which, ended in
+            guard let node else { return ended(CancellationError()) }
+            let attempt = Attempt(term: which.term, run: { try await perform(effect, id, which) }, ended: ended)
+            let result = queue.continuation.yield { await attempt.make(on: node, within: timeout) }
+            if case .terminated = result { ended(CancellationError()) }
+        }
+    }
+
+    /// Runs attempts until `body` returns. Then it cancels them, and gives them a moment to end. Call it once.
+    package func run(during body: () async -> Void) async {
+        let (ends, end) = AsyncStream.makeStream(of: Void.self)
+        // Not a child task: an attempt that ignores its cancellation would keep the program from ending.
+        let worker = Task {
+            await withDiscardingTaskGroup { group in
+                for await attempt in queue.stream { group.addTask { await attempt() } }
+            }
+            end.finish()
+        }
+        await body()
+        queue.continuation.finish()
+        worker.cancel()
+        await wait(for: ends, atMost: DutyRules.grace)
+    }
+}
+
+/// Waits for the end of a stream, also if the caller is cancelled and the node's loop has ended.
+private func wait(for stream: AsyncStream<Void>, atMost limit: Duration) async {
+    await Task {
+        await withTaskGroup(of: Void.self) { group in
+            group.addTask { for await _ in stream {} }
+            group.addTask { try? await Task.sleep(for: limit) }
+            await group.next()
+            group.cancelAll()
+        }
+    }.value
+}
+
+private struct Attempt: Sendable {
+    let term: Term
+    let run: @Sendable () async throws -> Void
+    let ended: @Sendable ((any Error)?) -> Void
+
+    func make(on node: RaftNode<some StateMachine>, within timeout: Duration) async {
+        await withTaskGroup { group in
+            group.addTask {
+                do {
+                    try Task.checkCancellation()
+                    try await run()
+                    // A stream, for one, ends without an error when its task is cancelled.
+                    try Task.checkCancellation()
+                    ended(nil)
+                } catch is CancellationError where Task.isCancelled {
+                    ended(RaftError(.cancelled, "the attempt was cancelled; its timeout is \(timeout)"))
+                } catch {
+                    ended(error)
+                }
+            }
+            group.addTask { _ = try? await node.until(within: timeout) { !$0.leads(in: term) } }
+            await group.next()
+            group.cancelAll()
+        }
+    }
+}
