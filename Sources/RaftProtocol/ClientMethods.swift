@@ -31,6 +31,8 @@ package enum ClientMethods {
     package static let propose = client(23, "Propose", of: "Machine")
     package static let ask = client(24, "Ask", of: "Machine", roles: readers)
     package static let awaitChange = client(25, "AwaitChange", of: "Machine", roles: readers)
+    /// One of these three or a method for sessions, for one group of a host. The inner method's roles apply, too.
+    package static let callGroup = client(26, "InGroup", of: "Machine", roles: readers)
     /// How long a node waits before it answers ``awaitChange`` without a change. The client then asks again, so it leaves a
     /// node that is cut off from the others.
     package static let longestPoll = Duration.seconds(5)

@@ -20,6 +20,8 @@ package final class CallRouter: Sendable {
     /// The position of the endpoint that was used for the last read, with ``RaftClientOptions/spreadsReads``.
     private let turn = Locked(0)
     private let hasClosed = Locked(false)
+    /// The routers of the groups that this client has called; nil once it is closed.
+    let groups = Locked<[String: CallRouter]?>([:])
 
     /// - Parameter name: for hosts of many groups, the group that gets the calls.
     package convenience init(
@@ -70,8 +72,10 @@ package final class CallRouter: Sendable {
 
     package func close() async {
         await closeSessions()
+        await closeSessionsOfGroups()
         hasClosed.withLock { $0 = true }
         await pool.close()
+        for group in (groups.withLock { $0.take() } ?? [:]).values { await group.pool.close() }
     }
 
     package var isClosed: Bool { hasClosed.withLock { $0 } }

@@ -1,4 +1,5 @@
 internal import NIOCore
+internal import NIOPosix
 package import Raft
 
 /// The TLS connections between hosts of many groups: two streams of bytes on each. Everything happens on one loop.
@@ -12,7 +13,10 @@ package final class HostWire: Sendable {
 
     static let light = Method(id: 4, name: "raft.host.v1.Host/Light", purpose: .peer, roles: [.peer])
     static let bulk = Method(id: 5, name: "raft.host.v1.Host/Bulk", purpose: .peer, roles: [.peer])
+    /// A call of the program on one host for a group on another.
+    package static let inGroup = Method(id: 8, name: "raft.host.v1.Host/InGroup", purpose: .peer, roles: [.peer])
 
+    private let calls = Locked<ServiceTable.Handler?>(nil)
     private let routes: PeerRoutes
     private let admitted: Set<NodeID>?
     private let eventLoop: any EventLoop
@@ -29,10 +33,19 @@ package final class HostWire: Sendable {
         transport = TLSTransport(server: server, peerServer: peerServer, routes: routes, loop: loop, limits: limits)
     }
 
+    /// Sets the handler of ``inGroup``. Call it before the start.
+    package func serve(_ handler: @escaping ServiceTable.Handler) { calls.withLock { $0 = handler } }
+
     /// Starts the server.
     package func start(accepting: @escaping @Sendable (NodeID, Line) -> any Listener) {
         var table = ServiceTable()
         HostMoves.offer(&table)
+        if let handler = calls.withLock({ $0.take() }) {
+            table.register(Self.inGroup) { [admitted] call in
+                guard let host = call.principal.node, admitted?.contains(host) == false else { return handler(call) }
+                call.fail(RPCStatus(.permissionDenied, Self.unlisted(host)))
+            }
+        }
         table.register(PeerService.hello(.peer)) {
             $0.fail(RPCStatus(.failedPrecondition, "this is a host of many groups, and takes no single nodes"))
         }
@@ -88,8 +101,28 @@ package final class HostWire: Sendable {
                 listener.opened(line)
             }
         }
+        begin(dial, to: host, timeout: limits.handshakeTimeout)
+    }
+
+    /// Opens a connection for ``inGroup``, on another thread than the wire's.
+    package func connect(to host: NodeID, at address: String, timeout: Duration) async throws(RPCStatus)
+        -> RPCConnection
+    {
+        let result: Result<RPCConnection, RPCStatus> = await withCheckedContinuation { reply in
+            let eventLoop = MultiThreadedEventLoopGroup.singleton.next()
+            let dial = routes.dial(to: address, purpose: .peer, on: eventLoop, limits: limits) {
+                reply.resume(returning: $0)
+            }
+            begin(dial, to: host, timeout: timeout)
+        }
+        let connection = try result.get()
+        connection.moveBeforeExpiry()
+        return connection
+    }
+
+    private func begin(_ dial: Dial, to host: NodeID, timeout: Duration) {
         if admitted?.contains(host) == false { dial.refuse(Self.unlisted(host)) }
-        dial.begin(timeout: limits.handshakeTimeout) { principal in
+        dial.begin(timeout: timeout) { principal in
             principal.node == host
                 ? nil : "its certificate names \(principal), but host \(host) was dialled; correct the address"
         }

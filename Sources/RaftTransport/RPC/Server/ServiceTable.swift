@@ -123,9 +123,11 @@ public struct ServiceTable: Sendable {
     }
 
     /// Serves a call as one of a unary method of this table, with another request.
-    package func serve(_ call: ServerCall, as id: UInt32, _ request: [UInt8]) {
+    ///
+    /// - Parameter forAnyRole: whether the caller needs none of the method's roles.
+    package func serve(_ call: ServerCall, as id: UInt32, _ request: [UInt8], forAnyRole: Bool = false) {
         guard let entry = UInt16(exactly: id).flatMap({ entries[$0] }), case .unary(let handler) = entry.service,
-            entry.method.admits(call.principal)
+            forAnyRole || entry.method.admits(call.principal)
         else { return call.fail(RPCStatus(.unimplemented, "a group has no method \(id) for \(call.principal)")) }
         handler(ServerCall(entry.method, principal: call.principal, request: request, forwardedBy: call))
     }

@@ -1,0 +1,70 @@
+internal import Raft
+internal import RaftTransport
+
+// The calls of clients for the groups of hosts. Each group has its own leader and sessions, and all share the connections.
+
+extension CallRouter {
+    /// For a program that reaches the hosts in its own way.
+    package convenience init(endpoint: String, connector: any Connector, options: RaftClientOptions) {
+        self.init(
+            endpoints: [endpoint], connector: connector, options: options, clock: SystemClock(),
+            random: { .random(in: 0..<1) })
+    }
+
+    /// Returns the router for a group; this one for nil, or if it is closed and so fails every call.
+    package func router(of name: String?) -> CallRouter {
+        guard let name else { return self }
+        return groups.withLock { groups in
+            guard groups != nil else { return self }
+            if let known = groups?[name] { return known }
+            let router = CallRouter(
+                endpoints: endpoints, connector: Borrower(group: name, pool: pool), options: options, clock: clock,
+                random: random, executor: executor)
+            groups?[name] = router
+            return router
+        }
+    }
+
+    /// Ends the sessions in a group, and forgets where it is.
+    package func close(group name: String) async {
+        await groups.withLock { $0?.removeValue(forKey: name) }?.close()
+    }
+
+    func closeSessionsOfGroups() async {
+        let used = (groups.withLock { $0 } ?? [:]).values.filter { $0.sessions?.all.isEmpty == false }
+        guard !used.isEmpty else { return }
+        await withDiscardingTaskGroup { tasks in
+            for group in used { tasks.addTask { await group.closeSessions() } }
+        }
+    }
+}
+
+private struct Borrower: Connector {
+    let group: String
+    let pool: ConnectionPool
+
+    func connect(to endpoint: String, purpose: Purpose, timeout: Duration) async throws(RPCStatus) -> any Channel {
+        BorrowedChannel(group, try await pool.channel(to: endpoint, purpose: purpose, within: timeout))
+    }
+}
+
+private final class BorrowedChannel: ChannelWrapper {
+    let base: any Channel
+    private let group: String
+
+    init(_ group: String, _ base: any Channel) { (self.group, self.base) = (group, base) }
+
+    func close() {}
+
+    func call(_ method: Method, _ request: [UInt8], timeout: Duration, endsInDoubt: Bool) async throws(RPCStatus)
+        -> [UInt8]
+    {
+        let inner = InGroupRequest(group: group, method: UInt32(method.id), request: request).encoded()
+        do {
+            return try await base.call(ClientMethods.callGroup, inner, timeout: timeout, endsInDoubt: endsInDoubt)
+        } catch {
+            guard error.code == .unimplemented else { throw error }
+            throw RPCStatus(refusing: "this is a single node, and has no groups; call it without `group(_:)`")
+        }
+    }
+}
