@@ -51,7 +51,9 @@ extension Applier {
         guard settings.replayCheck != nil, failure == nil, !isClosed else { return }
         let began = loop.now
         markState()
-        let pause = min(max(.seconds(1), (loop.now - began) * 200), .seconds(300))
+        // A host may have thousands of states.
+        let factor = settings.share == nil ? 1 : 60
+        let pause = min(max(.seconds(1), (loop.now - began) * 200) * factor, .seconds(300))
         loop.after(pause, Block { [weak self] in self?.onLoop { $0.markRegularly() } })
     }
 

@@ -4,7 +4,8 @@ extension RaftNode {
     /// A program that is newer than the cluster makes none. It may be taken back, and the earlier one would inherit its
     /// mistakes, or be left with snapshots that it cannot read.
     func afterLastSnapshot(_ stop: @escaping @Sendable () -> Void) {
-        guard let check = settings.replayCheck, settings.snapshotPolicy != .manual,
+        // A host makes those of its replicas itself, and none for one that leaves.
+        guard let check = settings.replayCheck, settings.share == nil, settings.snapshotPolicy != .manual,
             check.state.withLock({ !exchange(&$0.isStopping, with: true) && $0.isSmall }),
             let store = (applier as? Applier<Machine>)?.builder?.store,
             withStatus({ $0.applicationVersion }) >= settings.applicationVersion,

@@ -78,6 +78,7 @@ extension GroupHost {
         startFailures.withLock { $0[name] = nil }
         guard let replica = replicas.removeValue(forKey: name) else { return }
         (memory[isOutdated: replica.incarnation], memory[generationOf: replica.incarnation]) = (false, nil)
+        memory[isOutvoted: replica.incarnation] = false
         (groups.withLock { $0.removeValue(forKey: name) }?.reads ?? loops.reads()).post(
             Block { [log, logger] in
                 do { try log.removeSnapshots(of: replica.incarnation) } catch {

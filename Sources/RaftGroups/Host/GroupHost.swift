@@ -31,6 +31,8 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
         package let incarnation: Incarnation
         package let snapshots: SnapshotDirectory
         package let reads: any Loop
+        /// What ``GroupHost/assemble`` has returned with the node.
+        package let attachment: (any Sendable)?
     }
 
     final class Replica: @unchecked Sendable {
@@ -81,6 +83,12 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
     package var observer: ((_ name: String, ReplicaStore, SnapshotDirectory) throws -> any SnapshotStore)?
     /// For the simulator, which tracks every index: how many a recovery skips, and who sees its plan.
     package var recoveries: (gap: UInt64, observe: (RecoveryPlan) -> Void)?
+    /// Makes the node of each replica, with what belongs to it. Set it before the start.
+    package var assemble: (ReplicaPlan<Machine>) throws -> (RaftNode<Machine>, attachment: (any Sendable)?) = {
+        (try $0.makeNode($0.configuration), nil)
+    }
+    /// Hears of each replica once ``group(_:)`` finds it. Set it before the start.
+    package var onReplica: (_ name: String, Group) -> Void = { _, _ in }
     let memory: HostMemory
     /// Decides with which incarnations this host founds groups.
     var directory: Incarnation
@@ -249,6 +257,7 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
         let share = HostShare(
             budget, rests: settings.restsIdleGroups, noticeDelay: template.heartbeatInterval / 4, avoided: avoided)
         configuration.share = share
+        if memory[isOutvoted: replica.incarnation], template.replacesOutvotedState { configuration.past = .outvoted }
         let (snapshots, store) = (log.snapshots(of: replica.incarnation), ReplicaStore(log, replica.incarnation))
         let loop = ReplicaLoop(grid, share)
         replica.loop = loop
@@ -258,20 +267,36 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
         let peers = ReplicaPeers(log, replica.incarnation, hold: replica.port.hold)
         replica.peers = peers
         let handler = GroupLog(replica.name, logger, logBudget)
-        do {
-            let node = try RaftNode(
-                configuration: configuration, machine: try makeMachine(replica.name), store: store,
-                transport: replica.port, loops: own, bootstrap: try store.open().last == .zero ? replica.founding : nil,
-                snapshots: try observer?(replica.name, store, snapshots) ?? snapshots, peers: peers,
-                seed: random.next(), logger: Logger(label: logger.label) { _ in handler })
-            replica.node = node
-            groups.withLock {
-                $0[replica.name] = Group(
-                    node: node, incarnation: replica.incarnation, snapshots: snapshots, reads: own.reads)
+        let groupLogger = Logger(label: logger.label) { _ in handler }
+        let plan = ReplicaPlan<Machine>(
+            name: replica.name, incarnation: replica.incarnation, configuration: configuration, loop: loop,
+            logger: groupLogger
+        ) { [self] configuration throws(RaftError) in
+            do {
+                return try RaftNode(
+                    configuration: configuration, machine: try makeMachine(replica.name), store: store,
+                    transport: replica.port, loops: own,
+                    bootstrap: try store.open().last == .zero ? replica.founding : nil,
+                    snapshots: try observer?(replica.name, store, snapshots) ?? snapshots, peers: peers,
+                    seed: random.next(), logger: groupLogger)
+            } catch {
+                throw RaftError(error, or: .stateMachine, "its state machine could not be made: ")
             }
+        }
+        do {
+            let (node, attachment) = try assemble(plan)
+            replica.node = node
+            node.gate.onVerdict { [weak self, incarnation = replica.incarnation] in
+                self?.memory[isOutvoted: incarnation] = $0
+            }
+            let group = Group(
+                node: node, incarnation: replica.incarnation, snapshots: snapshots, reads: own.reads,
+                attachment: attachment)
+            groups.withLock { $0[replica.name] = group }
+            onReplica(replica.name, group)
             node.start { _ in done() }
         } catch {
-            let failure = RaftError(error, or: .stateMachine, "its state machine could not be made: ")
+            let failure = RaftError(error, or: .stateMachine)
             keepStopped(replica, failure)
             logger.error("group \(replica.name) cannot start: \(error)")
             done()

@@ -117,6 +117,12 @@ final class HostMemory {
         set { write("outdated \(replica)", newValue ? [1] : []) }
     }
 
+    /// Whether a replica's state differs from that of most members, and has not been replaced yet.
+    subscript(isOutvoted replica: Incarnation) -> Bool {
+        get { read("outvoted \(replica)") != nil }
+        set { write("outvoted \(replica)", newValue ? [1] : []) }
+    }
+
     // MARK: Hosts
 
     /// Replaces the incarnation of the directory, once that was found to be an old copy.

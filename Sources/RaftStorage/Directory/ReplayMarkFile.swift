@@ -21,12 +21,16 @@ package final class ReplayMarkFile: Sendable {
         guard try fileSystem.kind(of: path) != nil else { return nil }
         let file = try fileSystem.open(path, .read)
         defer { file.close() }
-        let bytes = try file.bytes(0..<min(try file.size(), 16 << 20))
+        let found = try Self.decode(file.bytes(0..<min(try file.size(), 16 << 20)), from: path)
+        return found.incarnation == incarnation ? found.mark : nil
+    }
+
+    static func decode(_ bytes: [UInt8], from path: String) throws -> (incarnation: Incarnation, mark: ReplayMark) {
         guard bytes.starts(with: Self.title), Self.sealed(Array(bytes.dropLast(4))) == bytes else {
             throw RaftError(.corrupt, "\(path) differs from what this release writes")
         }
         var rest = ByteReader(bytes.dropFirst(Self.title.count).dropLast(4), of: "mark of the applied state")
-        guard try rest.take(UInt64.self) == incarnation.rawValue else { return nil }
+        let incarnation = Incarnation(rawValue: try rest.take(UInt64.self))
         func text() throws -> String {
             String(decoding: try rest.take(count: Int(rest.take(UInt32.self))), as: UTF8.self)
         }
@@ -37,7 +41,7 @@ package final class ReplayMarkFile: Sendable {
             let name = try text()
             mark.state.fields[name] = try rest.take(UInt64.self)
         }
-        return mark
+        return (incarnation, mark)
     }
 
     /// Sets what ``flush()`` writes. Never waits for the disk.
@@ -46,20 +50,24 @@ package final class ReplayMarkFile: Sendable {
     package func flush() throws {
         try writing.withLock { _ in
             guard let mark = waiting.withLock({ $0.take() }) else { return }
-            var bytes = Self.title
-            for number in [incarnation.rawValue, mark.entry.term.rawValue, mark.entry.index.rawValue] {
-                bytes.put(number)
-            }
-            bytes.put(mark.version)
-            bytes.put(UInt32(mark.build.utf8.count))
-            bytes += mark.build.utf8
-            for (name, hash) in mark.state.fields.sorted(by: { $0.key < $1.key }) {
-                bytes.put(UInt32(name.utf8.count))
-                bytes += name.utf8
-                bytes.put(hash)
-            }
-            try fileSystem.replace(path, with: Self.sealed(bytes))
+            try fileSystem.replace(path, with: Self.encode(mark, of: incarnation))
         }
+    }
+
+    static func encode(_ mark: ReplayMark, of incarnation: Incarnation) -> [UInt8] {
+        var bytes = Self.title
+        for number in [incarnation.rawValue, mark.entry.term.rawValue, mark.entry.index.rawValue] {
+            bytes.put(number)
+        }
+        bytes.put(mark.version)
+        bytes.put(UInt32(mark.build.utf8.count))
+        bytes += mark.build.utf8
+        for (name, hash) in mark.state.fields.sorted(by: { $0.key < $1.key }) {
+            bytes.put(UInt32(name.utf8.count))
+            bytes += name.utf8
+            bytes.put(hash)
+        }
+        return sealed(bytes)
     }
 
     private static func sealed(_ contents: [UInt8]) -> [UInt8] {

@@ -1,0 +1,172 @@
+import Logging
+import RaftApplication
+import RaftGroups
+import RaftStorage
+import TestSupport
+import Testing
+
+@testable import RaftCampaigns
+@testable import RaftSimulation
+
+private struct Bell: Application, Codable {
+    struct Command: ReplicatedCommand, Codable { var seconds: Int }
+    var ringCount: UInt64 = 0
+    var stateDigest: UInt64? { ringCount }
+
+    mutating func apply(_ command: Command, in context: inout Context) -> Bool {
+        context.setTimer(command.seconds, after: .seconds(command.seconds))
+        return true
+    }
+    mutating func fire(_ timer: Int, in context: inout Context) { ringCount += 1 }
+}
+
+/// Three simulated hosts with one group that runs an application.
+private final class BellLab {
+    let scheduler = Scheduler(seed: 1)
+    let wires: HostWires
+    /// How far all wall clocks have jumped.
+    let jump = Locked(Duration.zero)
+    private let disks = (0...3).map { _ in SimulatedFileSystem() }
+    private var hosts: [NodeID: GroupHost<HostedApplication<Bell>>] = [:]
+    private var loops: [SimulatedLoop] = []
+    private var directories: [NodeID: DataDirectory] = [:]
+
+    /// - Parameter odd: a host that begins with another state.
+    init(odd: NodeID? = nil) throws {
+        wires = HostWires(scheduler, seed: 1)
+        for id in [1, 2, 3] as [NodeID] { try start(id, Bell(ringCount: id == odd ? 7 : 0)) }
+        hosts[1]?.create("a", on: [1, 2, 3], within: .seconds(20), HostCall { _ in })
+    }
+
+    deinit {
+        for loop in loops { loop.end() }
+        for host in hosts.values { host.abandon() }
+        scheduler.end()
+    }
+
+    private func start(_ id: NodeID, _ bell: Bell) throws {
+        let lifetime = ProcessLifetime(node: id)
+        let loop = SimulatedLoop(scheduler: scheduler, lifetime: lifetime, latency: 1000...2000, seed: id.rawValue)
+        var (random, template) = (RandomSource(seed: id.rawValue), Configuration(onHost: id, cluster: "test"))
+        template.replacesOutvotedState = true
+        let directory = try DataDirectory.open(
+            "/data", cluster: SharedLog.identity(of: "test"), node: id, mode: .create,
+            fileSystem: disks[Int(id.rawValue)],
+            using: &random)
+        let host = try GroupHost<HostedApplication<Bell>>(
+            HostConfiguration(), template: template, hosts: [1: "a:1", 2: "b:1", 3: "c:1"], directory: directory,
+            network: HostWires.Station(lifetime, loop, wires),
+            loops: .init(loop: loop, disk: loop, preparation: nil, apply: { loop }, reads: { loop }, builds: { loop }),
+            seed: UInt64(loops.count), logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() },
+            machine: { _ in HostedApplication(bell) }, failed: { Issue.record($0) })
+        host.assemble = { [jump] plan in
+            let node = try ApplicationNode<Bell>(
+                plan.configuration, on: plan.loop,
+                wallClock: { LeaderTime(sinceEpoch: .seconds(1 << 30) + loop.now + jump.withLock { $0 }) },
+                logger: plan.logger, makeNode: plan.makeNode)
+            return (node.raft, node)
+        }
+        host.start {}
+        (hosts[id], directories[id]) = (host, directory)
+        loops.append(loop)
+    }
+
+    func stop(_ id: NodeID) throws {
+        let isStopped = Locked(false)
+        hosts.removeValue(forKey: id)?.stop { isStopped.withLock { $0 = true } }
+        try #require(pass(20) { isStopped.withLock { $0 } })
+        directories[id]?.close()
+    }
+
+    func restart(_ id: NodeID) throws {
+        try stop(id)
+        try start(id, Bell())
+    }
+
+    func node(_ id: NodeID) -> ApplicationNode<Bell>? { hosts[id]?.group("a")?.attachment as? ApplicationNode<Bell> }
+
+    func leader() throws -> ApplicationNode<Bell> {
+        try #require(hosts.keys.compactMap(node).first { $0.status.role == .leader })
+    }
+
+    /// Lets time pass, and returns whether the condition has ended that.
+    @discardableResult func pass(_ seconds: Int, until isMet: () -> Bool = { false }) -> Bool {
+        let end = scheduler.now + .seconds(seconds)
+        while scheduler.now < end, scheduler.step() { if isMet() { return true } }
+        return false
+    }
+
+    /// Sets a timer, and lets five seconds pass.
+    func set(seconds: Int) throws -> ApplicationNode<Bell> {
+        pass(5)
+        let leader = try leader()
+        leader.propose(.init(seconds: seconds), for: nil, options: .init()) { _ in }
+        pass(5)
+        return leader
+    }
+
+    var ringCounts: [UInt64] {
+        let counts = Locked<[UInt64]>([])
+        for node in hosts.keys.compactMap(node) {
+            node.raft.look(after: .zero) { machine, _ in
+                let count = machine.application.ringCount
+                counts.withLock { $0.append(count) }
+            } failure: {
+                Issue.record($0)
+            }
+        }
+        pass(1)
+        return counts.withLock { $0 }
+    }
+}
+
+@Suite("Applications in groups that rest")
+struct RestingApplicationTests {
+    @Test("A group rests until its timer is due, fires it, and rests again")
+    func timer() throws {
+        let lab = try BellLab()
+        let leader = try lab.set(seconds: 45)
+        let hasWoken = lab.pass(39) { !leader.status.isResting }
+        #expect(!hasWoken)
+        lab.pass(2)
+        #expect(lab.ringCounts == [1, 1, 1])
+        lab.pass(3)
+        #expect(leader.status.isResting)
+    }
+
+    @Test("A timer fires without any call after the resting leader was lost")
+    func lostLeader() throws {
+        let lab = try BellLab()
+        let leader = try lab.set(seconds: 20).status.id
+        lab.wires.dark.insert(leader)
+        lab.pass(17)
+        #expect(lab.ringCounts.sorted() == [0, 1, 1])
+    }
+
+    @Test("A resting group notices that all clocks have jumped past its timer")
+    func jump() throws {
+        let lab = try BellLab()
+        _ = try lab.set(seconds: 86_400)
+        lab.pass(10)
+        lab.jump.withLock { $0 = .seconds(86_400) }
+        lab.pass(22)
+        #expect(lab.ringCounts == [1, 1, 1])
+    }
+
+    @Test("An outvoted replica serves nothing after a restart, until it has the leader's state")
+    func outvoted() throws {
+        let lab = try BellLab(odd: 3)
+        let isFound = (0..<30).contains { _ in
+            try? lab.leader().propose(.init(seconds: 999), for: nil, options: .init()) { _ in }
+            return lab.pass(2) { lab.node(3)?.raft.gate.isOutvoted == true }
+        }
+        try #require(isFound)
+        lab.wires.dark.insert(3)
+        try lab.restart(3)
+        lab.pass(2)
+        #expect(lab.node(3)?.raft.gate.isOutvoted == true)
+        lab.wires.dark.remove(3)
+        let isRepaired = lab.pass(60) { lab.node(3)?.raft.gate.isOpen == true }
+        #expect(isRepaired && lab.ringCounts == [0, 0, 0])
+    }
+}
