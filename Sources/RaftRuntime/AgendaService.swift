@@ -9,6 +9,8 @@ struct AgendaService<Machine: Application>: Sendable {
     let audit: AuditLog
     /// Searches and encodes, so that commands need not wait for that.
     let loop: any Loop
+    /// What the audit log says before an action.
+    var scope = ""
 
     var status: ApplicationStatus? {
         guard let own = node.agendaStatus else { return nil }
@@ -42,7 +44,7 @@ struct AgendaService<Machine: Application>: Sendable {
         _ call: ServerCall, _ action: String,
         _ body: @escaping @Sendable (AgendaView<Machine>, @escaping Answer) -> Void
     ) {
-        audit.serve(call, .application, action) { call in
+        audit.serve(call, .application, scope + action) { call in
             let answer: Answer = { result in call.answer(result) { $0 } }
             node.viewAgenda(timeout: call.timeout) { result in
                 switch result {

@@ -87,9 +87,7 @@ final class DurableNode<Machine: StateMachine>: Sendable {
                 configure(&$0)
                 $0.isWitness = Machine.self is WitnessMachine.Type
             }, for: tls.principal)
-        if let name = options.clients.ambiguousName {
-            throw RaftError(.invalidConfiguration, "two queries have the name \(name); give one another `queryName`")
-        }
+        try options.clients.validate()
         guard Machine.makesSnapshots || options.backup == nil else {
             throw RaftError(
                 .invalidConfiguration,
@@ -157,6 +155,6 @@ final class DurableNode<Machine: StateMachine>: Sendable {
     }
 }
 
-@Sendable private func wallClock() -> LeaderTime {
+@Sendable func wallClock() -> LeaderTime {
     LeaderTime(sinceEpoch: .nanoseconds(UTC.nanoseconds))
 }

@@ -12,9 +12,11 @@ extension MachineServices {
 
     init<Hosted>(of node: ApplicationNode<Hosted>, _ rules: ClientRules<Hosted>, _ shared: SharedServices) {
         self.init(node.raft, rules, shared, state: node.state) { command, caller, options, completion in
-            node.propose(command, for: caller.uri, options: options, completion: completion)
+            node.propose(command, for: rules.isForHosts ? nil : caller.uri, options: options, completion: completion)
         }
-        let agenda = AgendaService(node: node, audit: shared.audit, loop: shared.thread(named: "raft-agenda"))
+        let agenda = AgendaService(
+            node: node, audit: shared.audit, loop: shared.thread(named: "raft-agenda"),
+            scope: rules.group.isEmpty ? "" : "group \(rules.group): ")
         admin = agenda.table
         application = { agenda.status }
         gauges = { node.gauges }
@@ -30,10 +32,11 @@ extension MachineServices {
             return
         }
         let service = MachineService(
-            state: state(), propose: propose, audit: shared.audit, loop: shared.thread(named: "raft-clients"))
+            rules: rules, state: state(), propose: propose, audit: shared.audit,
+            loop: shared.thread(named: "raft-clients"))
         var sessions = ServiceTable()
         (node as? any ServesSessions)?.offerSessions(&sessions)
-        clients = service.table(rules, sessions: sessions).behind(node.gate)
+        clients = service.table(sessions: sessions).behind(node.gate)
     }
 }
 

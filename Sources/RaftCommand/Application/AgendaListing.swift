@@ -7,7 +7,7 @@ internal import RaftTransport
 struct AgendaListing: ParsableArguments {
     @Option(help: ArgumentHelp("List at most so many, up to \(ListAgendaRequest.maximumLimit).", valueName: "n"))
     var limit = 100
-    @OptionGroup var options: ClientOptions
+    @OptionGroup var options: AdminOptions
 
     func validate() throws {
         guard (1...ListAgendaRequest.maximumLimit).contains(limit) else {
@@ -53,7 +53,7 @@ struct AgendaListing: ParsableArguments {
     }
 }
 
-extension ClientOptions {
+extension AdminOptions {
     func repair(_ request: RepairAgendaRequest, saying text: String) async throws {
         try await withClient(.admin) { client, _ in try await client.repair(request, timeout: timeout.duration) }
         try Console.out((output == .json ? JSON.object([.init("done", .string(text))]).text : text) + "\n")

@@ -31,7 +31,7 @@ struct EffectDrop: AsyncParsableCommand {
             """)
 
     @Argument(help: "The effect, as `raft effect list` names it, such as 512.0.") var id: String
-    @OptionGroup var options: ClientOptions
+    @OptionGroup var options: AdminOptions
 
     func run() async throws { try await options.repair(.init(.dropEffect, id: id), saying: "dropped effect \(id)") }
 }

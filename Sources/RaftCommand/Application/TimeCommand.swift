@@ -19,7 +19,7 @@ struct TimeReset: AsyncParsableCommand {
 
     @Flag(help: "Keep the due times of the timers, for an application that sets them for dates.") var keepDueTimes =
         false
-    @OptionGroup var options: ClientOptions
+    @OptionGroup var options: AdminOptions
 
     func run() async throws {
         try await options.repair(

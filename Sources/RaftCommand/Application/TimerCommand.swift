@@ -31,7 +31,7 @@ struct TimerDrop: AsyncParsableCommand {
             """)
 
     @Argument(help: "The timer, as `raft timer list` names it.") var id: String
-    @OptionGroup var options: ClientOptions
+    @OptionGroup var options: AdminOptions
 
     func run() async throws { try await options.repair(.init(.dropTimer, id: id), saying: "dropped timer \(id)") }
 }
@@ -48,7 +48,7 @@ struct TimerResume: AsyncParsableCommand {
 
     @Argument(help: "The timer, as `raft timer list` names it.") var id: String?
     @Flag(help: "Resume all held timers.") var all = false
-    @OptionGroup var options: ClientOptions
+    @OptionGroup var options: AdminOptions
 
     func validate() throws {
         guard all == (id == nil) else { throw ValidationError("give either the id of a timer or --all") }

@@ -31,7 +31,7 @@ struct SessionListing: AsyncParsableCommand {
             "The node to ask. Default: the first endpoint in the context file that answers.", valueName: "host:port"))
     var endpoint: String?
 
-    @OptionGroup var options: ClientOptions
+    @OptionGroup var options: AdminOptions
 
     func run() async throws {
         let list = try await options.withClient(.admin) { client, context in

@@ -3,14 +3,18 @@ package import Raft
 package import RaftGroups
 package import RaftProtocol
 internal import RaftStorage
-internal import RaftTransport
+package import RaftTransport
 
 /// A ``GroupHost`` on ``SharedServices``, with the threads and the connections that its groups share.
 package final class GroupServer<Machine: StateMachine>: Sendable {
     package let host: GroupHost<Machine>
     /// Yields the error after which the log cannot be written any more.
     package let failures: AsyncStream<RaftError>
+    package let wire: HostWire
 
+    private let program: HostProgram<Machine>
+    private let clients: GroupClientService<Machine>
+    private let replays: HostReplayChecks
     private let shared: SharedServices
     private let disk = ThreadLoop(name: "raft-disk")
 
@@ -19,12 +23,14 @@ package final class GroupServer<Machine: StateMachine>: Sendable {
     /// - Parameter settings: with the settings of every replica as those of its `start`.
     package static func open(
         _ settings: HostSettings, _ configuration: HostConfiguration, logger: Logger,
-        machine: @escaping @Sendable (String) throws -> sending Machine
+        program: HostProgram<Machine>
     ) async throws(RaftError) -> GroupServer {
         do throws(RaftError) {
-            return try await SharedServices.open(settings, logger: logger) { shared throws(RaftError) in
-                try GroupServer(settings, configuration, shared, machine: machine)
+            let server = try await SharedServices.open(settings, logger: logger) { shared throws(RaftError) in
+                try GroupServer(settings, configuration, shared, program: program)
             }
+            try await server.tryProgram()
+            return server
         } catch {
             throw error.advising(host: settings.start.settings.id)
         }
@@ -32,7 +38,7 @@ package final class GroupServer<Machine: StateMachine>: Sendable {
 
     private init(
         _ settings: HostSettings, _ configuration: HostConfiguration, _ shared: SharedServices,
-        machine: @escaping @Sendable (String) throws -> sending Machine
+        program: HostProgram<Machine>
     ) throws(RaftError) {
         let (directory, loop, logger, hosts) = (shared.directory, shared.loop, shared.logger, settings.hosts ?? [:])
         var template = settings.start.settings
@@ -42,7 +48,8 @@ package final class GroupServer<Machine: StateMachine>: Sendable {
             )
         }
         template.applyMarks = ApplyMarks.open(in: directory.path, hasGroups: true, logger: logger)
-        let wire = HostWire(
+        if let warning = TLSTransport.warning(for: template) { logger.warning("\(warning)") }
+        wire = HostWire(
             server: shared.server, peerServer: shared.listeners.peers, routes: shared.routes,
             admitted: settings.acceptsUnlistedHosts ? nil : Set(hosts.keys), loop: loop, limits: settings.options.limits
         )
@@ -61,17 +68,62 @@ package final class GroupServer<Machine: StateMachine>: Sendable {
         (self.shared, self.failures) = (shared, failures)
         host = try GroupHost(
             configuration, template: template, hosts: hosts, directory: directory, network: TLSHostNetwork(wire: wire),
-            loops: loops, seed: .random(in: .min ... .max), logger: logger, machine: machine,
+            loops: loops, seed: .random(in: .min ... .max), logger: logger, machine: program.machine,
             failed: { failed.yield($0) })
+        self.program = program
+        clients = GroupClientService(host, program, shared.audit)
+        replays = HostReplayChecks(shared, fingerprint: program.fingerprint)
+        host.assemble = { [replays, weak shared] plan in
+            guard let shared else { throw RaftError(.stopped, "the host has stopped") }
+            var plan = plan
+            plan.configuration.replayCheck = replays.check(of: plan.incarnation)
+            let (node, services) = try program.assemble(plan, shared)
+            return (node, services)
+        }
+    }
+
+    /// Closes everything if the program does not fit the data.
+    private func tryProgram() async throws(RaftError) {
+        let refusal: RaftError? = await withCheckedContinuation { tried in
+            disk.post(
+                Block { [host, replays] in
+                    do throws(RaftError) {
+                        try host.tryProgram { replays.trial(of: $0, version: host.template.applicationVersion) }
+                        tried.resume(returning: nil)
+                    } catch {
+                        host.log.close()
+                        tried.resume(returning: error)
+                    }
+                })
+        }
+        guard let refusal else { return }
+        await shared.close()
+        throw refusal
+    }
+
+    /// Serves ``HostWire/inGroup`` to this host's own program.
+    package var localCalls: DirectService {
+        var table = ServiceTable()
+        table.register(HostWire.inGroup, clients.serveHost)
+        return DirectService(table, principal: shared.certificates.principal)
     }
 
     /// Returns once all replicas have started. Call ``close()`` in the end.
     package func start() async {
+        shared.server.serve(.client, clients.table)
+        wire.serve(clients.serveHost)
+        shared.every(.seconds(20)) { [replays, log = host.log, thread = shared.preparation] in
+            thread.post(Block { replays.flush(for: log) })
+        }
         shared.serve(admin: GroupService(host, shared).table)
         await withCheckedContinuation { started in host.start { started.resume() } }
         shared.scrub(host.makeScrubber(), disk: disk)
         var own = MachineServices()
-        own.gauges = { [host] in Self.gauges(host.status) }
+        own.gauges = { [host] in
+            ReplicaServices.gauges(of: host.allGroups.values.compactMap(\.services)).merging(Self.gauges(host.status)) {
+                $1
+            }
+        }
         // Whether a group has a leader says little about one host's health.
         shared.monitor(own) { [host] answer in
             let status = host.status
@@ -94,7 +146,9 @@ package final class GroupServer<Machine: StateMachine>: Sendable {
     /// Hands the leaderships over, and closes everything. The directory can then be opened again.
     package func close() async {
         shared.stopTasks()
+        if program.isApplication { await withCheckedContinuation { made in host.makeLastSnapshots { made.resume() } } }
         await withCheckedContinuation { stopped in host.stop { stopped.resume() } }
+        replays.flush(for: host.log)
         await shared.close()
     }
 }

@@ -29,6 +29,7 @@ final class GroupService<Machine: StateMachine>: Sendable {
             ClientMethods.status, ClientMethods.changeMembership, ClientMethods.triggerSnapshot,
             ClientMethods.pushSnapshot,
             ClientMethods.readSnapshot, ClientMethods.transferLeadership, ClientMethods.listSessions,
+            ClientMethods.listAgenda, ClientMethods.repairAgenda,
         ] {
             table.register(method) {
                 $0.fail(
@@ -52,7 +53,8 @@ final class GroupService<Machine: StateMachine>: Sendable {
         }
         let table = AdminService(
             node: group.node, snapshots: reader(of: group, name), shared: shared, isWitness: false,
-            holdsVersion: !host.template.raisesClusterVersion, scope: "group \(name): "
+            holdsVersion: !host.template.raisesClusterVersion, own: group.services?.own() ?? MachineServices(),
+            scope: "group \(name): "
         ).table
         try table.check(call.principal, mayCall: request.method)
         guard request.method == ClientMethods.changeMembership.id else {
@@ -135,6 +137,7 @@ final class GroupService<Machine: StateMachine>: Sendable {
                     )
                 }
             }
+            replica.problem = replica.problem ?? groups[name]?.services?.application?.problem
             replica.movingFrom = status.moves[name]
             if status.stalledGroups.contains(name) {
                 replica.problem = "the state machine on host \(host.id) applies nothing"

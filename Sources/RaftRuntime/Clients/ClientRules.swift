@@ -13,16 +13,43 @@ public struct ClientRules<Machine: StateMachine>: Sendable {
     private(set) var queries: [String: @Sendable (ServerCall, AskRequest, MachineService<Machine>) throws -> Void] = [:]
     private var types: [String: ObjectIdentifier] = [:]
     /// A name that two types of query have.
-    private(set) var ambiguousName: String?
+    private var ambiguousName: String?
+    /// Returns why a command must not enter the log, whoever sends it.
+    package var check: (@Sendable (_ group: String, Machine.Command) -> String?)?
+    /// Returns why a host refuses every call for a group of this name.
+    package var refusalOfGroup: (@Sendable (_ name: String) -> String?)?
+    /// The group of the replica that follows these rules; empty on a single node.
+    private(set) var group = ""
+    /// Whether the callers are the programs on hosts, which may send every command and every listed query.
+    private(set) var isForHosts = false
 
     /// Allows nothing.
     public init() {}
 
     var isEmpty: Bool { commands == nil && queries.isEmpty }
 
+    func validate() throws(RaftError) {
+        guard let name = ambiguousName else { return }
+        throw RaftError(.invalidConfiguration, "two queries have the name \(name); give one another `queryName`")
+    }
+
+    /// The rules of one replica.
+    func inGroup(_ name: String, forHosts: Bool) -> ClientRules {
+        var rules = forHosts ? (self as? any AllowsCommands)?.withAllCommands as? ClientRules ?? self : self
+        (rules.group, rules.isForHosts) = (name, forHosts)
+        return rules
+    }
+
     /// Accepts the commands for which `isAllowed` returns true, given the identity in the caller's certificate.
     public mutating func allowCommands(
         if isAllowed: @escaping @Sendable (Machine.Command, Principal) -> Bool = { _, _ in true }
+    ) where Machine.Output: ReplicatedOutput {
+        allowCommands(inGroupIf: { isAllowed($1, $2) })
+    }
+
+    /// Like ``allowCommands(if:)``, for a host whose groups have different rules. On a single node the name is empty.
+    public mutating func allowCommands(
+        inGroupIf isAllowed: @escaping @Sendable (_ group: String, Machine.Command, Principal) -> Bool
     ) where Machine.Output: ReplicatedOutput {
         commands = { call, service in try service.propose(call, isAllowed) }
     }
@@ -31,10 +58,29 @@ public struct ClientRules<Machine: StateMachine>: Sendable {
     public mutating func allow<Asked: Query>(
         _ type: Asked.Type, if isAllowed: @escaping @Sendable (Asked, Principal) -> Bool = { _, _ in true }
     ) where Asked.Machine == Machine {
+        allow(type, inGroupIf: { isAllowed($1, $2) })
+    }
+
+    /// Like ``allow(_:if:)``, for a host whose groups have different rules. On a single node the name is empty.
+    public mutating func allow<Asked: Query>(
+        _ type: Asked.Type, inGroupIf isAllowed: @escaping @Sendable (_ group: String, Asked, Principal) -> Bool
+    ) where Asked.Machine == Machine {
         let other = types.updateValue(ObjectIdentifier(type), forKey: type.queryName)
         if let other, other != ObjectIdentifier(type) { ambiguousName = type.queryName }
         queries[type.queryName] = { call, request, service in
             try service.answer(call, request, isAllowed)
         }
+    }
+}
+
+private protocol AllowsCommands {
+    var withAllCommands: Self { get }
+}
+
+extension ClientRules: AllowsCommands where Machine.Output: ReplicatedOutput {
+    fileprivate var withAllCommands: ClientRules {
+        var rules = self
+        rules.allowCommands()
+        return rules
     }
 }

@@ -22,7 +22,8 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
 
     private let client: CallRouter
     private let waits: WaitConnections
-    private let timeout: Duration
+    private let groupName: String?
+    private var timeout: Duration { client.options.timeout }
 
     /// Connects with the first call. Call ``close()`` in the end, or use ``withClusterClient(_:endpoints:tls:options:_:)``.
     ///
@@ -32,24 +33,38 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
     ///   - options: timeouts, sessions and the choice of nodes.
     /// - Throws: `RaftError.Code.transport` for a certificate that cannot be used, `RaftError.Code.invalidConfiguration`
     ///   without endpoints.
-    public init(endpoints: [String], tls: TLSFiles, options: Options = Options()) throws(RaftError) {
+    public convenience init(endpoints: [String], tls: TLSFiles, options: Options = Options()) throws(RaftError) {
         try CallRouter.check(endpoints: endpoints)
         var all = RaftClientOptions()
         (all.timeout, all.usesSessions, all.spreadsReads) = (
             options.timeout, options.usesSessions, options.spreadsReads
         )
         all.reloadsCertificates = true
-        timeout = options.timeout
         let tls = try TLSContext(tls)
-        let connect = { @Sendable [all] in
-            CallRouter(endpoints: endpoints, tls: tls, options: all)
-        }
-        client = connect()
-        waits = WaitConnections(connect: connect)
+        self.init { [all] in CallRouter(endpoints: endpoints, tls: tls, options: all) }
     }
 
+    init(connect: @escaping @Sendable () -> CallRouter) {
+        (client, waits, groupName) = (connect(), WaitConnections(connect: connect), nil)
+    }
+
+    init(_ other: ClusterClient<some StateMachine>, group: String) {
+        (client, waits, groupName) = (other.client, other.waits, group)
+    }
+
+    /// Returns a client for one group, if the endpoints are hosts. It finds the group on any host, also after a move.
+    ///
+    /// All groups share this client's connections, and end with it. A group gets a session with its first command.
+    public func group(_ name: String) -> ClusterClient { ClusterClient(self, group: name) }
+
     /// Closes the client's sessions and connections. Pending calls fail.
+    ///
+    /// For the client of one group it is optional: it ends only that group's sessions, and a later call opens a new one.
     public func close() async {
+        if let groupName {
+            await client.close(group: groupName)
+            return await waits.close(group: groupName)
+        }
         await client.close()
         await waits.close()
     }
@@ -64,7 +79,7 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
     where Machine.Output: ReplicatedOutput {
         var bytes: [UInt8] = []
         DataForm.$allowsBytes.withValue(.always) { command.encode(into: &bytes) }
-        let output = try await client.propose(bytes, timeout: timeout)
+        let output = try await client.router(of: groupName).propose(bytes, timeout: timeout)
         do { return try Machine.Output(decoding: output[...]) } catch {
             throw RaftClientError(.outcomeUnknown, "the command was applied, but its output cannot be read: \(error)")
         }
@@ -74,7 +89,10 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
     public func read<Asked: Query>(
         _ query: Asked, _ consistency: ReadConsistency = .linearizable, timeout: Duration? = nil
     ) async throws(RaftClientError) -> Asked.Answer where Asked.Machine == Machine {
-        try Self.answer(to: query, in: try await client.ask(Self.request(query, consistency), timeout: timeout)).value
+        try Self.answer(
+            to: query,
+            in: try await client.router(of: groupName).ask(Self.request(query, consistency), timeout: timeout)
+        ).value
     }
 
     /// Waits until the answer to a query meets a condition. The node sends an answer only when it has changed.
@@ -132,7 +150,7 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
             let left = deadline.map { $0 - client.clock.now } ?? longest
             guard left > .zero else { throw failure }
             do throws(RaftClientError) {
-                let response = try await waits.ask(request, timeout: min(left, longest))
+                let response = try await waits.ask(request, in: groupName, timeout: min(left, longest))
                 guard !response.answer.isEmpty else { continue }
                 guard response.answer == request.known || response.index == last?.index else { return response }
                 // The query depends on more than the state, or a node of 0.3.0 takes NaN for a change.

@@ -12,6 +12,7 @@ struct MachineService<Machine: StateMachine>: Sendable {
             _ completion: @escaping @Sendable (Result<Machine.Output, RaftError>) -> Void
         ) -> Void
 
+    let rules: ClientRules<Machine>
     let state: ReplicatedState<Machine>
     let propose: Propose
     let audit: AuditLog
@@ -19,7 +20,7 @@ struct MachineService<Machine: StateMachine>: Sendable {
     let loop: any Loop
 
     /// - Parameter sessions: the methods for sessions, which only commands need.
-    func table(_ rules: ClientRules<Machine>, sessions: ServiceTable) -> ServiceTable {
+    func table(sessions: ServiceTable) -> ServiceTable {
         var table = rules.commands == nil ? ServiceTable() : sessions
         func register(_ method: Method, _ body: @escaping @Sendable (ServerCall) throws -> Void) {
             table.register(method) { call in
@@ -44,7 +45,7 @@ struct MachineService<Machine: StateMachine>: Sendable {
                 guard let query = rules.queries[request.name] else {
                     throw RPCStatus(
                         refusing:
-                            "this node answers no query \"\(request.name.cut(toBytes: 100))\"; add it with `options.clients.allow`"
+                            "this node answers no query \"\(request.name.cut(toBytes: 100))\"; add it with `\(rules.group.isEmpty ? "options." : "")clients.allow`"
                     )
                 }
                 try query(call, request, self)
@@ -54,11 +55,12 @@ struct MachineService<Machine: StateMachine>: Sendable {
         return table
     }
 
-    func propose(_ call: ServerCall, _ isAllowed: (Machine.Command, Principal) -> Bool) throws(RPCStatus)
+    func propose(_ call: ServerCall, _ isAllowed: (String, Machine.Command, Principal) -> Bool) throws(RPCStatus)
     where Machine.Output: ReplicatedOutput {
         let request = try ProposeRequest(decoding: call.request)
         let command = try Self.reading("command") { try Machine.Command(decoding: request.command[...]) }
-        guard isAllowed(command, call.principal) else { throw denial(call, "send this command") }
+        if let reason = rules.check?(rules.group, command) { throw RPCStatus(refusing: reason) }
+        guard isAllowed(rules.group, command, call.principal) else { throw denial(call, "send this command") }
         let options = ProposalOptions(call, forwards: request.forwards, session: request.session)
         propose(command, call.principal, options) { result in
             loop.post(
@@ -72,13 +74,17 @@ struct MachineService<Machine: StateMachine>: Sendable {
         }
     }
 
-    func answer<Asked: Query>(_ call: ServerCall, _ request: AskRequest, _ isAllowed: (Asked, Principal) -> Bool)
+    func answer<Asked: Query>(
+        _ call: ServerCall, _ request: AskRequest, _ isAllowed: (String, Asked, Principal) -> Bool
+    )
         throws(RPCStatus)
     where Asked.Machine == Machine {
         let query = try Self.reading("query") {
             try CodedValue.message(Asked.self, from: request.query, isStrict: true)
         }
-        guard isAllowed(query, call.principal) else { throw denial(call, "ask this \(request.name)") }
+        guard rules.isForHosts || isAllowed(rules.group, query, call.principal) else {
+            throw denial(call, "ask this \(request.name)")
+        }
         let known: Asked.Answer? = try Self.reading("known answer") {
             request.known.isEmpty
                 ? nil : .some(try CodedValue.message(Asked.Answer.self, from: request.known, isStrict: false))
@@ -131,6 +137,7 @@ struct MachineService<Machine: StateMachine>: Sendable {
     }
 
     private func denial(_ call: ServerCall, _ action: String) -> RPCStatus {
+        let action = rules.group.isEmpty ? action : "\(action) in group \(rules.group)"
         audit.recordRefusal(of: call.principal, "may not \(action)")
         return RPCStatus(RaftError(.notAuthorized, "\(call.principal) may not \(action)"))
     }

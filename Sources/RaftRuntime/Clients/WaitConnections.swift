@@ -12,16 +12,22 @@ final class WaitConnections: Sendable {
 
     init(connect: @escaping @Sendable () -> CallRouter) { self.connect = connect }
 
-    func ask(_ request: AskRequest, timeout: Duration) async throws(RaftClientError) -> AskResponse {
+    func ask(_ request: AskRequest, in group: String?, timeout: Duration) async throws(RaftClientError) -> AskResponse {
         guard let client = take() else { throw RaftClientError(.cancelled, "the client is closed") }
         let result: Result<AskResponse, RaftClientError>
-        do { result = .success(try await client.ask(request, timeout: timeout)) } catch { result = .failure(error) }
+        do { result = .success(try await client.router(of: group).ask(request, timeout: timeout)) } catch {
+            result = .failure(error)
+        }
         for spare in giveBack(client) { await spare.close() }
         return try result.get()
     }
 
     func close() async {
         for lane in lanes.withLock({ $0.take() }) ?? [] { await lane.client.close() }
+    }
+
+    func close(group: String) async {
+        for lane in lanes.withLock({ $0 }) ?? [] { await lane.client.close(group: group) }
     }
 
     private func take() -> CallRouter? {

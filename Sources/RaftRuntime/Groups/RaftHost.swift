@@ -7,11 +7,18 @@ internal import RaftHosting
 /// Any host can create, move and delete any group. After an error or a crash, the same call completes the work, here or at
 /// another host. The calls throw `RaftError.Code.deadlineExceeded` with what they were waiting for.
 public final class RaftHost<Machine: StateMachine>: Sendable {
-    private let host: GroupHost<Machine>
+    let host: GroupHost<Machine>
+    let client: ClusterClient<Machine>
     /// The calls that wait; nil once the host stops.
     private let calls = Locked<[ObjectIdentifier: HostCall]?>([:])
 
-    init(_ host: GroupHost<Machine>) { self.host = host }
+    init(_ server: GroupServer<Machine>) {
+        host = server.host
+        var options = RaftClientOptions()
+        (options.timeout, options.usesSessions) = (ClusterClient<Machine>.Options().timeout, Machine.sessions != .none)
+        let (endpoint, connector) = (host.id.endpoint, HostConnector(server: server))
+        client = ClusterClient { [options] in CallRouter(endpoint: endpoint, connector: connector, options: options) }
+    }
 
     /// The id of this host, which is that of its node in every group.
     public var id: NodeID { host.id }
@@ -23,8 +30,15 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
     /// Returns this host's replica of a group. It stops when the group is moved away or deleted.
     ///
     /// - Throws: `RaftError.Code.unknownNode` if there is none, or why its state machine could not be made.
-    public func group(_ name: String) throws(RaftError) -> RaftNode<Machine> {
-        if let group = host.group(name) { return group.node }
+    public func group(_ name: String) throws(RaftError) -> RaftNode<Machine> { try replica(name).node }
+
+    /// Returns a client for a group on any host. It needs no certificate of its own, and ends with the host.
+    ///
+    /// It may send every command, and every query whose type the ``ClientRules`` name.
+    public func client(of name: String) -> ClusterClient<Machine> { client.group(name) }
+
+    func replica(_ name: String) throws(RaftError) -> GroupHost<Machine>.Group {
+        if let group = host.group(name) { return group }
         throw host.failures[name]
             ?? RaftError(
                 .unknownNode, "host \(id) has no replica of group \(name); `raft group list` shows where the group is")
@@ -75,13 +89,18 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
     public func endDrain() async throws(RaftError) { try await make(.drain(false), .seconds(60)) }
 
     private func make(_ change: GroupChange, _ timeout: Duration) async throws(RaftError) {
+        try await wait { host.make(change, within: timeout, $0) }
+    }
+
+    /// Waits until the call is ended, the task is cancelled or the host stops.
+    func wait(_ begin: (HostCall) -> Void) async throws(RaftError) {
         let (results, done) = AsyncStream.makeStream(of: Result<Void, RaftError>.self)
         let call = HostCall { done.yield($0) }
         defer { calls.withLock { $0?[ObjectIdentifier(call)] = nil } }
         // Under the lock, so that the loop is still there.
         let isBegun = calls.withLock { calls in
             calls?[ObjectIdentifier(call)] = call
-            if calls != nil { host.make(change, within: timeout, call) }
+            if calls != nil { begin(call) }
             return calls != nil
         }
         guard isBegun else { throw RaftError(.stopped, "host \(id) has stopped") }

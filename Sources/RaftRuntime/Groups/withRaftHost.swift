@@ -1,6 +1,6 @@
 public import Logging
 public import Raft
-internal import RaftApplication
+public import RaftApplication
 public import RaftGroups
 internal import RaftHosting
 internal import RaftStorage
@@ -63,11 +63,70 @@ public func withRaftHost<Machine: StateMachine, Value: Sendable>(
     logger: Logger = Logger(label: "raft"), machine: @escaping @Sendable (_ group: String) throws -> sending Machine,
     _ body: @escaping @Sendable (RaftHost<Machine>) async throws -> Value
 ) async throws -> Value {
-    guard !(Machine.self is any Application.Type), !(Machine.self is WitnessMachine.Type) else {
-        throw RaftError(
-            .invalidConfiguration,
-            "a host runs neither applications nor witnesses; run \(Machine.self) with withRaftNode")
+    try await withRaftHost(
+        id: id, directory: directory, listen: listen, tls: tls, hosts: hosts, options: options, clients: ClientRules(),
+        configure: configure, logger: logger, machine: machine, body)
+}
+
+/// Like ``withRaftHost(id:directory:listen:tls:hosts:options:configure:logger:machine:_:)``, with rules for clients.
+public func withRaftHost<Machine: StateMachine, Value: Sendable>(
+    id: NodeID, directory: String, listen: String, tls: TLSFiles, hosts: [NodeID: String],
+    options: HostOptions = HostOptions(), clients: ClientRules<Machine>,
+    configure: (inout Configuration) -> Void = { _ in },
+    logger: Logger = Logger(label: "raft"), machine: @escaping @Sendable (_ group: String) throws -> sending Machine,
+    _ body: @escaping @Sendable (RaftHost<Machine>) async throws -> Value
+) async throws -> Value {
+    if let application = Machine.self as? any Application.Type { throw application.needsHost }
+    guard !(Machine.self is WitnessMachine.Type) else {
+        throw RaftError(.invalidConfiguration, "a host runs no witnesses; run \(Machine.self) with withRaftNode")
     }
+    let program = HostProgram(machine: machine, fingerprint: StateFingerprint.of) { plan, shared in
+        let (name, node) = (plan.name, try plan.makeNode(plan.configuration))
+        return (node, ReplicaServices { MachineServices(of: node, clients.inGroup(name, forHosts: $0), shared) })
+    }
+    let server = try await open(
+        program, id: id, directory: directory, listen: listen, tls: tls, hosts: hosts, options, clients, configure,
+        logger)
+    let host = RaftHost(server)
+    return try await run(server, host) { try await body(host) }
+}
+
+/// Like ``withRaftHost(id:directory:listen:tls:hosts:options:clients:configure:logger:machine:_:)``, for an `Application`: a
+/// state machine with time, timers and effects.
+public func withRaftHost<Machine: Application, Value: Sendable>(
+    id: NodeID, directory: String, listen: String, tls: TLSFiles, hosts: [NodeID: String],
+    options: HostOptions = HostOptions(), clients: ClientRules<Machine> = ClientRules(),
+    configure: (inout Configuration) -> Void = { _ in }, logger: Logger = Logger(label: "raft"),
+    application: @escaping @Sendable (_ group: String) throws -> sending Machine,
+    _ body: @escaping @Sendable (ApplicationHost<Machine>) async throws -> Value
+) async throws -> Value {
+    var program = HostProgram<HostedApplication<Machine>>(
+        machine: { HostedApplication(try application($0)) }, fingerprint: StateFingerprint.of,
+        assemble: { plan, shared in
+            let node = try ApplicationNode<Machine>(
+                plan.configuration, on: plan.loop, wallClock: wallClock, logger: plan.logger, makeNode: plan.makeNode)
+            let services = ReplicaServices(of: node) { [name = plan.name] in
+                MachineServices(of: node, clients.inGroup(name, forHosts: $0), shared)
+            }
+            return (node.raft, services)
+        })
+    program.isApplication = true
+    let server = try await open(
+        program, id: id, directory: directory, listen: listen, tls: tls, hosts: hosts, options, clients, configure,
+        logger)
+    let host = ApplicationHost(RaftHost(server))
+    return try await run(server, host.raft) { try await body(host) }
+}
+
+private func open<Machine>(
+    _ program: HostProgram<Machine>, id: NodeID, directory: String, listen: String, tls: TLSFiles,
+    hosts: [NodeID: String],
+    _ options: HostOptions, _ clients: ClientRules<some StateMachine>, _ configure: (inout Configuration) -> Void,
+    _ logger: Logger
+) async throws -> GroupServer<Machine> {
+    var program = program
+    (program.servesClients, program.refusalOfGroup) = (!clients.isEmpty, clients.refusalOfGroup)
+    try clients.validate()
     try options.configuration.validate()
     try check(hosts, of: id)
     let context = try TLSContext(tls.beside(options.peerListener), ofNode: id)
@@ -83,17 +142,22 @@ public func withRaftHost<Machine: StateMachine, Value: Sendable>(
         NodeStart(template, in: directory, .join, members: nil, by: .program), directory: directory, listen: listen,
         tls: context, options: options)
     (settings.hosts, settings.acceptsUnlistedHosts) = (hosts, options.acceptsUnlistedHosts)
-    let server = try await GroupServer.open(settings, options.configuration, logger: logger, machine: machine)
-    let host = RaftHost(server.host)
+    return try await GroupServer.open(settings, options.configuration, logger: logger, program: program)
+}
+
+private func run<Machine, Value: Sendable>(
+    _ server: GroupServer<Machine>, _ host: RaftHost<Machine>, _ body: @escaping @Sendable () async throws -> Value
+) async throws -> Value {
     await server.start()
     let result: Result<Value, any Error> = await withTaskGroup(of: Result<Value, any Error>?.self) { group in
-        group.addTask { do { return .success(try await body(host)) } catch { return .failure(error) } }
+        group.addTask { do { return .success(try await body()) } catch { return .failure(error) } }
         group.addTask { await server.failures.first { _ in true }.map { .failure($0) } }
         defer { group.cancelAll() }
         for await case let result? in group { return result }
         return .failure(CancellationError())
     }
     host.endCalls()
+    await host.client.close()
     await server.close()
     return try result.get()
 }

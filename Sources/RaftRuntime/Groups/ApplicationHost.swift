@@ -1,0 +1,89 @@
+public import Raft
+public import RaftApplication
+internal import RaftGroups
+internal import RaftHosting
+
+/// A process's replicas of many groups that each run an `Application`: see
+/// ``withRaftHost(id:directory:listen:tls:hosts:options:clients:configure:logger:application:_:)``.
+public final class ApplicationHost<Machine: Application>: Sendable {
+    private typealias Replica = GroupHost<HostedApplication<Machine>>.Group
+    private struct Effects {
+        let runner: EffectRunner
+        let perform: @Sendable (String, Machine.Effect, EffectID, EffectAttempt) async throws -> Void
+    }
+
+    /// The host underneath, for its status, and to move, delete and recover groups.
+    public let raft: RaftHost<HostedApplication<Machine>>
+    /// Performers are set under this lock, so that a replica that begins meanwhile gets the current one.
+    private let effects = Locked<Effects?>(nil)
+
+    /// Call it before the host starts.
+    init(_ raft: RaftHost<HostedApplication<Machine>>) {
+        self.raft = raft
+        raft.host.onReplica = { [effects] name, replica in effects.withLock { Self.give($0, to: replica, of: name) } }
+    }
+
+    /// The id of this host, which is that of its node in every group.
+    public var id: NodeID { raft.id }
+
+    /// Creates a group, unless it exists: see ``RaftHost/create(_:on:timeout:)``.
+    public func create(_ name: String, on hosts: [NodeID], timeout: Duration = .seconds(30)) async throws(RaftError) {
+        try await raft.create(name, on: hosts, timeout: timeout)
+    }
+
+    /// Returns this host's replica of a group: see ``RaftHost/group(_:)``.
+    public func group(_ name: String) throws(RaftError) -> ApplicationNode<Machine> {
+        guard let node = Self.node(of: try raft.replica(name)) else {
+            throw RaftError(.invariantViolated, "group \(name) has no application")
+        }
+        return node
+    }
+
+    /// Returns a client for a group on any host: see ``RaftHost/client(of:)``. Its commands have no caller.
+    public func client(of name: String) -> ClusterClient<Machine> { ClusterClient(raft.client, group: name) }
+
+    /// Runs the effects of every group that this host leads, as `ApplicationNode.performEffects` does for one. Call it on
+    /// every host, instead of that method. Returns when the task is cancelled or the host stops.
+    ///
+    /// - Parameters:
+    ///   - maximumConcurrent: how many attempts of each group may run at once.
+    ///   - timeout: after this time an attempt is cancelled, and then repeated.
+    ///   - perform: does the work. An effect's id is unique only together with the name of its group.
+    /// - Throws: `RaftError.Code.invalidConfiguration` for a limit that is not above zero, or a second call at once.
+    public func performEffects(
+        maximumConcurrent: Int = 16, timeout: Duration = .seconds(60),
+        _ perform: @escaping @Sendable (_ group: String, Machine.Effect, EffectID, EffectAttempt) async throws -> Void
+    ) async throws(RaftError) {
+        let runner = try EffectRunner(maximumConcurrent: maximumConcurrent, timeout: timeout)
+        guard set(Effects(runner: runner, perform: perform)) else {
+            throw RaftError(.invalidConfiguration, "performEffects is already running on this host; call it once")
+        }
+        await runner.run { try? await raft.wait { _ in } }
+        _ = set(nil)
+    }
+
+    /// - Returns: false if others are set already.
+    private func set(_ new: Effects?) -> Bool {
+        effects.withLock { effects in
+            guard new == nil || effects == nil else { return false }
+            effects = new
+            for (name, replica) in raft.host.allGroups { Self.give(new, to: replica, of: name) }
+            return true
+        }
+    }
+
+    private static func give(_ effects: Effects?, to replica: Replica, of name: String) {
+        let performer: EffectPerformer<Machine.Effect>? = effects.map { effects in
+            effects.runner.performer(on: replica.node) { try await effects.perform(name, $0, $1, $2) }
+        }
+        node(of: replica)?.setPerformer(performer)
+    }
+
+    private static func node(of replica: Replica) -> ApplicationNode<Machine>? {
+        replica.services?.application as? ApplicationNode<Machine>
+    }
+}
+
+extension ApplicationNode: ReplicaApplication {
+    package var problem: String? { agendaStatus?.problems.first }
+}

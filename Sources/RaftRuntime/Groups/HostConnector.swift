@@ -1,0 +1,53 @@
+internal import Raft
+internal import RaftGroups
+internal import RaftHosting
+internal import RaftTransport
+
+/// Connects the program on a host to all hosts: to its own directly, and to the others as their peer.
+///
+/// Its endpoints are ids, because the host knows better than a group's configuration where the others are.
+struct HostConnector<Machine: StateMachine>: Connector {
+    /// Weak, because a program may keep a client after its host has stopped.
+    weak let server: GroupServer<Machine>?
+
+    func connect(to endpoint: String, purpose: Purpose, timeout: Duration) async throws(RPCStatus) -> any Channel {
+        let unknown = RPCStatus(.unavailable, "its address is not known yet", wasSent: false)
+        guard let server, let id = NodeID(endpoint: endpoint) else { throw unknown }
+        guard id != server.host.id else { return PeerChannel(LocalChannel(server.localCalls)) }
+        let address = await withCheckedContinuation { found in
+            server.host.findAddress(of: id) { found.resume(returning: $0) }
+        }
+        guard let address else { throw unknown }
+        return PeerChannel(try await server.wire.connect(to: id, at: address, timeout: timeout))
+    }
+}
+
+extension NodeID {
+    var endpoint: String { "host \(self)" }
+
+    fileprivate init?(endpoint: String) {
+        guard let number = UInt64(endpoint.dropFirst("host ".count)) else { return nil }
+        self.init(number)
+    }
+}
+
+private final class PeerChannel: ChannelWrapper {
+    let base: any Channel
+
+    init(_ base: any Channel) { self.base = base }
+
+    func close() async { await base.close() }
+
+    func call(_ method: Method, _ request: [UInt8], timeout: Duration, endsInDoubt: Bool) async throws(RPCStatus)
+        -> [UInt8]
+    {
+        do { return try await base.call(HostWire.inGroup, request, timeout: timeout, endsInDoubt: endsInDoubt) } catch {
+            if error.code == .unimplemented {
+                throw RPCStatus(RaftError(.unavailable, "its release takes no calls from other hosts; upgrade it"))
+            }
+            guard var detail = error.detail, let leader = detail.leader?.id else { throw error }
+            detail.leader = LeaderHint(id: leader, address: leader.endpoint)
+            throw RPCStatus(error.code, error.message, details: detail.encoded())
+        }
+    }
+}

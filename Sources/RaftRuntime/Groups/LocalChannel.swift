@@ -1,0 +1,64 @@
+internal import Raft
+internal import RaftTransport
+
+/// Makes calls within the process. The handlers keep the timeouts.
+final class LocalChannel: Channel {
+    private typealias Answer = Result<[UInt8], RPCStatus>
+    private struct State {
+        /// Nil once the channel is closed.
+        var service: DirectService?
+        var lastNumber = 0
+        var waiting: [Int: CheckedContinuation<Answer, Never>] = [:]
+    }
+    private let state: Locked<State>
+
+    init(_ service: DirectService) { state = Locked(State(service: service)) }
+
+    var isOpen: Bool { state.withLock { $0.service != nil } }
+    var isInDoubt: Bool { false }
+    var roundTrip: Duration? { .zero }
+
+    func call(_ method: Method, _ request: [UInt8], timeout: Duration) async throws(RPCStatus) -> [UInt8] {
+        let number = state.withLock { state in
+            state.lastNumber += 1
+            return state.lastNumber
+        }
+        let answer: Answer = await withTaskCancellationHandler {
+            await withCheckedContinuation { caller in
+                let service = state.withLock { state -> DirectService? in
+                    guard !Task.isCancelled, let service = state.service else { return nil }
+                    state.waiting[number] = caller
+                    return service
+                }
+                guard let service else {
+                    let status = RPCStatus(.cancelled, "the caller cancelled, or the host has stopped", wasSent: false)
+                    return caller.resume(returning: .failure(status))
+                }
+                service.call(method, request, timeout: timeout) { self.end(number, $0) }
+            }
+        } onCancel: {
+            end(number, .failure(RPCStatus(.cancelled, "the caller cancelled")))
+        }
+        return try answer.get()
+    }
+
+    private func end(_ number: Int, _ answer: Answer) {
+        state.withLock { $0.waiting.removeValue(forKey: number) }?.resume(returning: answer)
+    }
+
+    func close() {
+        for caller in state.withLock({ exchange(&$0, with: State()) }).waiting.values {
+            caller.resume(returning: .failure(RPCStatus(.unavailable, "the host has stopped")))
+        }
+    }
+
+    func openStream(_ method: Method, _ listener: any ClientStreamListener) -> any ClientStream {
+        listener.ended(RPCStatus(.unimplemented, "a group has no stream \(method.name)", wasSent: false))
+        return EndedStream()
+    }
+
+    private final class EndedStream: ClientStream {
+        func send(_ message: [UInt8]) {}
+        func cancel() {}
+    }
+}
