@@ -1,0 +1,20 @@
+import RaftRuntime
+
+struct Cart: Application, Codable {
+    enum Command: ReplicatedCommand, Codable { case add(String) }
+    struct Items: Query {
+        func answer(from cart: Cart) -> [String] { [] }
+    }
+    typealias Effect = String
+    mutating func apply(_ command: Command, in context: inout Context) -> Int { 0 }
+}
+
+func send(_ text: String, key: String) async throws {}
+
+func start(tls: TLSFiles, hosts: [NodeID: String]) async throws {
+    // block: var clients
+}
+
+func call(tls: TLSFiles) async throws {
+    // block: try await withClusterClient
+}
