@@ -11,6 +11,9 @@ public struct CodedOutput<Value: Sendable>: ReplicatedOutput {
     /// Wraps a value, which is written as CBOR.
     public init(_ value: Value) where Value: Codable { self.value = value }
 
+    /// For a value that is known to be `Void` or `Codable`.
+    init(unchecked value: Value) { self.value = value }
+
     /// Creates the output of a command that has no result.
     public init() where Value == Void { value = () }
 

@@ -17,6 +17,15 @@ package enum CodedValue {
         write(value, as: .output, into: &bytes)
     }
 
+    /// Encodes a value like a `Codable` ``ReplicatedCommand``.
+    package static func command(_ value: some Encodable, into bytes: inout [UInt8]) {
+        write(value, as: .command, into: &bytes)
+    }
+
+    package static func command<Value: Decodable>(_: Value.Type, from bytes: ArraySlice<UInt8>) throws -> Value {
+        try read(Value.self, as: .command, from: bytes)
+    }
+
     /// Encodes a part of a snapshot, and checks that it can be decoded.
     package static func state<Value: Codable>(_ value: Value) throws -> [UInt8] {
         let bytes = try encoded(value, as: .state)

@@ -34,6 +34,11 @@ enum EffectNote {
     }
 }
 
+/// An effect that holds the program's own, whose case is its kind.
+protocol WrappedEffect {
+    var ownEffect: any Encodable { get }
+}
+
 extension PendingEffects {
     /// Returns the ids of finished effects, each followed by at most one note.
     ///
@@ -78,7 +83,9 @@ extension PendingEffects {
     }
 
     private func hashes(_ id: EffectID) -> (content: UInt64, kind: UInt32)? {
-        self[id].flatMap { Fingerprinter.hashes(of: $0) }.map { ($0.content >> 2, UInt32($0.kind >> 33)) }
+        guard let effect = self[id], let whole = Fingerprinter.hashes(of: effect) else { return nil }
+        let own = (effect as? any WrappedEffect).flatMap { Fingerprinter.hashes(of: $0.ownEffect) } ?? whole
+        return (whole.content >> 2, UInt32(own.kind >> 33))
     }
 
     /// Removes the effect of the same entry that the leader has meant. A second report of it must change nothing.

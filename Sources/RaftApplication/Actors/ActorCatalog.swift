@@ -1,0 +1,93 @@
+internal import Raft
+
+/// A generic type cannot have a static stored property.
+private let catalogs = Locked<[ObjectIdentifier: any AnyObject & Sendable]>([:])
+
+/// The types of a service by their stored names.
+final class ActorCatalog<Service: ActorService>: Sendable {
+    final class Kind: Sendable {
+        let name: String
+        let type: any ReplicatedActor.Type
+        /// Its place in ``ActorCatalog/kinds``, which may differ between releases.
+        let position: Int
+        let messages: [String: any ActorMessage.Type]
+        let emptyTable: any AnyActorTable<Service>
+        fileprivate let fault: String?
+
+        fileprivate init<Target: ReplicatedActor>(_: Target.Type, at position: Int) {
+            let listed = Target.messages.map { $0 as any ActorMessage.Type }
+            (name, type, self.position) = (Target.kind, Target.self, position)
+            messages = Dictionary(listed.map { ($0.name, $0) }) { first, _ in first }
+            emptyTable = ActorTable<Service, Target>()
+            fault =
+                nameFault(listed.map { $0.name }, in: "\(Target.self).messages")
+                ?? nameFault(Target.queries.map { $0.name }, in: "\(Target.self).queries")
+                ?? listed.compactMap { $0.replyFault }.first ?? Target.stateFault
+        }
+    }
+
+    /// In the order of their names.
+    let kinds: [Kind]
+    /// What is wrong with the declarations.
+    let fault: RaftError?
+    private let named: [String: Kind]
+
+    static var shared: ActorCatalog {
+        if let known = catalogs.withLock({ $0[ObjectIdentifier(Service.self)] }) as? ActorCatalog { return known }
+        let made = ActorCatalog()
+        catalogs.withLock { $0[ObjectIdentifier(Service.self)] = made }
+        return made
+    }
+
+    private init() {
+        let kinds = Service.actors.sorted { $0.kind < $1.kind }.enumerated().map { Kind($1, at: $0) }
+        self.kinds = kinds
+        named = Dictionary(kinds.map { ($0.name, $0) }) { first, _ in first }
+        var text = nameFault(kinds.map(\.name), in: "\(Service.self).actors") ?? kinds.compactMap(\.fault).first
+        for (name, count, most) in [("groupCount", Service.groupCount, 256), ("replicaCount", Service.replicaCount, 7)]
+        where !(1...most).contains(count) {
+            text = "\(Service.self).\(name) is \(count); it must be 1 to \(most)"
+        }
+        fault = text.map { RaftError(.invalidConfiguration, $0) }
+    }
+
+    func kind(named name: String) throws(RaftError) -> Kind {
+        if let kind = named[name] { return kind }
+        throw RaftError(
+            .corrupt,
+            "\(Service.self).actors has no kind \(name.cut(toBytes: 100).debugDescription); run a release that lists it"
+        )
+    }
+
+    func kind<Target: ReplicatedActor>(of type: Target.Type) throws(RaftError) -> Kind {
+        if let fault { throw fault }
+        if let kind = named[type.kind], kind.type == type { return kind }
+        throw RaftError(.invalidConfiguration, "\(type) is not listed in \(Service.self).actors; add it")
+    }
+}
+
+private func nameFault(_ names: [String], in list: String) -> String? {
+    var seen: Set<String> = []
+    for name in names {
+        guard (1...64).contains(name.utf8.count),
+            name.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "-" || $0 == "_") })
+        else { return "\(list) has the name \(name.debugDescription); use 1 to 64 ASCII letters, digits, - and _" }
+        guard seen.insert(name).inserted else { return "\(list) has the name \"\(name)\" twice; give each its own" }
+    }
+    return nil
+}
+
+extension ActorMessage {
+    fileprivate static var replyFault: String? {
+        Reply.self == Void.self || Reply.self is any Codable.Type
+            ? nil : "\(Self.self) replies with \(Reply.self), which cannot be stored; make it Codable"
+    }
+}
+
+extension ReplicatedActor {
+    fileprivate static var stateFault: String? {
+        TypeShape.isIndependentCopy(Self())
+            ? nil
+            : "\(Self.self) is or holds an object or an `any` value, which could change while a snapshot is written; use structs and enums"
+    }
+}

@@ -1,0 +1,111 @@
+public import Raft
+internal import RaftCodable
+
+/// The ``Application`` that holds the actors of one Raft group. Hosts make their own. Give one to a `TestCluster` or a
+/// single node, and it holds all actors.
+public struct ActorGroup<Service: ActorService>: Application, Sendable {
+    /// Which of the service's groups this is; nil if it holds all actors.
+    let index: Int?
+    private let catalog = ActorCatalog<Service>.shared
+    private var tables: [any AnyActorTable<Service>]
+
+    /// Creates a group without actors.
+    public init() { self.init(index: nil) }
+
+    package init(index: Int?) {
+        self.index = index
+        tables = catalog.kinds.map { $0.emptyTable }
+    }
+
+    /// The number of actors of all kinds.
+    public var actorCount: Int { tables.reduce(0) { $0 + $1.count } }
+
+    /// The state of an actor; nil if it does not exist.
+    public subscript<Target: ReplicatedActor>(type: Target.Type, id: String) -> Target? {
+        guard let kind = try? catalog.kind(of: type) else { return nil }
+        return tables[kind.position].state(of: ActorID(id)) as? Target
+    }
+
+    public func open(logEnd: LogID) throws { try Service.validate() }
+
+    public mutating func apply(_ command: Command, in context: inout ApplicationContext<Self>) throws -> Output {
+        Output(try tables[command.kind.position].apply(command.message, to: ActorID(command.id), in: &context))
+    }
+
+    public mutating func fire(_ timer: Timer, in context: inout ApplicationContext<Self>) throws {
+        tables[try catalog.kind(named: timer.kind).position].fire(timer, in: &context)
+    }
+
+    // MARK: Snapshots
+
+    public static var makesSnapshots: Bool { true }
+
+    private static var header: [UInt8] { Array("RAFTACT1".utf8) }
+
+    /// The group's index and the number of groups.
+    private var place: [UInt32] { index.map { [UInt32($0), UInt32(Service.groupCount)] } ?? [0, 1] }
+
+    /// Kinds without actors are left out, so a release that lacks them can restore it.
+    public func snapshot() -> StateSnapshot {
+        StateSnapshot { [self] sink in
+            var front = Self.header
+            for number in place { front.put(number) }
+            try sink(front[...])
+            for (kind, table) in zip(catalog.kinds, tables) {
+                try table.writePages { page in
+                    var bytes: [UInt8] = []
+                    bytes.put(counted: Array(kind.name.utf8))
+                    bytes.put(UInt64(page.count))
+                    try sink((bytes + page)[...])
+                }
+            }
+        }
+    }
+
+    public mutating func restore(_ contents: inout SnapshotContents, through last: LogID) throws {
+        let bytes = try contents.all()
+        guard bytes.starts(with: Self.header) else {
+            throw RaftError(.corrupt, "the snapshot holds no actors; is it of another program?")
+        }
+        var reader = ByteReader(bytes.dropFirst(Self.header.count), of: "snapshot of actors")
+        let found = [try reader.take(UInt32.self), try reader.take(UInt32.self)]
+        // Without an index it is also used to try any group's data.
+        guard found == place || index == nil else {
+            throw RaftError(
+                .corrupt,
+                "the snapshot is of group \(found[0]) of \(found[1]), and this is group \(place[0]) of \(place[1]); restore each group under its own name"
+            )
+        }
+        self = Self(index: index)
+        while !reader.rest.isEmpty {
+            let kind = try catalog.kind(named: String(decoding: try reader.takeCounted(), as: UTF8.self))
+            try tables[kind.position].add(page: Array(reader.take(count: Int(clamping: reader.take(UInt64.self)))))
+        }
+    }
+}
+
+extension ActorGroup: Encodable {
+    /// Writes the states by kind and id, for comparing replicas and releases. Snapshots have another form.
+    public func encode(to encoder: any Encoder) throws {
+        var container = encoder.container(keyedBy: KindKey.self)
+        for (kind, table) in zip(catalog.kinds, tables) { try container.encode(table, forKey: KindKey(kind.name)) }
+    }
+}
+
+extension ActorGroup: CodedStateHost {
+    /// The tables look like objects and hide their types, but are values. So this begins with the description of a plain value.
+    package var codedState: CodedState? {
+        guard var state = CodedState.of(PlainValue()) else { return nil }
+        state.value = self
+        for type in catalog.kinds.flatMap({ $0.type.storedTypes }) { state.include(type) }
+        return state
+    }
+}
+
+private struct PlainValue: StateMachine, Codable {
+    func apply(_ command: OpaqueCommand, at id: LogID) {}
+}
+
+extension ReplicatedActor {
+    fileprivate static var storedTypes: [Any.Type] { [Self.self, Timer.self, Effect.self] }
+}

@@ -1,0 +1,35 @@
+/// A change to a ``ReplicatedActor``, with its parameters as properties. Implement one of the two forms of `apply`.
+///
+/// `apply` runs on every replica and in every replay, so it must be deterministic. It cannot throw, because that would leave
+/// half a change: make a refusal one case of the reply.
+public protocol ActorMessage<Target>: Codable, Sendable {
+    /// The actor that takes it.
+    associatedtype Target: ReplicatedActor
+    /// What the sender gets: a `Codable` value, or nothing. Sessions store replies, so old ones must stay decodable.
+    associatedtype Reply: Sendable
+
+    /// The stored name of this message: 1 to 64 ASCII letters, digits, `-` and `_`. It must never change; the type's name may.
+    static var name: String { get }
+
+    /// The first ``ActorService/version`` that can apply this value; 0 by default. It is refused until all replicas have that.
+    var requiredVersion: UInt32 { get }
+
+    /// Changes the actor, and returns the reply.
+    func apply(to actor: inout Target) -> Reply
+
+    /// The same with the actor's id, the time, timers and effects.
+    func apply(to actor: inout Target, in context: inout ActorContext<Target>) -> Reply
+}
+
+extension ActorMessage {
+    public var requiredVersion: UInt32 { 0 }
+
+    /// For unit tests: applies the message with an empty id at time zero, and discards its timers and effects.
+    public func apply(to actor: inout Target) -> Reply {
+        var context = ActorContext<Target>()
+        return apply(to: &actor, in: &context)
+    }
+
+    /// Calls the form without a context.
+    public func apply(to actor: inout Target, in context: inout ActorContext<Target>) -> Reply { apply(to: &actor) }
+}

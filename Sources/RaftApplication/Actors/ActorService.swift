@@ -1,0 +1,53 @@
+package import Raft
+
+/// The kinds of actors that run together, and who may call them. Hosts, clients and tests share this type.
+///
+/// ```swift
+/// enum Shop: ActorService {
+///     static let actors: [any ReplicatedActor.Type] = [Inventory.self]
+///     static func allows(_ call: ActorCall) -> Bool { call.isQuery || call.callerName == "checkout" }
+/// }
+/// ```
+public protocol ActorService: SendableMetatype {
+    /// All kinds of actors.
+    static var actors: [any ReplicatedActor.Type] { get }
+    /// The number of Raft groups over which the actors are hashed, from 1 to 256; 32 by default. It can never change.
+    static var groupCount: Int { get }
+    /// The number of hosts that hold each group, if there are that many. From 1 to 7; 3 by default.
+    static var replicaCount: Int { get }
+    /// The `Configuration.applicationVersion` of this release; 0 by default.
+    static var version: UInt32 { get }
+
+    /// Decides whether a client may make a call, before it enters the log. Runs on any thread, and must not block.
+    ///
+    /// A message also needs a certificate of role `client`, and a query `client` or `client-read`. The hosts' own calls are
+    /// always allowed.
+    static func allows(_ call: ActorCall) -> Bool
+}
+
+extension ActorService {
+    public static var groupCount: Int { 32 }
+    public static var replicaCount: Int { 3 }
+    public static var version: UInt32 { 0 }
+
+    /// - Throws: what is wrong with the declarations.
+    package static func validate() throws(RaftError) {
+        if let fault = ActorCatalog<Self>.shared.fault { throw fault }
+    }
+
+    /// The group of an actor. Stored data depends on this function; another one needs other names for the groups.
+    package static func groupIndex(of kind: String, _ id: String) -> Int {
+        func fnv1a(_ text: String) -> UInt64 {
+            text.utf8.reduce(0xCBF2_9CE4_8422_2325) { ($0 ^ UInt64($1)) &* 0x100_0000_01B3 }
+        }
+        return Int(StableHash.mix(fnv1a(kind), fnv1a(id)) % UInt64(groupCount))
+    }
+
+    /// Why a group must not serve an actor; nil if it is the right one.
+    static func misrouting(of kind: String, _ id: String, to index: Int) -> String? {
+        let right = groupIndex(of: kind, id)
+        guard right != index else { return nil }
+        return
+            "this actor belongs to group \(right) of \(groupCount), not to group \(index); call it through ActorClient"
+    }
+}

@@ -1,0 +1,47 @@
+/// A kind of named, replicated value that changes only by its messages and timers.
+///
+/// ```swift
+/// struct Inventory: ReplicatedActor {
+///     static let kind = "inventory"
+///     static let messages: [any ActorMessage<Self>.Type] = [Restock.self]
+///     var stock = 0
+///
+///     struct Restock: ActorMessage {
+///         static let name = "restock"
+///         var count: Int
+///         func apply(to inventory: inout Inventory) { inventory.stock += count }
+///     }
+/// }
+/// ```
+///
+/// An actor exists from its first message until it calls ``ActorContext/remove()``. It is a value without objects in it.
+/// Its state, timers and effects are stored by the names of their properties, and must stay decodable.
+public protocol ReplicatedActor: Codable, Sendable {
+    /// What a timer is for. Equal values are the same timer of one actor.
+    associatedtype Timer: Codable & Hashable & Sendable = Never
+    /// Work outside the cluster, or a message to another actor.
+    associatedtype Effect: Codable & Sendable = Never
+    /// What a message or a timer can use.
+    typealias Context = ActorContext<Self>
+
+    /// The stored name of this kind: 1 to 64 ASCII letters, digits, `-` and `_`. It must never change; the type's name may.
+    static var kind: String { get }
+    /// All messages that it takes, including those that only old log entries hold.
+    static var messages: [any ActorMessage<Self>.Type] { get }
+    /// All queries that it answers. The default is none.
+    static var queries: [any ActorQuery<Self>.Type] { get }
+
+    /// Creates the state before the first message.
+    init()
+
+    /// Called once for a timer that is due, on every replica at the same entry.
+    mutating func fire(_ timer: Timer, in context: inout ActorContext<Self>)
+}
+
+extension ReplicatedActor {
+    public static var queries: [any ActorQuery<Self>.Type] { [] }
+}
+
+extension ReplicatedActor where Timer == Never {
+    public mutating func fire(_ timer: Never, in context: inout ActorContext<Self>) {}
+}
