@@ -424,7 +424,7 @@ const ProtobufCMessageDescriptor raft__host__v1__message__descriptor =
   (ProtobufCMessageInit) raft__host__v1__message__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__host__v1__beat__field_descriptors[12] =
+static const ProtobufCFieldDescriptor raft__host__v1__beat__field_descriptors[13] =
 {
   {
     "address",
@@ -570,10 +570,23 @@ static const ProtobufCFieldDescriptor raft__host__v1__beat__field_descriptors[12
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "group_count",
+    15,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__Beat, group_count),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__host__v1__beat__field_indices_by_name[] = {
   0,   /* field[0] = address */
   6,   /* field[6] = disk */
+  12,   /* field[12] = group_count */
   11,   /* field[11] = has_stalled_group */
   3,   /* field[3] = is_draining */
   4,   /* field[4] = is_stalled */
@@ -585,10 +598,11 @@ static const unsigned raft__host__v1__beat__field_indices_by_name[] = {
   5,   /* field[5] = unreachable */
   1,   /* field[1] = zone */
 };
-static const ProtobufCIntRange raft__host__v1__beat__number_ranges[1 + 1] =
+static const ProtobufCIntRange raft__host__v1__beat__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 0, 12 }
+  { 15, 12 },
+  { 0, 13 }
 };
 const ProtobufCMessageDescriptor raft__host__v1__beat__descriptor =
 {
@@ -598,10 +612,10 @@ const ProtobufCMessageDescriptor raft__host__v1__beat__descriptor =
   "Raft__Host__V1__Beat",
   "raft.host.v1",
   sizeof(Raft__Host__V1__Beat),
-  12,
+  13,
   raft__host__v1__beat__field_descriptors,
   raft__host__v1__beat__field_indices_by_name,
-  1,  raft__host__v1__beat__number_ranges,
+  2,  raft__host__v1__beat__number_ranges,
   (ProtobufCMessageInit) raft__host__v1__beat__init,
   NULL,NULL,NULL    /* reserved[123] */
 };

@@ -19,6 +19,13 @@ public struct HostConfiguration: Sendable {
     public var maximumSnapshotBytesPerSecond: Int?
     /// The `Configuration.skippedEntries` of each group, by its name. Give every host of the group the same.
     public var skippedEntries: [String: Set<LogID>] = [:]
+    /// Whether the groups of replicated actors move by themselves: to added hosts, into more zones, and onto new disks.
+    /// Give every host the same.
+    public var movesActorGroups = true
+    /// With ``movesActorGroups``, how long a host may be silent before others take its replicas; nil for ever.
+    public var replacesHostsAfter: Duration? = .seconds(600)
+
+    package var layout: GroupLayout?
 
     public init() {}
 
@@ -28,6 +35,10 @@ public struct HostConfiguration: Sendable {
             ("maximumSnapshotBytesPerSecond", maximumSnapshotBytesPerSecond ?? 2, 2),
         ] where value < least {
             throw RaftError(.invalidConfiguration, "\(name) is \(value); it must be at least \(least)")
+        }
+        if let time = replacesHostsAfter, time < .seconds(1) {
+            throw RaftError(
+                .invalidConfiguration, "replacesHostsAfter is \(time); it must be at least a second, or nil")
         }
         for name in [zone] + leaderZones.sorted() {
             if let reason = ClusterConfiguration.fault(ofZone: name) {

@@ -123,10 +123,14 @@ struct  Raft__Host__V1__Beat
    * One of its state machines applies nothing.
    */
   protobuf_c_boolean has_stalled_group;
+  /*
+   * The number of groups over which its program hashes actors; 0 if it has no actors.
+   */
+  uint32_t group_count;
 };
 #define RAFT__HOST__V1__BEAT__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__host__v1__beat__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0, 0,NULL, 0, 0, 0, 0, 0, 0 }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0, 0,NULL, 0, 0, 0, 0, 0, 0, 0 }
 
 
 struct  Raft__Host__V1__Close

@@ -13,7 +13,7 @@ package final class HostSimulation: @unchecked Sendable {
     let say: @Sendable (String) -> Void
     var random: RandomSource
     var template = Configuration(onHost: 1, cluster: "simulation")
-    private(set) var settings = HostConfiguration()
+    var settings = HostConfiguration()
     private(set) var hosts: [SimulatedHost] = []
     private(set) var plans: [GroupPlan] = []
     var counts = (acknowledged: 0, reads: 0, unknown: 0, faults: 0)

@@ -38,7 +38,7 @@ extension GroupHost {
         let present = board.sortedPeers.filter { $0.isReachable || board.isCalled(by: $0.id) }
         let oneWay = present.filter { hasLasted($0.oneWayCount, patience) }
         // Otherwise the fault is probably theirs, and one such host must not make all others look unhealthy.
-        guard oneWay.count * 2 > present.count else { return nil }
+        guard oneWay.count * 2 > present.count else { return placement.problem }
         let faults = oneWay.map { $0.isReachable ? "host \($0.id) cannot call it" : "it cannot call host \($0.id)" }
         return "\(faults.joined(separator: ", ")), although the other direction works; check addresses and firewalls"
     }

@@ -110,6 +110,7 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
     var changing: [String: [@Sendable () -> Void]] = [:]
     var isStarted = false
     var isDrained = false
+    var placement = Placement()
     var sessionsSweptAt = Instant.zero
     private(set) var isStopping = false
     private let grid: GridLoop
@@ -151,6 +152,11 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
         self.directory = directory.identity.incarnation
         try log.open(SharedLog.Events(failed: failed) { [weak self] in self?.makeRoom($0) })
         memory.load()
+        if let conflict = settings.layout?.conflict(with: log.contents.replicas.map { $1.name }) {
+            log.close()
+            throw RaftError(.wrongDirectory, "\(directory.path) cannot be used: \(conflict)")
+        }
+        board.beat.groupCount = settings.layout?.names.count ?? 0
         if let disk = memory.disk { self.directory = Incarnation(rawValue: disk) }
     }
 
@@ -323,6 +329,7 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
         board.tick()
         // A replica that hangs in its start must not leave the others unwatched.
         if isStarted || hasLasted(board.beatCount, patience), !isStopping, isCensusDue { takeCensus() }
+        placeGroups()
         loop.after(template.heartbeatInterval, Block { [self] in tick() })
     }
 

@@ -102,6 +102,12 @@ final class HostMemory {
         }
     }
 
+    /// Whether this host has begun to create the groups of its ``GroupLayout``, and has not finished.
+    var isFounding: Bool {
+        get { read("founding") != nil }
+        set { write("founding", newValue ? [1] : []) }
+    }
+
     var movingNames: [String] { keys(after: "move ") }
     var claimedNames: [String] { keys(after: "claim ") }
 

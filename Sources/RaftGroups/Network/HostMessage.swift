@@ -45,6 +45,8 @@ package struct HostBeat: Hashable, Sendable {
     package var disk: DiskState?
     /// The ``DiskState/run`` of the receiver, if that has begun on an old copy of its directory; otherwise 0.
     package var outdatedRun: UInt64 = 0
+    /// The size of its ``GroupLayout``; 0 without one.
+    package var groupCount = 0
 
     package init(address: String, zone: String?) {
         self.address = address

@@ -50,6 +50,7 @@ enum HostCodec {
             }
             body.put(11, beat.outdatedRun)
             body.put(12, beat.hasStalledGroup)
+            body.put(15, UInt64(clamping: beat.groupCount))
             return (RAFT__HOST__V1__KIND__BEAT, 0, body.bytes)
         case .close(let link, let end):
             body.put(1, UInt64(end.kind.rawValue))
@@ -155,6 +156,7 @@ enum HostCodec {
                 let field = $0.pointee
                 (beat.isStalled, beat.outdatedRun) = (field.is_stalled != 0, field.outdated_run)
                 beat.hasStalledGroup = field.has_stalled_group != 0
+                beat.groupCount = Int(field.group_count)
                 beat.unreachable = numbers(field.unreachable, field.n_unreachable).map { NodeID($0) }
                 if field.disk != 0 {
                     beat.disk = DiskState(

@@ -1,0 +1,173 @@
+internal import Logging
+internal import Raft
+
+// Creates the groups of a `GroupLayout`, and moves one replica at a time. Of the hosts that reach each other, the lowest id
+// does that. Two that do it at once waste moves, but each move is a safe change of members.
+
+/// What a host keeps between two surveys of the groups.
+struct Placement {
+    fileprivate var isBusy = false
+    fileprivate var dueAt = Instant.zero
+    /// The beat since which a host has neither answered nor called.
+    fileprivate var silentSince: [NodeID: Int] = [:]
+    /// Until when a group whose move has failed lets the others go first.
+    fileprivate var postponed: [Int: Instant] = [:]
+    fileprivate var warning: String?
+    /// Why some actors cannot be served until an operator acts.
+    fileprivate(set) var problem: String?
+}
+
+extension GroupHost {
+    private static var changeTimeout: Duration { .seconds(60) }
+
+    /// Ends once every group of the layout has a leader.
+    package func awaitLayout(within timeout: Duration, _ call: HostCall) {
+        run(call, "electing the leaders of all groups", timeout) { [self] in awaitLayout(call) }
+    }
+
+    private func awaitLayout(_ call: HostCall) {
+        let names = settings.layout?.names ?? []
+        survey(names) { [self] reports, _ in
+            guard let at = reports.firstIndex(where: { EndingRules.leader(in: $0) == nil }) else {
+                return call.end(.success(()))
+            }
+            retry(call, because: placement.warning ?? "group \(names[at]) has none") { [self] in awaitLayout(call) }
+        }
+    }
+
+    /// Called once per heartbeat interval.
+    func placeGroups() {
+        guard let layout = settings.layout, isStarted, !isStopping else { return }
+        for peer in board.peers.values {
+            let isHeard = peer.isReachable || board.isCalled(by: peer.id)
+            placement.silentSince[peer.id] = isHeard ? nil : placement.silentSince[peer.id] ?? board.beatCount
+        }
+        guard !placement.isBusy, placement.dueAt <= loop.now else { return }
+        guard isFounder(of: layout) || isPlanner else { return tell(nil) }
+        placement.isBusy = true
+        survey(layout.names) { [self] reports, silent in
+            let all = Countdown(on: loop) { [self] in placement.isBusy = false }
+            defer { all.begin() }
+            placement.dueAt = loop.now + patience / 2
+            guard !isStopping, !found(layout, reports, silent: silent, all) else { return }
+            let missing = zip(layout.names, reports).filter { EndingRules.living(in: $1).isEmpty }.map(\.0)
+            tell(
+                missing.isEmpty || !silent.isEmpty
+                    ? nil
+                    : "no host has \(missing.count) of the groups, such as \(missing[0]); bring their hosts back, or restore a backup. To go on without their actors, use `raft group create`",
+                isProblem: true)
+            if settings.movesActorGroups, isPlanner { moveOne(layout, reports, all) }
+        }
+    }
+
+    private var isPlanner: Bool {
+        !board.peers.values.contains { $0.id < id && $0.isReachable && $0.beat?.groupCount == board.beat.groupCount }
+    }
+
+    private func isFounder(of layout: GroupLayout) -> Bool {
+        memory.isFounding
+            || layout.bootstraps && replicas.isEmpty && tombstones.isEmpty && board.listed.keys.allSatisfy { $0 >= id }
+    }
+
+    private func tell(_ warning: String?, isProblem: Bool = false) {
+        if let warning, warning != placement.warning { logger.log(level: isProblem ? .error : .notice, "\(warning)") }
+        (placement.warning, placement.problem) = (warning, isProblem ? warning : nil)
+    }
+
+    /// Asks all hosts about each group, which wakes none.
+    private func survey(_ names: [String], _ done: @escaping @Sendable ([Reports], _ silent: [NodeID]) -> Void) {
+        let found = Locked((reports: [Reports](repeating: [], count: names.count), silent: Set<NodeID>()))
+        let all = Countdown(on: loop) {
+            let (reports, silent) = found.withLock { $0 }
+            done(reports, silent.sorted())
+        }
+        for (index, name) in names.enumerated() {
+            let answered = all.add()
+            askAll(.inquire, name) { reports, failures in
+                found.withLock {
+                    $0.reports[index] = reports
+                    $0.silent.formUnion(failures.keys)
+                }
+                answered()
+            }
+        }
+        all.begin()
+    }
+
+    private func rules(_ layout: GroupLayout, isFounding: Bool = false) -> PlacementRules {
+        func host(_ id: NodeID, _ beat: HostBeat?, answers: Bool) -> PlacementRules.Host {
+            var host = PlacementRules.Host(id: id, zone: beat?.zone, condition: .unfit)
+            if isFounding || answers && beat?.groupCount == layout.names.count && beat?.isDraining == false {
+                host.condition = .fit
+            } else if let since = placement.silentSince[id], let limit = settings.replacesHostsAfter,
+                hasLasted(board.beatCount - since, limit)
+            {
+                host.condition = .lost
+            }
+            return host
+        }
+        let others = board.sortedPeers.map {
+            host($0.id, $0.beat, answers: $0.isReachable && board.isCalled(by: $0.id))
+        }
+        return PlacementRules(
+            hosts: others + [host(id, board.beat, answers: true)], replicaCount: layout.replicaCount,
+            leaderZones: settings.leaderZones)
+    }
+
+    /// Creates the groups of a new service. Returns false if the service exists.
+    ///
+    /// An empty group in the place of a lost one would answer wrongly. So this begins only if all hosts answer and none has
+    /// ever had any of the groups, and only the directory that has begun it continues it.
+    private func found(_ layout: GroupLayout, _ reports: [Reports], silent: [NodeID], _ all: Countdown) -> Bool {
+        let unknown = reports.indices.filter { reports[$0].allSatisfy { $0.report.knowledge == .unknown } }
+        if unknown.isEmpty { memory.isFounding = false }
+        guard unknown.count == reports.count || memory.isFounding else { return false }
+        placement.dueAt = loop.now
+        let awaited = Set(silent + board.peers.values.filter { $0.beat == nil }.map(\.id)).sorted()
+        if let other = board.sortedPeers.first(where: { $0.beat?.groupCount ?? reports.count != reports.count }) {
+            tell(
+                "host \(other.id) has a groupCount of \(other.beat?.groupCount ?? 0), and this one of \(reports.count); run the same service on all hosts",
+                isProblem: true)
+        } else if !awaited.isEmpty {
+            tell("waiting for the hosts \(awaited): no other host has the groups of actors")
+        } else if !isFounder(of: layout) {
+            tell(
+                "no host has the groups of actors; for a new service, start the host with the lowest id with bootstrap")
+        } else {
+            tell("creating \(unknown.count) empty groups for a new service")
+            memory.makeDurable()
+            memory.isFounding = true
+            let (founders, begun) = (rules(layout, isFounding: true).founders(ofGroups: reports.count), all.add())
+            memory.flush { [self] in
+                for index in unknown {
+                    let voters = FoundingRules.claimed(in: reports[index])?.voters ?? founders[index]
+                    create(layout.names[index], on: voters, within: Self.changeTimeout, call(for: index, all))
+                }
+                begun()
+            }
+        }
+        return true
+    }
+
+    private func moveOne(_ layout: GroupLayout, _ reports: [Reports], _ all: Countdown) {
+        var groups = reports.map { PlacementRules.Group($0) }
+        for (index, end) in placement.postponed where loop.now < end { groups[index].isSettled = false }
+        guard let step = rules(layout).next(groups) else { return }
+        let name = layout.names[step.group]
+        logger.notice(
+            "giving host \(step.target) a replica of group \(name)\(step.source == step.target ? "" : " in the place of host \(step.source)")"
+        )
+        placement.dueAt = loop.now
+        move(name, from: step.source, to: step.target, within: Self.changeTimeout, call(for: step.group, all))
+    }
+
+    private func call(for group: Int, _ all: Countdown) -> HostCall {
+        HostCall { [self, ended = all.add()] result in
+            if let error = result.failure, !isStopping {
+                logger.warning("a group of actors could not be placed, and is tried again: \(error.message)")
+                (placement.postponed[group], placement.dueAt) = (loop.now + Self.changeTimeout, loop.now + patience / 2)
+            }
+            ended()
+        }
+    }
+}
