@@ -206,7 +206,8 @@ final class Duties<Machine: Application>: Sendable {
                 }
                 if count > 0, isTimeToWarn(loop.now) {
                     logger.warning(
-                        "this leader runs no effects (\(count) waiting); call performEffects on every member")
+                        "this leader runs no effects (\(count) waiting); call performEffects on every member (for actors, onEffect)"
+                    )
                 }
                 lookSoon()
             })

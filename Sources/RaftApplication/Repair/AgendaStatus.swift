@@ -38,7 +38,9 @@ package struct AgendaStatus: Sendable {
             )
         }
         if !hasPerformer, effectCount > 0 {
-            lines.append("the leader runs no effects (\(effectCount) waiting); call performEffects on every member")
+            lines.append(
+                "the leader runs no effects (\(effectCount) waiting); call performEffects on every member (for actors, onEffect)"
+            )
         }
         return lines
     }

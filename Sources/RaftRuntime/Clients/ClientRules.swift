@@ -18,6 +18,8 @@ public struct ClientRules<Machine: StateMachine>: Sendable {
     package var check: (@Sendable (_ group: String, Machine.Command) -> String?)?
     /// Returns why a host refuses every call for a group of this name.
     package var refusalOfGroup: (@Sendable (_ name: String) -> String?)?
+    /// For rules that the library has made, where the program lists its queries elsewhere.
+    var remedyForUnknownQuery: String?
     /// The group of the replica that follows these rules; empty on a single node.
     private(set) var group = ""
     /// Whether the callers are the programs on hosts, which may send every command and every listed query.

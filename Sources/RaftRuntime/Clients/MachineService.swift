@@ -43,9 +43,12 @@ struct MachineService<Machine: StateMachine>: Sendable {
             register(method) { call in
                 let request = try AskRequest(decoding: call.request)
                 guard let query = rules.queries[request.name] else {
+                    let remedy =
+                        rules.remedyForUnknownQuery
+                        ?? "add it with `\(rules.group.isEmpty ? "options." : "")clients.allow`"
                     throw RPCStatus(
                         refusing:
-                            "this node answers no query \"\(request.name.cut(toBytes: 100))\"; add it with `\(rules.group.isEmpty ? "options." : "")clients.allow`"
+                            "this node answers no query \"\(request.name.cut(toBytes: 100))\"; \(remedy)"
                     )
                 }
                 try query(call, request, self)

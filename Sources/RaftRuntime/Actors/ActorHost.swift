@@ -1,0 +1,78 @@
+public import Raft
+public import RaftApplication
+public import RaftGroups
+
+/// One process's part of a service of actors. `withActorHost` makes it. Safe to use from any task.
+public final class ActorHost<Service: ActorService>: Sendable {
+    private struct Handler {
+        let perform: @Sendable (ActorGroup<Service>.Effect, EffectID, EffectAttempt) async throws -> Void
+    }
+
+    /// The host underneath, for its groups and their local replicas.
+    public let application: ApplicationHost<ActorGroup<Service>>
+    private let groups: [ClusterClient<ActorGroup<Service>>]
+    /// By kind.
+    private let handlers = Locked<[String: Handler]>([:])
+    /// Ends with the first handler.
+    private let withoutHandlers = AsyncStream.makeStream(of: Void.self)
+
+    init(_ application: ApplicationHost<ActorGroup<Service>>, _ layout: GroupLayout) {
+        self.application = application
+        groups = layout.names.map(application.client)
+    }
+
+    /// The id of this host.
+    public var id: NodeID { application.id }
+
+    /// Counts of this host's groups.
+    public var status: HostStatus { application.raft.status }
+
+    /// Returns a reference to an actor on any host. Its calls need no permission, and have no caller.
+    public func actor<Target>(_ type: Target.Type, _ id: String) -> ActorReference<Service, Target> {
+        groups[Service.groupIndex(of: type.kind, id)].actor(type, id)
+    }
+
+    /// Waits until every group exists and has a leader.
+    ///
+    /// - Throws: `RaftError.Code.deadlineExceeded` with what it was waiting for.
+    public func untilReady(within timeout: Duration = .seconds(60)) async throws(RaftError) {
+        try await application.raft.wait { application.raft.host.awaitLayout(within: timeout, $0) }
+    }
+
+    /// Sets what does the effects of one kind of actor. Call it on every host; until then these effects wait.
+    ///
+    /// An effect runs at least once, on the host that leads its group, and is tried again after an error. Its `key` is the same
+    /// in every attempt, and no other effect of the service has it. Give it to the receiver, so that it can ignore a repetition.
+    public func onEffect<Target: ReplicatedActor>(
+        of type: Target.Type,
+        _ perform:
+            @escaping @Sendable (Target.Effect, _ actor: String, _ key: String, EffectAttempt) async throws -> Void
+    ) {
+        let handler = Handler { effect, id, attempt in
+            guard let own = effect.value(of: type) else {
+                throw RaftError(
+                    .invalidConfiguration, "onEffect names \(type), which \(Service.self).actors does not list")
+            }
+            try await perform(own, effect.id, effect.key(id), attempt)
+        }
+        handlers.withLock { $0[type.kind] = handler }
+        withoutHandlers.continuation.finish()
+    }
+
+    /// Returns when the task is cancelled.
+    func performEffects(maximumConcurrent: Int, timeout: Duration) async throws {
+        // They usually refer to this host.
+        defer { handlers.withLock { $0 = [:] } }
+        for await _ in withoutHandlers.stream {}
+        guard !Task.isCancelled else { return }
+        try await application.performEffects(maximumConcurrent: maximumConcurrent, timeout: timeout) {
+            [handlers] _, effect, id, attempt in
+            guard let handler = handlers.withLock({ $0[effect.kind] }) else {
+                throw RaftError(
+                    .invalidConfiguration,
+                    "nothing does the effects of \(effect.kind); call onEffect(of:) on every host")
+            }
+            try await handler.perform(effect, id, attempt)
+        }
+    }
+}

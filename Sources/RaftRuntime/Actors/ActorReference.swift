@@ -1,0 +1,62 @@
+public import Raft
+public import RaftApplication
+
+/// Calls one actor, wherever its group is. It is cheap to make, and any number of tasks can share it.
+///
+/// An unlisted type, an id without 1 to 255 bytes and an oversized message fail with `RaftClientError.Code.refused`.
+public struct ActorReference<Service: ActorService, Target: ReplicatedActor>: Sendable {
+    /// The id of the actor.
+    public let id: String
+    let group: ClusterClient<ActorGroup<Service>>
+
+    /// Sends a message, and returns its reply. It is repeated through elections and lost connections, and applied once.
+    ///
+    /// - Throws: `RaftClientError.Code.outcomeUnknown` if no reply arrived in time, but the message may be applied. After
+    ///   any other error it had no effect.
+    @discardableResult
+    public func send<Message: ActorMessage<Target>>(
+        _ message: Message, timeout: Duration? = nil
+    ) async throws(RaftClientError) -> Message.Reply {
+        let command: ActorGroup<Service>.Command
+        do { command = try .init(message, to: id) } catch { throw RaftClientError(.refused, error.message) }
+        let output = try await group.propose(command, timeout: timeout)
+        do { return try output.reply(to: Message.self) } catch { throw RaftClientError(.outcomeUnknown, error.message) }
+    }
+
+    /// Returns the answer to a query.
+    public func read<Asked: ActorQuery<Target>>(
+        _ query: Asked, _ consistency: ReadConsistency = .linearizable, timeout: Duration? = nil
+    ) async throws(RaftClientError) -> Asked.Answer {
+        try await group.read(question(query), consistency, timeout: timeout)
+    }
+
+    /// Waits until the answer to a query meets a condition: see ``ClusterClient/until(_:_:within:_:)``.
+    @discardableResult
+    public func until<Asked: ActorQuery<Target>>(
+        _ query: Asked, _ consistency: ReadConsistency = .linearizable, within timeout: Duration? = nil,
+        _ condition: (Asked.Answer) -> Bool
+    ) async throws(RaftClientError) -> Observed<Asked.Answer> {
+        try await group.until(question(query), consistency, within: timeout, condition)
+    }
+
+    /// The answer to a query, and then each one that differs: see ``ClusterClient/changes(_:of:)``.
+    public func changes<Asked: ActorQuery<Target>>(
+        _ consistency: ReadConsistency = .linearizable, of query: Asked
+    ) -> AsyncThrowingStream<Observed<Asked.Answer>, any Error> {
+        do { return group.changes(consistency, of: try question(query)) } catch {
+            return AsyncThrowingStream { $0.finish(throwing: error) }
+        }
+    }
+
+    private func question<Asked>(_ query: Asked) throws(RaftClientError) -> ActorQuestion<Service, Asked> {
+        do { return try ActorQuestion(query, of: id) } catch { throw RaftClientError(.refused, error.message) }
+    }
+}
+
+extension ClusterClient {
+    /// Returns a reference to an actor, for nodes that run a single `ActorGroup`. For hosts, use ``ActorClient``.
+    public func actor<Service, Target>(_: Target.Type, _ id: String) -> ActorReference<Service, Target>
+    where Machine == ActorGroup<Service> {
+        ActorReference(id: id, group: self)
+    }
+}

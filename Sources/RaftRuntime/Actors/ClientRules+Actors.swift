@@ -1,0 +1,17 @@
+public import RaftApplication
+internal import RaftTransport
+
+extension ClientRules {
+    /// For nodes that run a single `ActorGroup`: accepts the messages and queries that the service allows.
+    public mutating func allowActors<Service>() where Machine == ActorGroup<Service> {
+        func add<Asked: ActorQuery>(query _: Asked.Type) {
+            allow(ActorQuestion<Service, Asked>.self) { $0.isAllowed(for: $1.uri) }
+        }
+        func add<Target: ReplicatedActor>(kind _: Target.Type) {
+            for query in Target.queries { add(query: query) }
+        }
+        for kind in Service.actors { add(kind: kind) }
+        allowCommands { $0.isAllowed(for: $1.uri) }
+        remedyForUnknownQuery = "run a release that lists it in the actor's `queries`"
+    }
+}

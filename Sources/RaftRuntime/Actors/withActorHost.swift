@@ -1,0 +1,71 @@
+public import Logging
+public import Raft
+public import RaftApplication
+internal import RaftGroups
+internal import RaftStorage
+public import RaftTransport
+
+/// Runs one host of a service of actors for as long as `body` takes. The hosts create and place the groups by themselves.
+///
+/// - Parameters:
+///   - service: the same on all hosts and clients.
+///   - id: of this host, above zero. The certificate must name it as a peer.
+///   - directory: made at the first start. The file `<directory>.started` keeps an emptied one from beginning a new service.
+///   - listen: `host:port` to listen on.
+///   - tls: the certificate, its key, and the authority of the cluster.
+///   - hosts: the addresses of this host and of others. Those that call are learned.
+///   - bootstrap: true for the first hosts of a new service, also at their later starts. The lowest id creates the groups
+///     if all hosts answer and none has ever had any. False for a host that is added, or has lost its disk.
+///   - options: the zone, backups, metrics and what else all groups share.
+///   - maximumConcurrentEffects: how many effects of each group may run at once.
+///   - effectTimeout: after this time an attempt of an effect is cancelled, and repeated.
+///   - configure: changes the settings of every group.
+///   - logger: hears of the host, and the warnings of its groups.
+///   - body: gets the host once its replicas have started. The groups may not exist yet: see ``ActorHost/untilReady(within:)``.
+/// - Throws: the errors of `withRaftHost`; `RaftError.Code.invalidConfiguration` for wrong declarations;
+///   `RaftError.Code.wrongDirectory` for data with another group count.
+public func withActorHost<Service: ActorService, Value: Sendable>(
+    _ service: Service.Type, id: NodeID, directory: String, listen: String, tls: TLSFiles, hosts: [NodeID: String],
+    bootstrap: Bool, options: HostOptions = HostOptions(), maximumConcurrentEffects: Int = 16,
+    effectTimeout: Duration = .seconds(60), configure: (inout Configuration) -> Void = { _ in },
+    logger: Logger = Logger(label: "raft"), _ body: @escaping @Sendable (ActorHost<Service>) async throws -> Value
+) async throws -> Value {
+    let layout = try GroupLayout(of: service, bootstraps: bootstrap)
+    let cluster = try TLSContext(tls.beside(options.peerListener), ofNode: id).principal.cluster
+    let mark = StartedMark(beside: directory, cluster: cluster, node: id)
+    if bootstrap, case .empty = try DataDirectory.contents(of: directory), try mark.isThere() {
+        throw RaftError(
+            .wrongDirectory,
+            "there is no data in \(directory), but host \(id) has had data there; mount its disk. If the data is lost, start without bootstrap, or restore a backup. To begin a new, empty service, remove \(mark.path) on each host"
+        )
+    }
+    var (options, clients) = (options, ClientRules<ActorGroup<Service>>())
+    options.configuration.layout = layout
+    clients.allowActors()
+    clients.refusalOfGroup = { layout.refusal(of: $0) }
+    clients.check = { group, command in layout.index(of: group).flatMap(command.misrouting) }
+    return try await withRaftHost(
+        id: id, directory: directory, listen: listen, tls: tls, hosts: hosts, options: options, clients: clients,
+        configure: {
+            $0.applicationVersion = service.version
+            configure(&$0)
+        }, logger: logger,
+        application: { name in
+            if let reason = layout.refusal(of: name) { throw RaftError(.invalidConfiguration, reason) }
+            return ActorGroup<Service>(index: layout.index(of: name))
+        },
+        { application in
+            do { try mark.leave() } catch { logger.notice("a loss of \(directory) will not be noticed: \(error)") }
+            let host = ActorHost(application, layout)
+            return try await withThrowingTaskGroup(of: Value?.self) { group in
+                group.addTask { .some(try await body(host)) }
+                group.addTask {
+                    try await host.performEffects(maximumConcurrent: maximumConcurrentEffects, timeout: effectTimeout)
+                    return .none
+                }
+                defer { group.cancelAll() }
+                for try await case let value? in group { return value }
+                throw CancellationError()
+            }
+        })
+}
