@@ -243,7 +243,8 @@ struct ReplicatedActorTests {
         let id = String(repeating: "x", count: idBytes)
         var bytes: [UInt8] = []
         try Group.Command(Take(count: 2), to: id).encode(into: &bytes)
-        #expect(CodedValue.json(of: bytes[...]) == #"["shelf","\#(id)","take",{"count":2}]"#)
+        let json = #"["shelf","\#(id)","take",{"count":2}]"#
+        #expect(CodedValue.json(of: bytes[...]) == json)
         #expect(try Group.Command(decoding: bytes[...]).id == id)
         #expect(bytes.indices.allSatisfy { (try? Group.Command(decoding: bytes[..<$0])) == nil })
         expectError("no message \"take\"") { _ = try ActorGroup<Only<Rack<Int8>>>.Command(decoding: bytes[...]) }

@@ -1,0 +1,205 @@
+import Foundation
+import RaftRuntime
+import TestSupport
+import Testing
+
+private struct Purse: ReplicatedActor {
+    static let kind = "purse"
+    static let messages: [any ActorMessage<Self>.Type] = [Pay.self, Promise.self]
+    static let queries: [any ActorQuery<Self>.Type] = [Coins.self]
+    typealias Effect = String
+    var keys: [String] = []
+
+    mutating func fire(_ receiver: String, in context: inout Context) { context.request(receiver) }
+}
+
+private struct Pay: ActorMessage {
+    static let name = "pay"
+    var key = ""
+
+    func apply(to purse: inout Purse) -> Int {
+        if key.isEmpty || !purse.keys.contains(key) { purse.keys.append(key) }
+        return purse.keys.count
+    }
+}
+
+private struct Promise: ActorMessage {
+    static let name = "promise"
+    var receiver: String
+
+    func apply(to purse: inout Purse, in context: inout Purse.Context) -> String? {
+        context.setTimer(receiver, after: .milliseconds(1))
+        return context.caller
+    }
+}
+
+private struct Coins: ActorQuery {
+    static let name = "coins"
+    func answer(from purse: Purse) -> Int { purse.keys.count }
+}
+
+/// The `Purse` of a release that the hosts do not run.
+private struct Wallet: ReplicatedActor {
+    static let kind = "purse"
+    static let messages: [any ActorMessage<Self>.Type] = [Fold.self]
+    static let queries: [any ActorQuery<Self>.Type] = [Cards.self]
+
+    struct Fold: ActorMessage {
+        static let name = "fold"
+        func apply(to wallet: inout Wallet) {}
+    }
+    struct Cards: ActorQuery {
+        static let name = "cards"
+        func answer(from wallet: Wallet) -> Int { 0 }
+    }
+}
+
+private enum Town<Kind: ReplicatedActor>: ActorService {
+    static var actors: [any ReplicatedActor.Type] { [Kind.self] }
+    static var groupCount: Int { 2 }
+    static var replicaCount: Int { 1 }
+    static func allows(_ call: ActorCall) -> Bool { call.id != "mayor" }
+}
+
+private enum City: ActorService {
+    static let actors: [any ReplicatedActor.Type] = [Purse.self]
+    static func allows(_ call: ActorCall) -> Bool { true }
+}
+
+@Suite("Hosts and clients of replicated actors", .serialized, .timeLimit(.minutes(20)))
+struct ActorHostTests {
+    private let patience = Duration.seconds(200)
+    private let lab: RuntimeLab
+    private let ip = "127.23.\(Int.random(in: 0...255)).\(Int.random(in: 1...254))"
+    private let town = Town<Purse>.self
+    private var ann: TLSFiles { lab.files(9) }
+
+    init() throws {
+        lab = try RuntimeLab(nodes: 1...2)
+        try lab.authority.issue(Principal(cluster: "test", role: .client, name: "ann"))
+            .write(certificate: ann.certificate, key: ann.key)
+    }
+
+    private func address(_ id: NodeID) -> String { "\(ip):2300\(id)" }
+
+    private func host<Service>(
+        _ service: Service.Type, _ id: NodeID = 1, _ body: @escaping @Sendable (ActorHost<Service>) async throws -> Void
+    ) async throws {
+        try await withActorHost(
+            service, id: id, directory: lab.data(id), listen: address(id), tls: lab.files(id),
+            hosts: Dictionary([1, id].map { ($0, address($0)) }) { $1 }, bootstrap: id == 1, logger: lab.logger
+        ) { host in
+            try await host.untilReady(within: patience)
+            try await body(host)
+        }
+    }
+
+    private func client<Service>(_ service: Service.Type, _ body: (ActorClient<Service>) async throws -> Void)
+        async throws
+    {
+        var options = ActorClient<Service>.Options()
+        options.timeout = patience
+        try await withActorClient(service, endpoints: [address(1)], tls: ann, options: options, body)
+    }
+
+    private func expect(_ code: RaftClientError.Code, _ text: String, _ body: () async throws -> some Any) async {
+        let error = await #expect(throws: RaftClientError.self, "\(text)") { _ = try await body() }
+        #expect(error?.code == code && error?.message.contains(text) == true, "\(String(describing: error))")
+    }
+
+    @Test("Actors move to an added host under messages, and effects send messages between the hosts")
+    func growth() async throws {
+        let ids = (1...8).map { "p\($0)" }
+        try await host(town) { first in
+            try await host(town, 2) { second in
+                for host in [first, second] {
+                    host.onEffect(of: Purse.self) { receiver, _, key, _ in
+                        try await host.actor(Purse.self, receiver).send(Pay(key: key))
+                    }
+                }
+                try await client(town) { client in
+                    var count = 0
+                    repeat {
+                        count += 1
+                        for id in ids { #expect(try await client.actor(Purse.self, id).send(Pay()) == count) }
+                        try await Task.sleep(for: .milliseconds(300))
+                    } while first.status.groupCount != 1 || second.status.leaderCount != 1
+                    for id in ids {
+                        #expect(try await client.actor(Purse.self, id).read(Coins()) == count)
+                        let caller = try await client.actor(Purse.self, id).send(Promise(receiver: "fund"))
+                        #expect(caller == "raft://test/client/ann")
+                    }
+                    try await client.actor(Purse.self, "fund").until(Coins(), within: patience) { $0 == ids.count }
+                }
+            }
+        }
+    }
+
+    @Test("Unknown, oversized, forbidden and misdirected calls are refused, and create no actor")
+    func refusals() async throws {
+        try await host(town) { host in
+            try await client(town) { client in
+                for count in [1_700_000, TransportLimits().maximumMessageBytes] {
+                    let large = Pay(key: String(repeating: "x", count: count))
+                    await expect(.refused, "bytes") { try await client.actor(Purse.self, "a").send(large) }
+                }
+                await expect(.refused, "1 to 255") { try await client.actor(Purse.self, "").read(Coins()) }
+                await expect(.notAuthorized, "may not") { try await client.actor(Purse.self, "mayor").send(Pay()) }
+                await expect(.notAuthorized, "may not") { try await client.actor(Purse.self, "mayor").read(Coins()) }
+            }
+            try await client(Town<Wallet>.self) { client in
+                let wallet = client.actor(Wallet.self, "a")
+                await expect(.refused, "no message \"fold\"") { try await wallet.send(Wallet.Fold()) }
+                await expect(.refused, "`queries`") { try await wallet.read(Wallet.Cards()) }
+            }
+            try await client(City.self) { client in
+                await expect(.refused, "groupCount is 32") { try await client.actor(Purse.self, "a").send(Pay()) }
+                await expect(.refused, "groupCount is 32") { try await client.actor(Purse.self, "a").read(Coins()) }
+            }
+            let wrong = host.application.client(of: "actors-\(1 - town.groupIndex(of: "purse", "a"))-of-2").actor(
+                Purse.self, "a")
+            await expect(.refused, "belongs to group") { try await wrong.send(Pay(), timeout: patience) }
+            await expect(.refused, "belongs to group") { try await wrong.read(Coins(), timeout: patience) }
+            for name in host.application.raft.groupNames {
+                let count = try await host.application.group(name).read { $0.actorCount }
+                #expect(count == 0)
+            }
+        }
+    }
+
+    @Test("A host keeps its actors, and starts neither with another group count nor anew on an emptied directory")
+    func restarts() async throws {
+        for count in 1...2 {
+            try await host(town) { host in
+                let reply = try await host.actor(Purse.self, "mayor").send(Pay(), timeout: patience)
+                #expect(reply == count)
+            }
+            let error = await #expect(throws: RaftError.self) { try await host(City.self) { _ in } }
+            #expect(error?.message.contains("set it to 2") == true)
+        }
+        try FileManager.default.removeItem(atPath: lab.data(1))
+        let error = await #expect(throws: RaftError.self) { try await host(town) { _ in } }
+        #expect(error?.message.contains("has had data there") == true)
+    }
+
+    @Test("A single node runs the same actors, for itself and for clients")
+    func singleNode() async throws {
+        var options = NodeOptions<ActorGroup<City>>()
+        options.clients.allowActors()
+        try await withRaftNode(
+            id: 1, directory: lab.data(1), application: ActorGroup<City>(), listen: address(1), tls: lab.files(1),
+            members: [1: address(1)], options: options, logger: lab.logger
+        ) { node in
+            try await withClusterClient(ActorGroup<City>.self, endpoints: [address(1)], tls: ann) { client in
+                let purse = client.actor(Purse.self, "a")
+                #expect(try await purse.send(Promise(receiver: "b"), timeout: patience) != nil)
+                var seen: [Int] = []
+                for try await coins in purse.changes(of: Coins()).prefix(2) {
+                    seen.append(coins.value)
+                    #expect(try await node.send(Pay(), to: "a") == seen.count)
+                }
+                #expect(seen == [0, 1])
+            }
+        }
+    }
+}
