@@ -267,7 +267,8 @@ struct ReplicatedActorTests {
         for id in 1..<600 { _ = try table.apply(Clear(), to: ActorID("\(id)"), in: &context) }
         var restored = ActorTable<Store, Shelf>()
         try earlier.writePages { try restored.add(page: $0) }
-        #expect((0..<600).allSatisfy { (restored.state(of: ActorID("\($0)")) as? Shelf)?.stock == $0 })
+        let shelves = (0..<600).compactMap { (id: Int) in restored.state(of: ActorID("\(id)")) as? Shelf }
+        #expect(shelves.map(\.stock) == Array(0..<600))
         #expect(table.count == 1 && (table.state(of: ActorID("0")) as? Shelf)?.stock == 1)
     }
 }
