@@ -2,7 +2,7 @@ public import Raft
 public import RaftApplication
 internal import RaftStorage
 
-/// What this program makes of a node's data: see `replayRaftDirectory(_:configure:machine:)`.
+/// What this program makes of a node's data: see `replayRaftDirectory(_:group:configure:machine:)`.
 public struct RaftReplay<Machine: StateMachine> {
     /// The state after the last entry of the log, which need not be committed.
     public let state: Machine
@@ -30,6 +30,7 @@ extension RaftReplay where Machine: Application {
 ///
 /// - Parameters:
 ///   - directory: that of a stopped node, or a copy of it.
+///   - group: the group to replay, if the directory is a host's.
 ///   - configure: as for the node. It must set the program's `Configuration.applicationVersion`.
 ///   - machine: returns the state before the first command. Called up to twice.
 /// - Throws: `RaftError.Code.stateMachine` with the snapshot, entry or fields at which the program fails;
@@ -37,9 +38,10 @@ extension RaftReplay where Machine: Application {
 ///   `RaftError.Code.storage`.
 @discardableResult
 public func replayRaftDirectory<Machine: StateMachine>(
-    _ directory: String, configure: (inout Configuration) -> Void = { _ in }, machine: () -> sending Machine
+    _ directory: String, group: String? = nil, configure: (inout Configuration) -> Void = { _ in },
+    machine: () -> sending Machine
 ) throws -> RaftReplay<Machine> {
-    let source = try OfflineDirectory(directory)
+    let source = try OfflineDirectory(directory, group: group)
     defer { source.close() }
     let (replay, recorded, skipped) = try source.trial()
     var settings = Configuration(id: source.survivor.node, cluster: source.survivor.cluster)
@@ -71,9 +73,10 @@ public func replayRaftDirectory<Machine: StateMachine>(
 /// The same for an `Application`. No effect runs, and only the timers fire that have fired before.
 @discardableResult
 public func replayRaftDirectory<Machine: Application>(
-    _ directory: String, configure: (inout Configuration) -> Void = { _ in }, machine: () -> sending Machine
+    _ directory: String, group: String? = nil, configure: (inout Configuration) -> Void = { _ in },
+    machine: () -> sending Machine
 ) throws -> RaftReplay<Machine> {
-    let hosted = try replayRaftDirectory(directory, configure: configure) { HostedApplication(machine()) }
+    let hosted = try replayRaftDirectory(directory, group: group, configure: configure) { HostedApplication(machine()) }
     return RaftReplay(
         state: hosted.state.application, entryCount: hosted.entryCount, comparedEntry: hosted.comparedEntry,
         warnings: hosted.warnings, effects: hosted.state.unfinishedEffects)

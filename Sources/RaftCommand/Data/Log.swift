@@ -5,7 +5,7 @@ internal import RaftStorage
 
 struct Log: ParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Inspect the log of a stopped node.",
+        abstract: "Inspect the log of a stopped node or host.",
         discussion: """
             These commands work on the node's data directory, and the node cannot start while one of them is running. "dump" \
             and "verify" only read.
@@ -26,6 +26,7 @@ struct LogDump: ParsableCommand {
             """)
 
     @Option(help: ArgumentHelp("The node's data directory.", valueName: "dir")) var data: String
+    @Option(help: ArgumentHelp("The group, if the directory is a host's.", valueName: "name")) var group: String?
     @Option(help: ArgumentHelp("The first entry to print. Default: the first in the log.", valueName: "index"))
     var from: UInt64?
     @Option(help: ArgumentHelp("The last entry to print. Default: the last in the log.", valueName: "index"))
@@ -43,29 +44,36 @@ struct LogDump: ParsableCommand {
     }
 
     func run() throws {
-        let isKeyValue = OwnData.isKeyValue(directory: data)
+        let isKeyValue = group == nil && OwnData.isKeyValue(directory: data)
         let log: OfflineLog
         do throws(RaftError) { log = try OfflineLog(data) } catch { throw Failure(error) }
         defer { log.close() }
+        var replica: OfflineReplica?
         do throws(RaftError) {
-            try log.identity.checkIsOfNode(log.path, advice: "`raft log verify` checks it.")
+            if let group {
+                replica = try log.replica(of: group)
+            } else {
+                try log.identity.checkIsOfNode(log.path, advice: "Name one with --group; `raft log verify` lists them.")
+            }
         } catch {
             throw Failure(error)
         }
-        let end = min(LogIndex(through ?? .max), log.last.index)
-        var next = max(LogIndex(from ?? 0), log.purged.index.next)
+        let entries: any LogStore = replica ?? log
+        let (purged, newest) = (replica?.recovered.purged ?? log.purged, replica?.recovered.last ?? log.last)
+        let end = min(LogIndex(through ?? .max), newest.index)
+        var next = max(LogIndex(from ?? 0), purged.index.next)
         if let last { next = max(next, LogIndex(end.rawValue - min(end.rawValue, UInt64(last)) + 1)) }
         if let from, LogIndex(from) < next, last == nil {
             Console.error(
-                "entries \(from) through \(log.purged.index) were deleted from the log: a snapshot contains their effect"
+                "entries \(from) through \(purged.index) were deleted from the log: a snapshot contains their effect"
             )
         }
-        let table = EntryTable(last: log.last)
+        let table = EntryTable(last: newest)
         if output == .table { try Console.out(table.header) }
         while next <= end {
             let batch: EntryBatch
             do {
-                batch = try log.read(from: next, through: end, maximumBytes: 1 << 20)
+                batch = try entries.read(from: next, through: end, maximumBytes: 1 << 20)
             } catch {
                 throw Failure(RaftError(error, or: .storage))
             }
@@ -74,7 +82,7 @@ struct LogDump: ParsableCommand {
                 views.map { output == .table ? table.row($0) : $0.json.text + "\n" }.joined())
             next = batch.lastIndex.next
         }
-        if let damage = log.damage { throw Failure(damage) }
+        if let damage = replica?.damage ?? log.damage { throw Failure(damage) }
     }
 }
 
@@ -84,7 +92,7 @@ struct LogVerify: ParsableCommand {
         abstract: "Verify the checksums of everything in a data directory.",
         discussion: """
             Checks the term and vote, the information about other members, the snapshots, the whole log and the \
-            key-value state. If anything is damaged, the command says what to do, and the exit code is 1. Traces of a \
+            key-value state; on a host, also each group. If anything is damaged, the command says what to do, and the exit code is 1. Traces of a \
             crash that the next start repairs are not reported as damage.
 
             \(Failure.exitCodeHelp)

@@ -23,9 +23,10 @@ struct LogSkip: ParsableCommand {
         transform: { try EntryArgument(parsing: $0) })
     var entry: EntryArgument
     @Option(help: ArgumentHelp("The node's data directory.", valueName: "dir")) var data: String
+    @Option(help: ArgumentHelp("The group, if the directory is a host's.", valueName: "name")) var group: String?
 
     func run() throws {
-        let isKeyValue = OwnData.isKeyValue(directory: data)
+        let isKeyValue = group == nil && OwnData.isKeyValue(directory: data)
         let (node, left) = try skip(isKeyValue)
         try Console.out(
             "node \(node) skips entry \(entry.id): \(EntryView(left, isKeyValue: isKeyValue).text)\nrun this command for every other member before you start any of them\n"
@@ -34,8 +35,9 @@ struct LogSkip: ParsableCommand {
 
     private func skip(_ isKeyValue: Bool) throws(Failure) -> (NodeID, Entry) {
         do throws(RaftError) {
-            let log = try OfflineLog(data, passesCoveredDamage: true)
+            let log = try OfflineLog(data, passesCoveredDamage: group == nil)
             defer { log.close() }
+            if let group { return (log.identity.node, try log.replica(of: group).skip(entry.id)) }
             let applied = isKeyValue ? try KeyValueMachine.applied(in: log.path + "/state") : nil
             return (log.identity.node, try log.skip(entry.id, applied: applied))
         } catch {

@@ -76,6 +76,7 @@ extension GroupHost {
     func forget(_ name: String, _ kind: Tombstone) {
         (tombstones[name], memory[claim: name]) = (kind, Claim())
         startFailures.withLock { $0[name] = nil }
+        skipped.withLock { $0[name] = nil }
         guard let replica = replicas.removeValue(forKey: name) else { return }
         (memory[isOutdated: replica.incarnation], memory[generationOf: replica.incarnation]) = (false, nil)
         memory[isOutvoted: replica.incarnation] = false

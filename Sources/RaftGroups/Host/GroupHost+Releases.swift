@@ -5,6 +5,12 @@ internal import RaftStorage
 // What a host does before and after its program changes.
 
 extension GroupHost {
+    /// Call it before ``tryProgram(_:)``; it blocks.
+    package func loadSkippedEntries() throws(RaftError) {
+        let found = try log.skippedEntries()
+        skipped.withLock { $0 = found }
+    }
+
     /// Replays the replicas for which `check` returns one. Call it before the start; it blocks.
     ///
     /// A replica's own start would find the same. But other groups could have raised their versions by then, and neither

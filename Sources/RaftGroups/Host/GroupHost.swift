@@ -102,6 +102,8 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
     let groups = Locked<[String: Group]>([:])
     /// Why replicas have no node.
     let startFailures = Locked<[String: RaftError]>([:])
+    /// The entries that `raft log skip` has named for the current replicas.
+    let skipped = Locked<[String: Set<LogID>]>([:])
     let published = Locked(HostStatus())
     var random: RandomSource
     var replicas: [String: Replica] = [:]
@@ -243,7 +245,7 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
     func configuration(of name: String) -> Configuration {
         var configuration = template
         configuration.cluster = "\(template.cluster)/\(name)"
-        configuration.skippedEntries = settings.skippedEntries[name] ?? []
+        configuration.skippedEntries = (settings.skippedEntries[name] ?? []).union(skipped.withLock { $0[name] } ?? [])
         return configuration
     }
 

@@ -88,6 +88,7 @@ package final class GroupServer<Machine: StateMachine>: Sendable {
             disk.post(
                 Block { [host, replays] in
                     do throws(RaftError) {
+                        try host.loadSkippedEntries()
                         try host.tryProgram { replays.trial(of: $0, version: host.template.applicationVersion) }
                         tried.resume(returning: nil)
                     } catch {

@@ -19,7 +19,7 @@ extension ApplyMarks {
             let group = MemberText.escaped(String(cluster.drop { $0 != "/" }.dropFirst()))
             let remedy =
                 hasGroups
-                ? "name the entry in HostConfiguration.skippedEntries on every host"
+                ? "stop the hosts of the group and run `raft log skip \(entry) --group \(group) --data DIR` for each"
                 : "stop all members and run `raft log skip \(entry) --data DIR` for each. `raft log dump --data \(directory) --from \(entry.index) --through \(entry.index)` shows the command"
             logger.warning(
                 "the last process ended while it applied entry \(entry)\(hasGroups ? " of group \(group)" : ""). If every start names this entry, the state machine crashes on it: correct the program, or \(remedy)"

@@ -71,13 +71,37 @@ extension OfflineLog {
     /// - Throws: `RaftError.Code.invalidConfiguration` for an entry that this log does not hold, or that this member
     ///   has already applied: the members' states would differ if others skipped it. `.corrupt`, `.storage`.
     public func skip(_ id: LogID, applied: LogIndex? = nil) throws(RaftError) -> Entry {
-        try identity.checkIsOfNode(path, advice: "Name the group and its entry in HostConfiguration.skippedEntries.")
+        try identity.checkIsOfNode(path, advice: "Name the group, as in `raft log skip --group NAME`.")
         if let damage { throw damage }
         var seen = applied ?? 0
         for found in try SnapshotDirectory.inspect(path, verifies: false, fileSystem: fileSystem) {
             if let manifest = try? found.manifest.get() { seen = max(seen, manifest.last.index) }
         }
-        var ids = try skippedEntries()
+        let ids = try skippedEntries()
+        let entry = try SkippedEntries.check(id, in: self, recovered(), applied: seen, besides: ids)
+        try SkippedEntries.write(ids.union([id]), path, fileSystem)
+        return entry
+    }
+}
+
+extension SharedLog {
+    /// The entries that `raft log skip` has named, by group.
+    package func skippedEntries() throws(RaftError) -> [String: Set<LogID>] {
+        var all: [String: Set<LogID>] = [:]
+        for (name, replica) in index.withLock({ $0.current }) {
+            let ids = try SkippedEntries.read("\(snapshotsPath)/\(replica)", directory.fileSystem)
+            if !ids.isEmpty { all[name] = ids }
+        }
+        return all
+    }
+}
+
+extension SkippedEntries {
+    /// Returns the entry, if it may be skipped.
+    static func check(
+        _ id: LogID, in log: some LogStore, _ held: RecoveredLog, applied seen: LogIndex, besides ids: Set<LogID>
+    ) throws(RaftError) -> Entry {
+        let (purged, last) = (held.purged, held.last)
         guard seen < id.index || ids.contains(id) else {
             throw RaftError(
                 .invalidConfiguration,
@@ -90,7 +114,7 @@ extension OfflineLog {
                 "there is no entry \(id.index) in this log; it holds the entries after \(purged) through \(last)")
         }
         let entry: Entry
-        do { entry = try read(from: id.index, through: id.index, maximumBytes: 1)[0] } catch {
+        do { entry = try log.read(from: id.index, through: id.index, maximumBytes: 1)[0] } catch {
             throw RaftError(error, or: .storage)
         }
         guard entry.id == id else {
@@ -101,8 +125,6 @@ extension OfflineLog {
         guard entry.kind != .blank, entry.kind != .configuration else {
             throw RaftError(.invalidConfiguration, "entry \(id) is not a command, so no state machine can stop at it")
         }
-        ids.insert(id)
-        try SkippedEntries.write(ids, path, fileSystem)
         return entry
     }
 }

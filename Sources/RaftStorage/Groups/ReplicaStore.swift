@@ -17,9 +17,7 @@ package final class ReplicaStore: QueueingLogStore {
         else {
             throw RaftError(.storage, "the host's log has no replica \(replica)")
         }
-        var recovered = RecoveredLog(
-            hardState: header.hardState, purged: header.purged, termStarts: header.termStarts, last: header.last,
-            configurations: header.configurations, incarnation: replica)
+        var recovered = header.recovered(as: replica)
         recovered.byteCount = byteCount
         return recovered
     }

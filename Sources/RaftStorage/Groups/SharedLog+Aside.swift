@@ -34,6 +34,9 @@ extension SharedLog {
             }
             defer { copy.close() }
             try copyEntries(held, to: copy)
+            if let ids = try? SkippedEntries.read(path + "/snapshots", fileSystem), !ids.isEmpty {
+                try SkippedEntries.write(ids, path, fileSystem)
+            }
             // The process that made a folder may have died before its name was durable.
             for folder in [asidePath, directory.path] { try fileSystem.syncDirectory(folder) }
             try fileSystem.replace(path + Self.reasonFile, with: Array("\(reason)\n".utf8))

@@ -334,15 +334,25 @@ package final class SharedLog: Activated, @unchecked Sendable {
         _ spans: some Sequence<SharedIndex.Span>, of replica: Incarnation, from first: LogIndex, through last: LogIndex,
         maximumBytes: Int
     ) throws -> EntryBatch {
+        try log.read(spans, of: replica, from: first, through: last, maximumBytes: maximumBytes, at: directory.logPath)
+    }
+}
+
+extension LogStore {
+    /// Reads a replica's entries from the records of a shared log.
+    func read(
+        _ spans: some Sequence<SharedIndex.Span>, of replica: Incarnation, from first: LogIndex, through last: LogIndex,
+        maximumBytes: Int, at path: @autoclosure () -> String
+    ) throws -> EntryBatch {
         var bytes: [UInt8] = []
         for span in spans where bytes.count < maximumBytes || bytes.isEmpty {
-            let outer = try log.read(from: span.record, through: span.record, maximumBytes: 1)
+            let outer = try read(from: span.record, through: span.record, maximumBytes: 1)
             let record = try SharedRecord(decoding: outer[0].payload)
             guard record.replica == replica, let batch = record.entries, batch.firstIndex == span.first,
                 let part = batch.suffix(from: first)?.prefix(through: min(last, span.last))
             else {
                 throw RaftError(
-                    .corrupt, "\(directory.logPath): record \(span.record) lacks entry \(span.first) of \(replica)")
+                    .corrupt, "\(path()): record \(span.record) lacks entry \(span.first) of \(replica)")
             }
             bytes.append(contentsOf: part.bytes)
         }

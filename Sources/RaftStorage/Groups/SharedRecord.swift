@@ -18,6 +18,12 @@ package struct ReplicaHeader: Sendable {
     var termStarts: [LogID] = []
     package internal(set) var configurations: [(id: LogID, payload: [UInt8])] = []
     package internal(set) var peers: [NodeID: Incarnation] = [:]
+
+    func recovered(as replica: Incarnation) -> RecoveredLog {
+        RecoveredLog(
+            hardState: hardState, purged: purged, termStarts: termStarts, last: last, configurations: configurations,
+            incarnation: replica)
+    }
 }
 
 /// One entry of a ``SharedLog``. Its payload is a kind, the incarnation of the replica, and the fields below.

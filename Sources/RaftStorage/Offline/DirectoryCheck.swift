@@ -15,7 +15,7 @@ public struct DirectoryCheck: Sendable {
 
     /// The result for one part of the directory.
     public struct Finding: Hashable, Sendable {
-        /// `term and vote`, `peers`, `log` or `snapshot`.
+        /// `term and vote`, `peers`, `log` or `snapshot`; on a host also `group`.
         public let part: String
         public let path: String
         public let state: State
@@ -53,10 +53,14 @@ public struct DirectoryCheck: Sendable {
             (.whole, "incarnations of \(try PeerFile(directory: log.path, fileSystem: fileSystem).count) other members")
         }
         var end: LogIndex = 0
+        var ends: [String: LogIndex] = [:]
+        var replicas: [OfflineReplica] = []
         for (file, manifest) in try SnapshotDirectory.inspect(log.path, verifies: true, fileSystem: fileSystem) {
             look("snapshot", file) { () throws(RaftError) in
                 let manifest = try manifest.get()
                 end = max(end, manifest.last.index)
+                let folder = parentDirectory(of: file)
+                ends[folder] = max(ends[folder] ?? 0, manifest.last.index)
                 return (.whole, "through \(manifest.last), \(manifest.byteCount) bytes, \(manifest.configuration)")
             }
         }
@@ -69,7 +73,7 @@ public struct DirectoryCheck: Sendable {
         look("log", DataDirectory.logPath(log.path)) { () throws(RaftError) in
             if let damage = log.explainedDamage { throw damage }
             try Self.readAll(log, progress)
-            if log.identity.isOfHost { try LogBeginning.check(try log.open(), in: DataDirectory.logPath(log.path)) }
+            if log.identity.isOfHost { replicas = try log.replicas() }
             // A host's log is purged by copying what is still needed.
             guard end >= log.purged.index || log.identity.isOfHost else {
                 throw RaftError.damaged(
@@ -85,6 +89,27 @@ public struct DirectoryCheck: Sendable {
                 "\(text); a crash cut a write short at offset \(torn.offset) of \(torn.path); it was never acknowledged"
             )
         }
+        for replica in replicas {
+            look("group", replica.folder) { () throws(RaftError) in
+                (.whole, try Self.describe(replica, snapshotEnd: ends[replica.folder] ?? 0, on: log.identity.node))
+            }
+        }
+    }
+
+    private static func describe(_ replica: OfflineReplica, snapshotEnd: LogIndex, on host: NodeID) throws(RaftError)
+        -> String
+    {
+        let held = try replica.open()
+        guard snapshotEnd >= held.purged.index else {
+            throw RaftError(
+                .corrupt,
+                "\(replica.name): its log begins after entry \(held.purged), and no intact snapshot reaches that entry; start the host, and run `raft group replace-host \(host) \(host)`"
+            )
+        }
+        let entries =
+            held.last == held.purged
+            ? "no entry after \(held.purged)" : "entries \(held.purged.index.next) through \(held.last)"
+        return "\(replica.name): \(entries)" + (try replica.skippedEntries()).sorted().map { ", skips \($0)" }.joined()
     }
 
     /// Adds the result for a folder of the state machine, unless it is nil. The node cannot start meanwhile.

@@ -3,10 +3,11 @@ package import Raft
 extension OfflineDirectory {
     /// What a replay under another program needs. It is valid until the directory is closed.
     package func trial() throws -> (replay: TrialReplay, mark: ReplayMark?, skipped: Set<LogID>) {
-        (
-            try TrialReplay(log: log, recovered: recovered, store: ReadOnlySnapshots(self)),
-            try ReplayMarkFile(in: path, of: recovered.incarnation).read(), try log.skippedEntries()
-        )
+        let replay = try TrialReplay(log: entries, recovered: recovered, store: ReadOnlySnapshots(self))
+        if let replica = entries as? OfflineReplica {
+            return try (replay, replica.replayMark(), replica.skippedEntries())
+        }
+        return try (replay, ReplayMarkFile(in: path, of: recovered.incarnation).read(), log.skippedEntries())
     }
 }
 

@@ -15,17 +15,31 @@ public final class OfflineDirectory: Sendable {
 
     /// - Throws: `.wrongDirectory` when the path is not a data directory, has a newer format, is in use, or was already
     ///   recovered from; `.corrupt` when anything in it is damaged; `.storage`.
-    public init(_ path: String, fileSystem: any FileSystem = POSIXFileSystem()) throws(RaftError) {
+    public convenience init(_ path: String, fileSystem: any FileSystem = POSIXFileSystem()) throws(RaftError) {
+        try self.init(path, group: nil, fileSystem: fileSystem)
+    }
+
+    /// - Parameter group: one of a host's groups; nil for a single node.
+    package init(_ path: String, group: String?, fileSystem: any FileSystem = POSIXFileSystem()) throws(RaftError) {
         try DataDirectory.checkInUse(withoutTrailingSlashes(path), fileSystem)
         let log = try OfflineLog(path, fileSystem: fileSystem)
         let (path, identity) = (log.path, log.identity)
         do throws(RaftError) {
-            try identity.checkIsOfNode(
-                path,
-                advice: "Start the host, and use `raft group recover`.")
-            let recovered = try log.open()
+            var replica: OfflineReplica?
+            let recovered: RecoveredLog
+            let files: [(path: String, manifest: Result<SnapshotManifest, RaftError>)]
+            if let group {
+                let found = try log.replica(of: group)
+                (replica, recovered, files) = (found, try found.open(), try found.snapshots())
+            } else {
+                try identity.checkIsOfNode(
+                    path,
+                    advice: "To recover a group, start the host, and use `raft group recover`. To replay one, name it.")
+                recovered = try log.open()
+                files = try SnapshotDirectory.inspect(path, verifies: false, fileSystem: fileSystem)
+            }
             var found: [(file: String, manifest: SnapshotManifest)] = []
-            for (file, manifest) in try SnapshotDirectory.inspect(path, verifies: false, fileSystem: fileSystem) {
+            for (file, manifest) in files {
                 do throws(RaftError) { found.append((file, try manifest.get())) } catch {
                     throw Self.damaged(error)
                 }
@@ -35,7 +49,7 @@ public final class OfflineDirectory: Sendable {
             var damage: RaftError?
             survivor = try Survivor(
                 cluster: identity.cluster, node: identity.node, recovered: recovered, snapshots: found.map(\.manifest),
-                met: { peers.incarnation(of: $0) },
+                met: { replica?.peers[$0] ?? peers.incarnation(of: $0) },
                 isReadable: { manifest in
                     do {
                         try Self.reader(of: manifest.id, among: found, fileSystem).verify()
@@ -48,13 +62,13 @@ public final class OfflineDirectory: Sendable {
             if let damage { throw Self.damaged(damage) }
             self.recovered = recovered
             snapshots = found
+            entries = replica ?? log
         } catch {
             log.close()
             throw error
         }
         self.path = path
         self.log = log
-        entries = log
         self.fileSystem = fileSystem
     }
 

@@ -185,7 +185,7 @@ extension SnapshotDirectory {
         return nil
     }
 
-    private static func inspect(
+    static func inspect(
         folder path: String, verifies: Bool, _ fileSystem: any FileSystem
     ) throws(RaftError) -> [(path: String, manifest: Result<SnapshotManifest, RaftError>)] {
         var found: [(path: String, manifest: Result<SnapshotManifest, RaftError>)] = []
