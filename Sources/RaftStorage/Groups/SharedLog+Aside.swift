@@ -25,7 +25,7 @@ extension SharedLog {
         let (path, fileSystem) = ("\(asidePath)/\(replica)", directory.fileSystem)
         let held = try ReplicaStore(self, replica).open()
         // What an interrupted attempt has left.
-        try removeTree(path)
+        try fileSystem.removeTree(path)
         do {
             let identity = Identity(cluster: cluster, node: directory.identity.node, incarnation: replica)
             let copy = try DataDirectory.found(path, identity: identity, state: held.hardState, fileSystem: fileSystem)
@@ -41,7 +41,7 @@ extension SharedLog {
             for folder in [asidePath, directory.path] { try fileSystem.syncDirectory(folder) }
             try fileSystem.replace(path + Self.reasonFile, with: Array("\(reason)\n".utf8))
         } catch {
-            try? removeTree(path)
+            try? fileSystem.removeTree(path)
             throw error
         }
         return path

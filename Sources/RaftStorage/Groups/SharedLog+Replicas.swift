@@ -65,17 +65,7 @@ extension SharedLog {
 
     /// Call it once the replica's end is durable. The next start removes what is left after an error.
     package func removeSnapshots(of replica: Incarnation) throws(RaftError) {
-        try removeTree("\(snapshotsPath)/\(replica)")
-    }
-
-    func removeTree(_ path: String) throws(RaftError) {
-        let fileSystem = directory.fileSystem
-        guard let kind = try fileSystem.kind(of: path) else { return }
-        if kind == .directory {
-            for name in try fileSystem.list(path) { try removeTree(path + "/" + name) }
-            try fileSystem.syncDirectory(path)
-        }
-        try fileSystem.remove(path)
+        try directory.fileSystem.removeTree("\(snapshotsPath)/\(replica)")
     }
 
     var snapshotsPath: String { directory.path + "/groups" }
@@ -91,5 +81,16 @@ extension SharedLog {
             else { continue }
             try removeSnapshots(of: replica)
         }
+    }
+}
+
+extension FileSystem {
+    func removeTree(_ path: String) throws(RaftError) {
+        guard let kind = try kind(of: path) else { return }
+        if kind == .directory {
+            for name in try list(path) { try removeTree(path + "/" + name) }
+            try syncDirectory(path)
+        }
+        try remove(path)
     }
 }

@@ -32,6 +32,10 @@ public final class OfflineRestore: Sendable {
     ) throws(RaftError) {
         self.succession = succession
         source = try SavedSnapshot(file, fileSystem: fileSystem)
+        guard !HostBackup.isOfHosts(source.manifest) else {
+            throw RaftError(
+                .invalidConfiguration, "\(file) is a backup of hosts; restore it with `raft snapshot restore`")
+        }
         plan = try RestorePlan(
             of: source.manifest, cluster: cluster, node: node, members: members,
             incarnation: Incarnation(rawValue: .random(in: 1...UInt64.max, using: &generator)), attempt: attempt,
