@@ -89,6 +89,9 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
     }
     /// Hears of each replica once ``group(_:)`` finds it. Set it before the start.
     package var onReplica: (_ name: String, Group) -> Void = { _, _ in }
+    /// Hears once of a host whose restore has superseded this one. Set it before the start.
+    package var onSuperseded: ((NodeID) -> Void)?
+    let publishedGeneration = Locked(HostGeneration())
     let memory: HostMemory
     /// Decides with which incarnations this host founds groups.
     var directory: Incarnation
@@ -154,6 +157,7 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
         self.directory = directory.identity.incarnation
         try log.open(SharedLog.Events(failed: failed) { [weak self] in self?.makeRoom($0) })
         memory.load()
+        publishGeneration()
         if let conflict = settings.layout?.conflict(with: log.contents.replicas.map { $1.name }) {
             log.close()
             throw RaftError(.wrongDirectory, "\(directory.path) cannot be used: \(conflict)")

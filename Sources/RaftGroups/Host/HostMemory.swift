@@ -43,11 +43,15 @@ final class HostMemory {
     }
 
     /// A note is a list of numbers, and then any bytes. One with neither is removed.
-    private func write(_ key: String, _ numbers: [UInt64], _ rest: [UInt8] = []) {
+    private static func note(_ numbers: [UInt64]) -> [UInt8] {
         var bytes: [UInt8] = []
         if !numbers.isEmpty { bytes.put(UInt32(numbers.count)) }
         for number in numbers { bytes.put(number) }
-        bytes += rest
+        return bytes
+    }
+
+    private func write(_ key: String, _ numbers: [UInt64], _ rest: [UInt8] = []) {
+        let bytes = Self.note(numbers) + rest
         guard notes[key] ?? [] != bytes else { return }
         notes[key] = bytes.isEmpty ? nil : bytes
         if isDurable { log.keep(notes: [key: bytes]) { _ in } }
@@ -127,6 +131,36 @@ final class HostMemory {
     subscript(isOutvoted replica: Incarnation) -> Bool {
         get { read("outvoted \(replica)") != nil }
         set { write("outvoted \(replica)", newValue ? [1] : []) }
+    }
+
+    // MARK: Backups
+
+    var generation: HostGeneration {
+        get {
+            let numbers = read("restored")?.numbers ?? [0]
+            return HostGeneration(id: numbers[0], superseded: Array(numbers.dropFirst()))
+        }
+        set { write("restored", [newValue.id] + newValue.superseded) }
+    }
+
+    /// Whether a group of which this host has no replica was in its last backup.
+    subscript(isSaved name: String) -> Bool {
+        get { read("saved \(name)") != nil }
+        set { write("saved \(name)", newValue ? [1] : []) }
+    }
+
+    var savedNames: [String] { keys(after: "saved ") }
+
+    var roll: [NodeID] {
+        get { read("roll")?.numbers.map { NodeID($0) } ?? [] }
+        set { write("roll", newValue.map(\.rawValue)) }
+    }
+
+    static func notes(restoring generation: HostGeneration, saved: [String], on hosts: [NodeID]) -> [String: [UInt8]] {
+        var notes: [String: [UInt8]] = ["format": [4], "roll": note(hosts.map(\.rawValue))]
+        notes["restored"] = note([generation.id] + generation.superseded)
+        for name in saved { notes["saved \(name)"] = note([1]) }
+        return notes
     }
 
     // MARK: Hosts

@@ -47,6 +47,7 @@ package struct HostBeat: Hashable, Sendable {
     package var outdatedRun: UInt64 = 0
     /// The size of its ``GroupLayout``; 0 without one.
     package var groupCount = 0
+    package var generation = HostGeneration()
 
     package init(address: String, zone: String?) {
         self.address = address

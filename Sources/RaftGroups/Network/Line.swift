@@ -21,6 +21,8 @@ final class Line: HostListener, Activated, @unchecked Sendable {
     var isSilent = false
     /// Whether nothing that the other host says counts.
     var isIgnored = false
+    /// Whether the other host is of another generation. The line then stays silent.
+    var isForeign = false
     /// The links that this host has opened on a line that it has dialled, or else the other host's.
     @exclusivity(unchecked) var links: [UInt64: Link] = [:]
 
@@ -107,7 +109,7 @@ final class Line: HostListener, Activated, @unchecked Sendable {
     }
 
     func received(_ messages: [HostMessage], isBulk: Bool) {
-        guard !isEnded else { return }
+        guard !isEnded, !isForeign else { return }
         (heardAt, isSilent) = (loop.now, false)
         for message in messages where !isEnded && !isIgnored {
             guard case .credit(let count) = message else {

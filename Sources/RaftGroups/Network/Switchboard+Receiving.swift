@@ -37,6 +37,7 @@ extension Switchboard {
             if end.kind == .groupDeleted { owner?.heardDeleted(link.port) }
             if end.kind == .superseded, line.isDialled { owner?.heardSuperseded(link.port) }
         case (.beat(let theirs), _):
+            guard theirs.generation.id == beat.generation.id else { return meet(theirs.generation, on: line) }
             guard owner?.heard(theirs, from: line.host) != false else {
                 var verdict = beat
                 verdict.outdatedRun = theirs.disk?.run ?? 0
@@ -58,6 +59,23 @@ extension Switchboard {
             if questions[id]?.host == line.host { questions.removeValue(forKey: id)?.answer(result) }
         default: refuse(line, "it sent a message that belongs to the other direction")
         }
+    }
+
+    /// A beat is the first message in each direction, so nothing else of another generation is ever heard.
+    private func meet(_ generation: HostGeneration, on line: Line) {
+        guard owner?.heard(of: generation, from: line.host) != true else {
+            for line in sortedPeers.compactMap(\.line) + accepted { line.close("host \(me) has joined restored hosts") }
+            return
+        }
+        let reason = beat.generation.refusal(of: generation.id, on: line.host)
+        if !line.isDialled { line.send(.beat(beat)) }
+        (line.isForeign, line.isIgnored, line.isSilent) = (true, true, true)
+        if line.isDialled { peers[line.host]?.failure = reason }
+        // Later, because an empty host joins this generation and closes the line.
+        let pause = timing.electionTimeout.upperBound
+        loop.after(pause, Block { [logger] in if !line.isEnded { logger.warning("\(reason)") } })
+        // Closing at once would drop the beat, and the other host would call again and again.
+        loop.after(pause * 10, Block { line.close(reason) })
     }
 
     private func refuse(_ line: Line, _ reason: String) {

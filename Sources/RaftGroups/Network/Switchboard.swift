@@ -16,6 +16,8 @@ protocol SwitchboardOwner: AnyObject {
     func met(_ hello: Hello, on port: Port)
     /// Takes a beat, and returns false if its host runs on an old copy of its directory.
     func heard(_ beat: HostBeat, from host: NodeID) -> Bool
+    /// Hears of a host of another generation, and returns true if this one has joined that.
+    func heard(of other: HostGeneration, from host: NodeID) -> Bool
     func serve(_ request: GroupRequest, _ group: String, answer: @escaping Switchboard.Answer)
 }
 

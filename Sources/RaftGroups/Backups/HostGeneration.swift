@@ -1,0 +1,26 @@
+package import Raft
+
+/// Tells the hosts of a restore from those before it, and from those of another restore.
+///
+/// Hosts of different generations do not talk. The generations of groups would not suffice: an old host could bring back a
+/// group that the backup lacks, take a replica, or pass for the new host with its id.
+package struct HostGeneration: Hashable, Sendable {
+    /// 0 for hosts that were never restored. The upper 16 bits grow with each restore, and the others are a hash.
+    package var id: UInt64
+    /// The generations whose hosts stop when they meet this one. Hosts that were never restored are named by the ids of their
+    /// directories, because every new cluster has generation 0.
+    package var superseded: [UInt64]
+
+    package init(id: UInt64 = 0, superseded: [UInt64] = []) {
+        (self.id, self.superseded) = (id, Array(superseded.prefix(ClusterConfiguration.maximumMemberCount)))
+    }
+
+    /// The numbers of this generation's backups. They are above those of its source, so that old hosts that share a folder
+    /// with it do not push its backups out.
+    package var backupIndexes: ClosedRange<LogIndex> { LogIndex(id & ~0xFFFF_FFFF | 1)...LogIndex(id | 0xFFFF_FFFF) }
+
+    /// Why this host has nothing to do with one of another generation.
+    package func refusal(of other: UInt64, on host: NodeID) -> String {
+        "host \(host) has generation \(String(other, radix: 16)), not \(String(id, radix: 16)): a restore lies between them. Stop the hosts from before it, and restore all others with the same file and options"
+    }
+}
