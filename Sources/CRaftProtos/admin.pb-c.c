@@ -5176,7 +5176,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__request_backup_turn_response__
   (ProtobufCMessageInit) raft__admin__v1__request_backup_turn_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__in_group_request__field_descriptors[3] =
+static const ProtobufCFieldDescriptor raft__admin__v1__in_group_request__field_descriptors[4] =
 {
   {
     "group",
@@ -5214,16 +5214,30 @@ static const ProtobufCFieldDescriptor raft__admin__v1__in_group_request__field_d
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "generation",
+    155,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__InGroupRequest, generation),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__admin__v1__in_group_request__field_indices_by_name[] = {
+  3,   /* field[3] = generation */
   0,   /* field[0] = group */
   1,   /* field[1] = method */
   2,   /* field[2] = request */
 };
-static const ProtobufCIntRange raft__admin__v1__in_group_request__number_ranges[1 + 1] =
+static const ProtobufCIntRange raft__admin__v1__in_group_request__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 0, 3 }
+  { 155, 3 },
+  { 0, 4 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__in_group_request__descriptor =
 {
@@ -5233,10 +5247,10 @@ const ProtobufCMessageDescriptor raft__admin__v1__in_group_request__descriptor =
   "Raft__Admin__V1__InGroupRequest",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__InGroupRequest),
-  3,
+  4,
   raft__admin__v1__in_group_request__field_descriptors,
   raft__admin__v1__in_group_request__field_indices_by_name,
-  1,  raft__admin__v1__in_group_request__number_ranges,
+  2,  raft__admin__v1__in_group_request__number_ranges,
   (ProtobufCMessageInit) raft__admin__v1__in_group_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
@@ -5446,7 +5460,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__replica__descriptor =
   (ProtobufCMessageInit) raft__admin__v1__replica__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__list_groups_response__field_descriptors[7] =
+static const ProtobufCFieldDescriptor raft__admin__v1__list_groups_response__field_descriptors[8] =
 {
   {
     "host",
@@ -5532,9 +5546,22 @@ static const ProtobufCFieldDescriptor raft__admin__v1__list_groups_response__fie
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "backups",
+    155,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__ListGroupsResponse, backups),
+    &raft__admin__v1__backups__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__admin__v1__list_groups_response__field_indices_by_name[] = {
   4,   /* field[4] = addresses */
+  7,   /* field[7] = backups */
   3,   /* field[3] = has_more */
   0,   /* field[0] = host */
   1,   /* field[1] = is_draining */
@@ -5542,10 +5569,11 @@ static const unsigned raft__admin__v1__list_groups_response__field_indices_by_na
   2,   /* field[2] = replicas */
   6,   /* field[6] = set_aside */
 };
-static const ProtobufCIntRange raft__admin__v1__list_groups_response__number_ranges[1 + 1] =
+static const ProtobufCIntRange raft__admin__v1__list_groups_response__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 0, 7 }
+  { 155, 7 },
+  { 0, 8 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__list_groups_response__descriptor =
 {
@@ -5555,10 +5583,10 @@ const ProtobufCMessageDescriptor raft__admin__v1__list_groups_response__descript
   "Raft__Admin__V1__ListGroupsResponse",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__ListGroupsResponse),
-  7,
+  8,
   raft__admin__v1__list_groups_response__field_descriptors,
   raft__admin__v1__list_groups_response__field_indices_by_name,
-  1,  raft__admin__v1__list_groups_response__number_ranges,
+  2,  raft__admin__v1__list_groups_response__number_ranges,
   (ProtobufCMessageInit) raft__admin__v1__list_groups_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };

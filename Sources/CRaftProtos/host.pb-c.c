@@ -322,6 +322,96 @@ void   raft__host__v1__memory__free_unpacked
   assert(message->base.descriptor == &raft__host__v1__memory__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
+void   raft__host__v1__backup_request__init
+                     (Raft__Host__V1__BackupRequest         *message)
+{
+  static const Raft__Host__V1__BackupRequest init_value = RAFT__HOST__V1__BACKUP_REQUEST__INIT;
+  *message = init_value;
+}
+size_t raft__host__v1__backup_request__get_packed_size
+                     (const Raft__Host__V1__BackupRequest *message)
+{
+  assert(message->base.descriptor == &raft__host__v1__backup_request__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t raft__host__v1__backup_request__pack
+                     (const Raft__Host__V1__BackupRequest *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &raft__host__v1__backup_request__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t raft__host__v1__backup_request__pack_to_buffer
+                     (const Raft__Host__V1__BackupRequest *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &raft__host__v1__backup_request__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Raft__Host__V1__BackupRequest *
+       raft__host__v1__backup_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Raft__Host__V1__BackupRequest *)
+     protobuf_c_message_unpack (&raft__host__v1__backup_request__descriptor,
+                                allocator, len, data);
+}
+void   raft__host__v1__backup_request__free_unpacked
+                     (Raft__Host__V1__BackupRequest *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &raft__host__v1__backup_request__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   raft__host__v1__known_groups__init
+                     (Raft__Host__V1__KnownGroups         *message)
+{
+  static const Raft__Host__V1__KnownGroups init_value = RAFT__HOST__V1__KNOWN_GROUPS__INIT;
+  *message = init_value;
+}
+size_t raft__host__v1__known_groups__get_packed_size
+                     (const Raft__Host__V1__KnownGroups *message)
+{
+  assert(message->base.descriptor == &raft__host__v1__known_groups__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t raft__host__v1__known_groups__pack
+                     (const Raft__Host__V1__KnownGroups *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &raft__host__v1__known_groups__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t raft__host__v1__known_groups__pack_to_buffer
+                     (const Raft__Host__V1__KnownGroups *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &raft__host__v1__known_groups__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Raft__Host__V1__KnownGroups *
+       raft__host__v1__known_groups__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Raft__Host__V1__KnownGroups *)
+     protobuf_c_message_unpack (&raft__host__v1__known_groups__descriptor,
+                                allocator, len, data);
+}
+void   raft__host__v1__known_groups__free_unpacked
+                     (Raft__Host__V1__KnownGroups *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &raft__host__v1__known_groups__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
 static const ProtobufCFieldDescriptor raft__host__v1__batch__field_descriptors[1] =
 {
   {
@@ -424,7 +514,7 @@ const ProtobufCMessageDescriptor raft__host__v1__message__descriptor =
   (ProtobufCMessageInit) raft__host__v1__message__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__host__v1__beat__field_descriptors[13] =
+static const ProtobufCFieldDescriptor raft__host__v1__beat__field_descriptors[15] =
 {
   {
     "address",
@@ -582,10 +672,35 @@ static const ProtobufCFieldDescriptor raft__host__v1__beat__field_descriptors[13
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "generation",
+    155,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__Beat, generation),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "superseded",
+    156,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_UINT64,
+    offsetof(Raft__Host__V1__Beat, n_superseded),
+    offsetof(Raft__Host__V1__Beat, superseded),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_PACKED,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__host__v1__beat__field_indices_by_name[] = {
   0,   /* field[0] = address */
   6,   /* field[6] = disk */
+  13,   /* field[13] = generation */
   12,   /* field[12] = group_count */
   11,   /* field[11] = has_stalled_group */
   3,   /* field[3] = is_draining */
@@ -595,14 +710,16 @@ static const unsigned raft__host__v1__beat__field_indices_by_name[] = {
   10,   /* field[10] = outdated_run */
   9,   /* field[9] = position */
   7,   /* field[7] = run */
+  14,   /* field[14] = superseded */
   5,   /* field[5] = unreachable */
   1,   /* field[1] = zone */
 };
-static const ProtobufCIntRange raft__host__v1__beat__number_ranges[2 + 1] =
+static const ProtobufCIntRange raft__host__v1__beat__number_ranges[3 + 1] =
 {
   { 1, 0 },
   { 15, 12 },
-  { 0, 13 }
+  { 155, 13 },
+  { 0, 15 }
 };
 const ProtobufCMessageDescriptor raft__host__v1__beat__descriptor =
 {
@@ -612,10 +729,10 @@ const ProtobufCMessageDescriptor raft__host__v1__beat__descriptor =
   "Raft__Host__V1__Beat",
   "raft.host.v1",
   sizeof(Raft__Host__V1__Beat),
-  13,
+  15,
   raft__host__v1__beat__field_descriptors,
   raft__host__v1__beat__field_indices_by_name,
-  2,  raft__host__v1__beat__number_ranges,
+  3,  raft__host__v1__beat__number_ranges,
   (ProtobufCMessageInit) raft__host__v1__beat__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
@@ -1120,6 +1237,134 @@ const ProtobufCMessageDescriptor raft__host__v1__memory__descriptor =
   raft__host__v1__memory__field_indices_by_name,
   1,  raft__host__v1__memory__number_ranges,
   (ProtobufCMessageInit) raft__host__v1__memory__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor raft__host__v1__backup_request__field_descriptors[4] =
+{
+  {
+    "kind",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__BackupRequest, kind),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "generation",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__BackupRequest, generation),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "group",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__BackupRequest, group),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "body",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BYTES,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__BackupRequest, body),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned raft__host__v1__backup_request__field_indices_by_name[] = {
+  3,   /* field[3] = body */
+  1,   /* field[1] = generation */
+  2,   /* field[2] = group */
+  0,   /* field[0] = kind */
+};
+static const ProtobufCIntRange raft__host__v1__backup_request__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 4 }
+};
+const ProtobufCMessageDescriptor raft__host__v1__backup_request__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "raft.host.v1.BackupRequest",
+  "BackupRequest",
+  "Raft__Host__V1__BackupRequest",
+  "raft.host.v1",
+  sizeof(Raft__Host__V1__BackupRequest),
+  4,
+  raft__host__v1__backup_request__field_descriptors,
+  raft__host__v1__backup_request__field_indices_by_name,
+  1,  raft__host__v1__backup_request__number_ranges,
+  (ProtobufCMessageInit) raft__host__v1__backup_request__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor raft__host__v1__known_groups__field_descriptors[2] =
+{
+  {
+    "names",
+    1,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_STRING,
+    offsetof(Raft__Host__V1__KnownGroups, n_names),
+    offsetof(Raft__Host__V1__KnownGroups, names),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "hosts",
+    2,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_UINT64,
+    offsetof(Raft__Host__V1__KnownGroups, n_hosts),
+    offsetof(Raft__Host__V1__KnownGroups, hosts),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_PACKED,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned raft__host__v1__known_groups__field_indices_by_name[] = {
+  1,   /* field[1] = hosts */
+  0,   /* field[0] = names */
+};
+static const ProtobufCIntRange raft__host__v1__known_groups__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 2 }
+};
+const ProtobufCMessageDescriptor raft__host__v1__known_groups__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "raft.host.v1.KnownGroups",
+  "KnownGroups",
+  "Raft__Host__V1__KnownGroups",
+  "raft.host.v1",
+  sizeof(Raft__Host__V1__KnownGroups),
+  2,
+  raft__host__v1__known_groups__field_descriptors,
+  raft__host__v1__known_groups__field_indices_by_name,
+  1,  raft__host__v1__known_groups__number_ranges,
+  (ProtobufCMessageInit) raft__host__v1__known_groups__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
 static const ProtobufCEnumValue raft__host__v1__kind__enum_values_by_number[10] =

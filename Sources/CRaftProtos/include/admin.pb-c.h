@@ -958,10 +958,14 @@ struct  Raft__Admin__V1__InGroupRequest
   char *group;
   uint32_t method;
   ProtobufCBinaryData request;
+  /*
+   * Only between hosts: that of the caller, as in its beat.
+   */
+  uint64_t generation;
 };
 #define RAFT__ADMIN__V1__IN_GROUP_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__in_group_request__descriptor) \
-    , (char *)protobuf_c_empty_string, 0, {0,NULL} }
+    , (char *)protobuf_c_empty_string, 0, {0,NULL}, 0 }
 
 
 struct  Raft__Admin__V1__ListGroupsRequest
@@ -1036,10 +1040,14 @@ struct  Raft__Admin__V1__ListGroupsResponse
    */
   size_t n_set_aside;
   char **set_aside;
+  /*
+   * Only on a host that makes regular backups.
+   */
+  Raft__Admin__V1__Backups *backups;
 };
 #define RAFT__ADMIN__V1__LIST_GROUPS_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__list_groups_response__descriptor) \
-    , 0, 0, 0,NULL, 0, 0,NULL, (char *)protobuf_c_empty_string, 0,NULL }
+    , 0, 0, 0,NULL, 0, 0,NULL, (char *)protobuf_c_empty_string, 0,NULL, NULL }
 
 
 struct  Raft__Admin__V1__ChangeGroupsRequest

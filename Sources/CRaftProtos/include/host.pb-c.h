@@ -22,6 +22,8 @@ typedef struct Raft__Host__V1__Close Raft__Host__V1__Close;
 typedef struct Raft__Host__V1__Question Raft__Host__V1__Question;
 typedef struct Raft__Host__V1__Answer Raft__Host__V1__Answer;
 typedef struct Raft__Host__V1__Memory Raft__Host__V1__Memory;
+typedef struct Raft__Host__V1__BackupRequest Raft__Host__V1__BackupRequest;
+typedef struct Raft__Host__V1__KnownGroups Raft__Host__V1__KnownGroups;
 
 
 /* --- enums --- */
@@ -127,10 +129,19 @@ struct  Raft__Host__V1__Beat
    * The number of groups over which its program hashes actors; 0 if it has no actors.
    */
   uint32_t group_count;
+  /*
+   * 0 unless the hosts were restored. Hosts with different values ignore each other.
+   */
+  uint64_t generation;
+  /*
+   * The generations whose hosts must stop; for generation 0, the ids of their directories.
+   */
+  size_t n_superseded;
+  uint64_t *superseded;
 };
 #define RAFT__HOST__V1__BEAT__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__host__v1__beat__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0, 0,NULL, 0, 0, 0, 0, 0, 0, 0 }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0, 0,NULL, 0, 0, 0, 0, 0, 0, 0, 0, 0,NULL }
 
 
 struct  Raft__Host__V1__Close
@@ -257,6 +268,50 @@ struct  Raft__Host__V1__Memory
 #define RAFT__HOST__V1__MEMORY__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__host__v1__memory__descriptor) \
     , 0, 0, {0,NULL}, 0,NULL, 0 }
+
+
+/*
+ * A step of a regular backup. The messages of kinds 1, 3 and 4 are those of admin.proto.
+ */
+struct  Raft__Host__V1__BackupRequest
+{
+  ProtobufCMessage base;
+  /*
+   * 1 asks for the turn: body is a RequestBackupTurnRequest, and the answer a RequestBackupTurnResponse.
+   * 2 asks for the KnownGroups after `group`.
+   * 3 makes a snapshot of all that `group` has committed. The answer is a ReadSnapshotResponse with its first piece.
+   * 4 reads on in the caller's last snapshot: body is a ReadSnapshotRequest.
+   */
+  uint32_t kind;
+  /*
+   * As in the caller's beat.
+   */
+  uint64_t generation;
+  char *group;
+  ProtobufCBinaryData body;
+};
+#define RAFT__HOST__V1__BACKUP_REQUEST__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&raft__host__v1__backup_request__descriptor) \
+    , 0, 0, (char *)protobuf_c_empty_string, {0,NULL} }
+
+
+struct  Raft__Host__V1__KnownGroups
+{
+  ProtobufCMessage base;
+  /*
+   * In order; empty after the last one.
+   */
+  size_t n_names;
+  char **names;
+  /*
+   * The other hosts that it knows.
+   */
+  size_t n_hosts;
+  uint64_t *hosts;
+};
+#define RAFT__HOST__V1__KNOWN_GROUPS__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&raft__host__v1__known_groups__descriptor) \
+    , 0,NULL, 0,NULL }
 
 
 /* Raft__Host__V1__Batch methods */
@@ -392,6 +447,44 @@ Raft__Host__V1__Memory *
 void   raft__host__v1__memory__free_unpacked
                      (Raft__Host__V1__Memory *message,
                       ProtobufCAllocator *allocator);
+/* Raft__Host__V1__BackupRequest methods */
+void   raft__host__v1__backup_request__init
+                     (Raft__Host__V1__BackupRequest         *message);
+size_t raft__host__v1__backup_request__get_packed_size
+                     (const Raft__Host__V1__BackupRequest   *message);
+size_t raft__host__v1__backup_request__pack
+                     (const Raft__Host__V1__BackupRequest   *message,
+                      uint8_t             *out);
+size_t raft__host__v1__backup_request__pack_to_buffer
+                     (const Raft__Host__V1__BackupRequest   *message,
+                      ProtobufCBuffer     *buffer);
+Raft__Host__V1__BackupRequest *
+       raft__host__v1__backup_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   raft__host__v1__backup_request__free_unpacked
+                     (Raft__Host__V1__BackupRequest *message,
+                      ProtobufCAllocator *allocator);
+/* Raft__Host__V1__KnownGroups methods */
+void   raft__host__v1__known_groups__init
+                     (Raft__Host__V1__KnownGroups         *message);
+size_t raft__host__v1__known_groups__get_packed_size
+                     (const Raft__Host__V1__KnownGroups   *message);
+size_t raft__host__v1__known_groups__pack
+                     (const Raft__Host__V1__KnownGroups   *message,
+                      uint8_t             *out);
+size_t raft__host__v1__known_groups__pack_to_buffer
+                     (const Raft__Host__V1__KnownGroups   *message,
+                      ProtobufCBuffer     *buffer);
+Raft__Host__V1__KnownGroups *
+       raft__host__v1__known_groups__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   raft__host__v1__known_groups__free_unpacked
+                     (Raft__Host__V1__KnownGroups *message,
+                      ProtobufCAllocator *allocator);
 /* --- per-message closures --- */
 
 typedef void (*Raft__Host__V1__Batch_Closure)
@@ -415,6 +508,12 @@ typedef void (*Raft__Host__V1__Answer_Closure)
 typedef void (*Raft__Host__V1__Memory_Closure)
                  (const Raft__Host__V1__Memory *message,
                   void *closure_data);
+typedef void (*Raft__Host__V1__BackupRequest_Closure)
+                 (const Raft__Host__V1__BackupRequest *message,
+                  void *closure_data);
+typedef void (*Raft__Host__V1__KnownGroups_Closure)
+                 (const Raft__Host__V1__KnownGroups *message,
+                  void *closure_data);
 
 /* --- services --- */
 
@@ -429,6 +528,8 @@ extern const ProtobufCMessageDescriptor raft__host__v1__close__descriptor;
 extern const ProtobufCMessageDescriptor raft__host__v1__question__descriptor;
 extern const ProtobufCMessageDescriptor raft__host__v1__answer__descriptor;
 extern const ProtobufCMessageDescriptor raft__host__v1__memory__descriptor;
+extern const ProtobufCMessageDescriptor raft__host__v1__backup_request__descriptor;
+extern const ProtobufCMessageDescriptor raft__host__v1__known_groups__descriptor;
 
 PROTOBUF_C__END_DECLS
 

@@ -9,6 +9,8 @@ package struct InGroupRequest: Hashable, MappedMessage {
     package var group: String
     package var method: UInt32
     package var request: [UInt8]
+    /// That of the calling host.
+    package var generation: UInt64 = 0
     package init(group: String, method: UInt32, request: [UInt8]) {
         (self.group, self.method, self.request) = (group, method, request)
     }
@@ -19,6 +21,15 @@ package struct InGroupRequest: Hashable, MappedMessage {
         field(&group, &message.group)
         field(&method, &message.method)
         field(&request, &message.request)
+        field(&generation, &message.generation)
+    }
+
+    /// Sets ``generation`` in an encoded request.
+    package static func adding(generation: UInt64, to request: [UInt8]) -> [UInt8] {
+        guard generation != 0 else { return request }
+        var writer = WireWriter()
+        writer.put(155, generation)
+        return request + writer.bytes
     }
 }
 
@@ -64,6 +75,8 @@ package struct GroupList: Hashable, MappedMessage {
     package var problem: String?
     /// The folder and the reason of each replica that was set aside.
     package var setAside: [String] = []
+    /// Nil if the host makes no regular backups.
+    package var backups: MemberStatus.Backups?
 
     package init(host: NodeID) { self.host = host }
 
@@ -78,6 +91,7 @@ package struct GroupList: Hashable, MappedMessage {
         field.list(&addresses, &message.addresses, &message.n_addresses)
         field(&problem, &message.problem)
         field.list(&setAside, &message.set_aside, &message.n_set_aside)
+        field.message(&backups, &message.backups)
     }
 }
 
