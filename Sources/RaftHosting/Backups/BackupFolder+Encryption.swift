@@ -8,7 +8,7 @@ extension BackupFolder {
     ///
     /// - Returns: the size of the file.
     func encrypt(
-        _ snapshot: any SnapshotReader, at time: Int64, with command: [String], to path: String,
+        _ snapshot: any BackupSource, at time: Int64, with command: [String], to path: String,
         _ progress: () throws(RaftError) -> Void
     ) throws -> Int {
         let file = try fileSystem.open(path, .createEmpty)
@@ -50,14 +50,13 @@ extension BackupFolder {
     private static let pieceBytes = 256 << 10
 
     /// Returns a function that returns the next bytes of the backup's plaintext; nil at the end.
-    private static func pieces(of snapshot: any SnapshotReader, at time: Int64) throws -> () throws -> [UInt8]? {
+    private static func pieces(of snapshot: any BackupSource, at time: Int64) throws -> () throws -> [UInt8]? {
         let written = Locked<[UInt8]>([])
         let writer = try SavedSnapshot.write(at: time) { bytes in written.withLock { $0 += bytes } }
-        var contents = SnapshotContents(snapshot)
         var isComplete = false
         return {
             guard !isComplete else { return nil }
-            if let bytes = try contents.next() {
+            if let bytes = try snapshot.next() {
                 try writer.write(bytes[...])
             } else {
                 try writer.commit(snapshot.manifest)

@@ -43,6 +43,8 @@ struct BackupFolder: Sendable {
     /// The command that encrypts backups.
     var encryption: [String]?
     var upload: BackupUpload?
+    /// Whether a backup with this index is of the running generation. Only hosts can tell.
+    var isCurrent: @Sendable (LogIndex) -> Bool = { _ in true }
 
     /// A backup is not begun if it would leave less than this many bytes, or a tenth of a smaller disk: the node's own
     /// data may be on the same one.
@@ -96,7 +98,8 @@ struct BackupFolder: Sendable {
 
     /// Whether a backup is encrypted and uploaded, as far as this member must do that.
     func counts(_ backup: Backup) -> Bool {
-        upload != nil ? backup.stage == .sent : encryption == nil || backup.stage != .plain
+        guard isCurrent(backup.index) else { return false }
+        return upload != nil ? backup.stage == .sent : encryption == nil || backup.stage != .plain
     }
 
     /// Writes a backup, reads it back from the disk, and only then gives it its name.
@@ -106,7 +109,7 @@ struct BackupFolder: Sendable {
     ///   - progress: called after each piece. Its errors end the backup.
     /// - Throws: `.outOfSpace`, `.corrupt`, `.storage`, or an error of `progress`. Nothing of the backup is left then.
     func write(
-        _ snapshot: any SnapshotReader, at time: Int64, progress: () throws(RaftError) -> Void
+        _ snapshot: any BackupSource, at time: Int64, progress: () throws(RaftError) -> Void
     ) throws(RaftError) -> Backup {
         try checkSpace(for: snapshot.manifest.byteCount)
         var (name, stage) = (Self.name(cluster, time), Stage.plain)
@@ -133,14 +136,14 @@ struct BackupFolder: Sendable {
     }
 
     private func copy(
-        _ snapshot: any SnapshotReader, at time: Int64, to path: String, _ progress: () throws(RaftError) -> Void
+        _ snapshot: any BackupSource, at time: Int64, to path: String, _ progress: () throws(RaftError) -> Void
     ) throws {
         let writer = try SavedSnapshot.write(path, replacing: true, at: time, fileSystem: fileSystem)
         defer { writer.abandon() }
         try Self.readAll(snapshot, progress) { try writer.write($0[...]) }
         try writer.commit(snapshot.manifest)
         Self.dropCache(of: path)
-        try Self.readAll(SavedSnapshot(path, fileSystem: fileSystem).reader, progress) { _ in }
+        try Self.readAll(SnapshotSource(SavedSnapshot(path, fileSystem: fileSystem).reader), progress) { _ in }
     }
 
     /// Uploads a new backup, if this member uploads any. After a failure it stays until the next one is written.
@@ -161,10 +164,9 @@ struct BackupFolder: Sendable {
 
     /// Reads a snapshot to its end, where its checksum is verified.
     private static func readAll(
-        _ snapshot: any SnapshotReader, _ progress: () throws(RaftError) -> Void, _ body: ([UInt8]) throws -> Void
+        _ snapshot: any BackupSource, _ progress: () throws(RaftError) -> Void, _ body: ([UInt8]) throws -> Void
     ) throws {
-        var contents = SnapshotContents(snapshot)
-        while let bytes = try contents.next() {
+        while let bytes = try snapshot.next() {
             try body(bytes)
             try progress()
         }

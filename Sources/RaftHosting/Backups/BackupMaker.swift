@@ -17,6 +17,9 @@ final class BackupMaker: Sendable {
         @Sendable (
             _ through: LogIndex, _ done: @escaping @Sendable (Result<SnapshotID, RaftError>) -> Void
         ) -> Void
+    /// Returns what to write, on the loop. A source that waits must call `progress`, whose errors end the backup.
+    typealias Open = @Sendable (_ progress: @escaping () throws -> Void) throws -> any BackupSource
+    typealias Prepare = @Sendable (_ through: LogIndex, _ done: @escaping @Sendable (@escaping Open) -> Void) -> Void
 
     private struct State {
         /// When the work on the loop last made progress; nil while there is none.
@@ -33,13 +36,12 @@ final class BackupMaker: Sendable {
 
     private let settings: BackupSettings
     private let folder: BackupFolder
-    private let snapshots: any SnapshotStore
     private let loop: any Loop
     private let logger: Logger
     /// Returns the wall clock, in seconds since 1970-01-01 UTC.
     private let clock: @Sendable () -> Int64
     private let requestTurn: RequestTurn
-    private let buildSnapshot: BuildSnapshot
+    private let prepare: Prepare
     private let state = Locked(State())
 
     /// After this time without progress, the work counts as failed, and another member gets the turn.
@@ -49,11 +51,22 @@ final class BackupMaker: Sendable {
     /// The interval at which ``check()`` must be called.
     var interval: Duration { BackupTurnRules.pause(settings.interval) }
 
-    /// - Parameter loop: runs everything that may block.
-    init(
+    /// For a single node.
+    convenience init(
         _ settings: BackupSettings, folder: BackupFolder, snapshots: any SnapshotStore, on loop: any Loop,
         logger: Logger, clock: @escaping @Sendable () -> Int64, requestTurn: @escaping RequestTurn,
         buildSnapshot: @escaping BuildSnapshot
+    ) {
+        self.init(settings, folder: folder, on: loop, logger: logger, clock: clock, requestTurn: requestTurn) {
+            through, done in
+            buildSnapshot(through) { built in done { _ in SnapshotSource(try snapshots.reader(of: built.get())) } }
+        }
+    }
+
+    /// - Parameter loop: runs everything that may block.
+    init(
+        _ settings: BackupSettings, folder: BackupFolder, on loop: any Loop, logger: Logger,
+        clock: @escaping @Sendable () -> Int64, requestTurn: @escaping RequestTurn, prepare: @escaping Prepare
     ) {
         self.settings = settings
         var folder = folder
@@ -62,12 +75,11 @@ final class BackupMaker: Sendable {
             folder.upload = BackupUpload(upload: upload, fetch: fetch)
         }
         self.folder = folder
-        self.snapshots = snapshots
         self.loop = loop
         self.logger = logger
         self.clock = clock
         self.requestTurn = requestTurn
-        self.buildSnapshot = buildSnapshot
+        self.prepare = prepare
     }
 
     /// Looks into the folder, reports to the leader, and makes a backup if it is this member's turn.
@@ -183,11 +195,11 @@ final class BackupMaker: Sendable {
     }
 
     private func make(_ through: LogIndex, _ audited: AuditedAction?) {
-        buildSnapshot(through) { [self] result in
+        prepare(through) { [self] open in
             loop.post(
                 Block { [self] in
                     do throws(RaftError) {
-                        try write(try result.get())
+                        try write(open)
                         audited?.end(failure: nil)
                     } catch {
                         audited?.end(failure: error)
@@ -198,14 +210,14 @@ final class BackupMaker: Sendable {
         }
     }
 
-    private func write(_ id: SnapshotID) throws(RaftError) {
+    private func write(_ open: Open) throws(RaftError) {
         try folder.removeIncomplete()
-        let snapshot: any SnapshotReader
-        do { snapshot = try snapshots.reader(of: id) } catch { throw RaftError(error, or: .storage) }
+        let snapshot: any BackupSource
+        do { snapshot = try open { try self.noteProgress() } } catch { throw RaftError(error, or: .storage) }
         let written = try folder.write(snapshot, at: clock()) { () throws(RaftError) in try noteProgress() }
         let backup = try folder.send(written) { () throws(RaftError) in try noteProgress() }
         logger.notice(
-            "backup \(folder.path)/\(backup.name) is complete and verified, through entry \(snapshot.manifest.last), \(snapshot.manifest.byteCount) bytes"
+            "backup \(folder.path)/\(backup.name) is complete and verified, \(snapshot.summary), \(snapshot.manifest.byteCount) bytes"
         )
         state.withLock { ($0.writeProblem, $0.failure) = (nil, nil) }
         do throws(RaftError) { try folder.prune(keeping: settings.maximumCount, and: backup) } catch {

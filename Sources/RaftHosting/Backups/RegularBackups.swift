@@ -5,7 +5,7 @@ internal import RaftProtocol
 internal import RaftStorage
 internal import RaftTransport
 
-/// The regular backups of one node: connects a ``BackupMaker`` with the node, its snapshots and the leader.
+/// The regular backups of one node or host: runs a ``BackupMaker``, and connects that of a node with its snapshots and the leader.
 struct RegularBackups: Sendable {
     typealias CallLeader =
         @Sendable (
@@ -21,11 +21,10 @@ struct RegularBackups: Sendable {
         _ settings: BackupSettings, of node: RaftNode<some StateMachine>, _ snapshots: SnapshotDirectory,
         _ turns: BackupTurns, _ shared: SharedServices, callLeader: @escaping CallLeader
     ) {
-        let (id, data, loop, logger) = (node.status.id, shared.directory.path, shared.loop, shared.logger)
-        let files = shared.resources.thread(named: "raft-backup", isBackground: true)
-        maker = BackupMaker(
+        let (id, loop) = (node.status.id, shared.loop)
+        let maker = BackupMaker(
             settings, folder: BackupFolder(path: settings.directory, cluster: node.status.cluster, node: id),
-            snapshots: snapshots, on: files, logger: logger, clock: { TLSContext.now },
+            snapshots: snapshots, on: shared.backupThread, logger: shared.logger, clock: { TLSContext.now },
             requestTurn: { [weak node] request, done in
                 // Without a leader nothing new is committed, so there is no hurry.
                 guard let node, let leader = node.status.leader else { return done(.success(nil)) }
@@ -43,8 +42,14 @@ struct RegularBackups: Sendable {
                     done(.failure(error))
                 }
             })
+        self.init(maker, settings, shared)
+    }
+
+    init(_ maker: BackupMaker, _ settings: BackupSettings, _ shared: SharedServices) {
+        let (data, loop, logger) = (shared.directory.path, shared.loop, shared.logger)
+        self.maker = maker
         // On the loop, because a file system that hangs must not delay the start.
-        files.post(
+        shared.backupThread.post(
             Block {
                 guard settings.upload == nil, DiskSpace.isShared(settings.directory, data) else { return }
                 logger.warning(
@@ -86,4 +91,8 @@ struct RegularBackups: Sendable {
         checks.cancel()
         maker.stop()
     }
+}
+
+extension SharedServices {
+    var backupThread: any Loop { resources.thread(named: "raft-backup", isBackground: true) }
 }

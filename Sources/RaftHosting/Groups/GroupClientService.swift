@@ -43,6 +43,9 @@ final class GroupClientService<Machine: StateMachine>: Sendable {
 
     private func serve(_ call: ServerCall, forHost: Bool) throws(RPCStatus) {
         let request = try InGroupRequest(decoding: call.request)
+        if forHost, case let own = host.generation, request.generation != own.id {
+            throw RPCStatus(RaftError(.unavailable, own.refusal(of: request.generation, on: call.principal.node ?? 0)))
+        }
         if let reason = program.refusalOfGroup?(request.group) { throw RPCStatus(refusing: reason) }
         // The caller may know only this host, so a replica that cannot serve must name another one, too.
         guard let group = host.group(request.group), group.node.gate.refusal == nil,

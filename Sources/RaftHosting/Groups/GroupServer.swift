@@ -8,7 +8,7 @@ package import RaftTransport
 /// A ``GroupHost`` on ``SharedServices``, with the threads and the connections that its groups share.
 package final class GroupServer<Machine: StateMachine>: Sendable {
     package let host: GroupHost<Machine>
-    /// Yields the error after which the log cannot be written any more.
+    /// Yields the error after which the host must stop: its log cannot be written, or a restore has superseded it.
     package let failures: AsyncStream<RaftError>
     package let wire: HostWire
 
@@ -16,6 +16,8 @@ package final class GroupServer<Machine: StateMachine>: Sendable {
     private let clients: GroupClientService<Machine>
     private let replays: HostReplayChecks
     private let shared: SharedServices
+    private let backup: BackupSettings?
+    private let backups = Locked<RegularBackups?>(nil)
     private let disk = ThreadLoop(name: "raft-disk")
 
     /// Opens everything, and starts nothing yet. After an error nothing is left open.
@@ -25,6 +27,11 @@ package final class GroupServer<Machine: StateMachine>: Sendable {
         _ settings: HostSettings, _ configuration: HostConfiguration, logger: Logger,
         program: HostProgram<Machine>
     ) async throws(RaftError) -> GroupServer {
+        guard settings.backup == nil || Machine.makesSnapshots else {
+            throw RaftError(
+                .invalidConfiguration, "backups need snapshots, and \(Machine.self) makes none; make it Codable")
+        }
+        try SupersededMark(in: settings.directory).check()
         do throws(RaftError) {
             let server = try await SharedServices.open(settings, logger: logger) { shared throws(RaftError) in
                 try GroupServer(settings, configuration, shared, program: program)
@@ -70,6 +77,8 @@ package final class GroupServer<Machine: StateMachine>: Sendable {
             configuration, template: template, hosts: hosts, directory: directory, network: TLSHostNetwork(wire: wire),
             loops: loops, seed: .random(in: .min ... .max), logger: logger, machine: program.machine,
             failed: { failed.yield($0) })
+        host.onSuperseded = { [mark = SupersededMark(in: directory.path)] in failed.yield(mark.leave(successor: $0)) }
+        backup = settings.backup
         self.program = program
         clients = GroupClientService(host, program, shared.audit)
         replays = HostReplayChecks(shared, fingerprint: program.fingerprint)
@@ -112,13 +121,17 @@ package final class GroupServer<Machine: StateMachine>: Sendable {
     /// Returns once all replicas have started. Call ``close()`` in the end.
     package func start() async {
         shared.server.serve(.client, clients.table)
-        wire.serve(clients.serveHost)
+        wire.serve(HostWire.inGroup, clients.serveHost)
+        let backupService = HostBackupService(host, wire)
+        wire.serve(HostWire.backup, backupService.serve)
         shared.every(.seconds(20)) { [replays, log = host.log, thread = shared.preparation] in
             thread.post(Block { replays.flush(for: log) })
         }
-        shared.serve(admin: GroupService(host, shared).table)
+        shared.serve(admin: GroupService(host, shared) { [backups] in backups.withLock { $0 }?.maker.status }.table)
         await withCheckedContinuation { started in host.start { started.resume() } }
         shared.scrub(host.makeScrubber(), disk: disk)
+        let regular = backup.map { backupService.makeBackups($0, shared) }
+        backups.withLock { $0 = regular }
         var own = MachineServices()
         own.gauges = { [host] in
             ReplicaServices.gauges(of: host.allGroups.values.compactMap(\.services)).merging(Self.gauges(host.status)) {
@@ -126,7 +139,7 @@ package final class GroupServer<Machine: StateMachine>: Sendable {
             }
         }
         // Whether a group has a leader says little about one host's health.
-        shared.monitor(own) { [host] answer in
+        shared.monitor(own, backups: regular?.maker) { [host] answer in
             let status = host.status
             answer(
                 status.problem ?? status.stalledGroups.min().map { "the state machine of group \($0) applies nothing" })
@@ -147,6 +160,7 @@ package final class GroupServer<Machine: StateMachine>: Sendable {
     /// Hands the leaderships over, and closes everything. The directory can then be opened again.
     package func close() async {
         shared.stopTasks()
+        backups.withLock { $0.take() }?.stop()
         if program.isApplication { await withCheckedContinuation { made in host.makeLastSnapshots { made.resume() } } }
         await withCheckedContinuation { stopped in host.stop { stopped.resume() } }
         replays.flush(for: host.log)

@@ -9,10 +9,14 @@ final class GroupService<Machine: StateMachine>: Sendable {
 
     private let host: GroupHost<Machine>
     private let shared: SharedServices
+    private let backups: @Sendable () -> MemberStatus.Backups?
     /// The readers of the replicas whose snapshots are being saved.
     private let readers = Locked<[String: (node: ObjectIdentifier, reads: SnapshotReads)]>([:])
 
-    init(_ host: GroupHost<Machine>, _ shared: SharedServices) { (self.host, self.shared) = (host, shared) }
+    init(_ host: GroupHost<Machine>, _ shared: SharedServices, backups: @escaping @Sendable () -> MemberStatus.Backups?)
+    {
+        (self.host, self.shared, self.backups) = (host, shared, backups)
+    }
 
     var table: ServiceTable {
         var table = ServiceTable()
@@ -114,7 +118,7 @@ final class GroupService<Machine: StateMachine>: Sendable {
         (list.isDraining, list.hasMore, list.addresses) = (
             status.isDraining, names.count > Self.pageCount, status.addresses.map { MemberAddress($0).client }
         )
-        list.problem = status.problem
+        (list.problem, list.backups) = (status.problem, backups())
         // A disk that hangs must not hold up the answer that says so.
         if !list.hasMore, after != ListGroupsRequest.afterAll, status.problem == nil {
             list.setAside = ((try? host.listAside()) ?? []).prefix(1000).map { "\($0.path): \($0.reason)" }

@@ -51,6 +51,8 @@ enum HostCodec {
             body.put(11, beat.outdatedRun)
             body.put(12, beat.hasStalledGroup)
             body.put(15, UInt64(clamping: beat.groupCount))
+            body.put(155, beat.generation.id)
+            body.put(packed: 156, beat.generation.superseded)
             return (RAFT__HOST__V1__KIND__BEAT, 0, body.bytes)
         case .close(let link, let end):
             body.put(1, UInt64(end.kind.rawValue))
@@ -158,6 +160,8 @@ enum HostCodec {
                 beat.hasStalledGroup = field.has_stalled_group != 0
                 beat.groupCount = Int(field.group_count)
                 beat.unreachable = numbers(field.unreachable, field.n_unreachable).map { NodeID($0) }
+                beat.generation = HostGeneration(
+                    id: field.generation, superseded: numbers(field.superseded, field.n_superseded))
                 if field.disk != 0 {
                     beat.disk = DiskState(
                         id: field.disk, run: field.run, openedAt: field.opened_at, position: field.position)

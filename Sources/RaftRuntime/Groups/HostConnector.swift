@@ -13,12 +13,13 @@ struct HostConnector<Machine: StateMachine>: Connector {
     func connect(to endpoint: String, purpose: Purpose, timeout: Duration) async throws(RPCStatus) -> any Channel {
         let unknown = RPCStatus(.unavailable, "its address is not known yet", wasSent: false)
         guard let server, let id = NodeID(endpoint: endpoint) else { throw unknown }
-        guard id != server.host.id else { return PeerChannel(LocalChannel(server.localCalls)) }
+        let generation = { @Sendable [weak host = server.host] in host?.generation.id ?? 0 }
+        guard id != server.host.id else { return PeerChannel(LocalChannel(server.localCalls), generation) }
         let address = await withCheckedContinuation { found in
             server.host.findAddress(of: id) { found.resume(returning: $0) }
         }
         guard let address else { throw unknown }
-        return PeerChannel(try await server.wire.connect(to: id, at: address, timeout: timeout))
+        return PeerChannel(try await server.wire.connect(to: id, at: address, timeout: timeout), generation)
     }
 }
 
@@ -33,14 +34,19 @@ extension NodeID {
 
 private final class PeerChannel: ChannelWrapper {
     let base: any Channel
+    /// An empty host takes that of the others after its start.
+    private let generation: @Sendable () -> UInt64
 
-    init(_ base: any Channel) { self.base = base }
+    init(_ base: any Channel, _ generation: @escaping @Sendable () -> UInt64) {
+        (self.base, self.generation) = (base, generation)
+    }
 
     func close() async { await base.close() }
 
     func call(_ method: Method, _ request: [UInt8], timeout: Duration, endsInDoubt: Bool) async throws(RPCStatus)
         -> [UInt8]
     {
+        let request = InGroupRequest.adding(generation: generation(), to: request)
         do { return try await base.call(HostWire.inGroup, request, timeout: timeout, endsInDoubt: endsInDoubt) } catch {
             if error.code == .unimplemented {
                 throw RPCStatus(RaftError(.unavailable, "its release takes no calls from other hosts; upgrade it"))

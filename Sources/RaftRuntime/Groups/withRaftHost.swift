@@ -2,7 +2,7 @@ public import Logging
 public import Raft
 public import RaftApplication
 public import RaftGroups
-internal import RaftHosting
+public import RaftHosting
 internal import RaftStorage
 public import RaftTransport
 
@@ -16,6 +16,8 @@ public struct HostOptions: Sendable {
     public var health: String?
     /// The file that records changes of groups and members, backups and refusals; nil for the host's logger.
     public var audit: String?
+    /// Regular backups, each with the groups of all hosts; nil if this host makes none.
+    public var backup: BackupSettings?
     /// A separate listener for other hosts; nil to accept them where administrators connect.
     public var peerListener: PeerListener?
     /// Whether any node certificate of the cluster makes its holder a host, with power over all groups. If false, only
@@ -142,6 +144,7 @@ private func open<Machine>(
         NodeStart(template, in: directory, .join, members: nil, by: .program), directory: directory, listen: listen,
         tls: context, options: options)
     (settings.hosts, settings.acceptsUnlistedHosts) = (hosts, options.acceptsUnlistedHosts)
+    settings.backup = options.backup
     return try await GroupServer.open(settings, options.configuration, logger: logger, program: program)
 }
 

@@ -15,8 +15,10 @@ package final class HostWire: Sendable {
     static let bulk = Method(id: 5, name: "raft.host.v1.Host/Bulk", purpose: .peer, roles: [.peer])
     /// A call of the program on one host for a group on another.
     package static let inGroup = Method(id: 8, name: "raft.host.v1.Host/InGroup", purpose: .peer, roles: [.peer])
+    /// A step of a regular backup.
+    package static let backup = Method(id: 9, name: "raft.host.v1.Host/Backup", purpose: .peer, roles: [.peer])
 
-    private let calls = Locked<ServiceTable.Handler?>(nil)
+    private let calls = Locked<[(Method, ServiceTable.Handler)]>([])
     private let routes: PeerRoutes
     private let admitted: Set<NodeID>?
     private let eventLoop: any EventLoop
@@ -33,15 +35,17 @@ package final class HostWire: Sendable {
         transport = TLSTransport(server: server, peerServer: peerServer, routes: routes, loop: loop, limits: limits)
     }
 
-    /// Sets the handler of ``inGroup``. Call it before the start.
-    package func serve(_ handler: @escaping ServiceTable.Handler) { calls.withLock { $0 = handler } }
+    /// Sets the handler of a unary method. Call it before the start.
+    package func serve(_ method: Method, _ handler: @escaping ServiceTable.Handler) {
+        calls.withLock { $0.append((method, handler)) }
+    }
 
     /// Starts the server.
     package func start(accepting: @escaping @Sendable (NodeID, Line) -> any Listener) {
         var table = ServiceTable()
         HostMoves.offer(&table)
-        if let handler = calls.withLock({ $0.take() }) {
-            table.register(Self.inGroup) { [admitted] call in
+        for (method, handler) in calls.withLock({ exchange(&$0, with: []) }) {
+            table.register(method) { [admitted] call in
                 guard let host = call.principal.node, admitted?.contains(host) == false else { return handler(call) }
                 call.fail(RPCStatus(.permissionDenied, Self.unlisted(host)))
             }
@@ -104,20 +108,26 @@ package final class HostWire: Sendable {
         begin(dial, to: host, timeout: limits.handshakeTimeout)
     }
 
-    /// Opens a connection for ``inGroup``, on another thread than the wire's.
+    /// Opens a connection for unary methods, on another thread than the wire's.
     package func connect(to host: NodeID, at address: String, timeout: Duration) async throws(RPCStatus)
         -> RPCConnection
     {
         let result: Result<RPCConnection, RPCStatus> = await withCheckedContinuation { reply in
-            let eventLoop = MultiThreadedEventLoopGroup.singleton.next()
-            let dial = routes.dial(to: address, purpose: .peer, on: eventLoop, limits: limits) {
-                reply.resume(returning: $0)
-            }
-            begin(dial, to: host, timeout: timeout)
+            connect(to: host, at: address, timeout: timeout) { reply.resume(returning: $0) }
         }
-        let connection = try result.get()
-        connection.moveBeforeExpiry()
-        return connection
+        return try result.get()
+    }
+
+    package func connect(
+        to host: NodeID, at address: String, timeout: Duration,
+        done: @escaping @Sendable (Result<RPCConnection, RPCStatus>) -> Void
+    ) {
+        let eventLoop = MultiThreadedEventLoopGroup.singleton.next()
+        let dial = routes.dial(to: address, purpose: .peer, on: eventLoop, limits: limits) { result in
+            try? result.get().moveBeforeExpiry()
+            done(result)
+        }
+        begin(dial, to: host, timeout: timeout)
     }
 
     private func begin(_ dial: Dial, to host: NodeID, timeout: Duration) {

@@ -37,7 +37,7 @@ struct BackupFolderTests {
     }
 
     private func write(_ index: UInt64, at time: Int64) throws -> BackupFolder.Backup {
-        try folder.write(Self.snapshot(store, through: index), at: time) { () throws(RaftError) in }
+        try folder.write(SnapshotSource(Self.snapshot(store, through: index)), at: time) { () throws(RaftError) in }
     }
 
     @Test("A backup has the whole snapshot, and a name with its time")
@@ -58,7 +58,7 @@ struct BackupFolderTests {
         lying.encryption = encryption
         lying.fileSystem = ForgetfulFileSystem()
         let error = #expect(throws: RaftError.self) {
-            try lying.write(Self.snapshot(store, through: 8), at: 2000) { () throws(RaftError) in }
+            try lying.write(SnapshotSource(Self.snapshot(store, through: 8)), at: 2000) { () throws(RaftError) in }
         }
         #expect(error?.code == .corrupt)
         #expect(try names() == [old.name])
@@ -68,7 +68,9 @@ struct BackupFolderTests {
     func interrupted() throws {
         let stop = RaftError(.stopped, "the node is stopping")
         #expect(throws: stop) {
-            try folder.write(Self.snapshot(store, through: 7), at: 1000) { () throws(RaftError) in throw stop }
+            try folder.write(SnapshotSource(Self.snapshot(store, through: 7)), at: 1000) { () throws(RaftError) in
+                throw stop
+            }
         }
         #expect(try names() == [])
         let name = BackupFolder.name("prod", 1000)
@@ -127,7 +129,7 @@ struct BackupFolderTests {
         func write(withFree byteCount: UInt64) throws {
             var folder = folder
             folder.space = { _ in DiskSpace(byteCount: 10_000_000, freeByteCount: byteCount) }
-            _ = try folder.write(Self.snapshot(store, through: 7), at: 1000) { () throws(RaftError) in }
+            _ = try folder.write(SnapshotSource(Self.snapshot(store, through: 7)), at: 1000) { () throws(RaftError) in }
         }
         let error = #expect(throws: RaftError.self) { try write(withFree: 1_199_999) }
         #expect(error?.code == .outOfSpace && error?.message.contains("1000000 must stay free") == true)

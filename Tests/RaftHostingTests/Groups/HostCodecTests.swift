@@ -13,6 +13,7 @@ struct HostCodecTests {
         var beat = HostBeat(address: "a:1", zone: "east")
         (beat.isStalled, beat.unreachable, beat.outdatedRun) = (true, [2, 300], 5)
         beat.disk = DiskState(id: 1, run: .max, openedAt: 3, position: 4)
+        beat.generation = HostGeneration(id: 1 << 48, superseded: [.max, 3])
         (beat.leaderCount, beat.isDraining) = (12, true)
         var report = GroupReport(.replica, Incarnation(rawValue: 9))
         (report.founding, report.configuration, report.leader, report.isDone) = (founding, founding, 2, true)

@@ -1,0 +1,188 @@
+internal import Dispatch
+internal import Raft
+internal import RaftGroups
+internal import RaftProtocol
+internal import RaftStorage
+internal import RaftTransport
+
+/// Produces a ``HostBackup``: lists the groups of all hosts, and then fetches one snapshot after the other. It holds one piece
+/// in memory, and fails unless it gets every group.
+final class GroupCollector<Machine: StateMachine>: BackupSource {
+    private static var callTimeout: Duration { .seconds(30) }
+    private static var buildTimeout: Duration { .seconds(600) }
+
+    private(set) var manifest: SnapshotManifest
+    var summary: String { "with \(saved.count) groups" }
+
+    private let service: HostBackupService<Machine>
+    private let folder: BackupFolder
+    private let progress: () throws -> Void
+    /// How long a step is repeated, as during an election or a move.
+    private let patience: Duration
+    /// Nil before the hosts were asked.
+    private var remaining: ArraySlice<String>?
+    private var hasLayout = false
+    private var roll: [NodeID]?
+    private var saved: [String] = []
+    private var deleted: [String] = []
+    /// The last piece of an incomplete snapshot, and the checksum up to its end.
+    private var reading: (host: NodeID, piece: SnapshotPiece, checksum: UInt32)?
+    private var host: GroupHost<Machine> { service.host }
+
+    init(
+        _ service: HostBackupService<Machine>, into folder: BackupFolder, every interval: Duration,
+        progress: @escaping () throws -> Void
+    ) throws {
+        (self.service, self.folder, self.progress) = (service, folder, progress)
+        patience = min(interval, .seconds(60))
+        let generation = service.host.generation
+        let indexes = generation.backupIndexes
+        let last = try folder.contents().complete.last { indexes.contains($0.index) }?.index
+        manifest = try HostBackup.manifest(
+            id: .random(in: .min ... .max),
+            index: last.map { min($0, indexes.upperBound.previous).next } ?? indexes.lowerBound,
+            generation: generation.id, by: service.host.id)
+    }
+
+    func next() throws -> [UInt8]? {
+        guard let bytes = try nextPart() else {
+            // Such a backup would push out those of hosts that have since been wiped.
+            guard !saved.isEmpty else { throw RaftError(.unavailable, "the hosts have no group") }
+            guard manifest.bootstrap == host.generation.id else {
+                throw RaftError(.unavailable, "this host has joined restored hosts meanwhile")
+            }
+            try onHostLoop { [host, saved, deleted, roll] in
+                $0(host.remember(saved: saved, deleted: deleted, roll: roll))
+            }
+            return nil
+        }
+        manifest.byteCount += UInt64(bytes.count)
+        manifest.checksum = SnapshotChecksum.of(bytes[...], continuing: manifest.checksum)
+        return bytes
+    }
+
+    private func nextPart() throws -> [UInt8]? {
+        guard remaining != nil else { return try repeating("the groups cannot be listed") { _ in try list() } }
+        if let (source, last, checksum) = reading {
+            let request = HostBackupRequest(
+                .read, body: ReadSnapshotRequest(id: last.manifest.id, offset: last.end).encoded())
+            return try repeating("group \(saved.last ?? "") cannot be read") { _ in
+                let bytes = try SnapshotPiece(decoding: call(source, request), at: last.end).bytes
+                return try take(
+                    SnapshotPiece(manifest: last.manifest, offset: last.end, bytes: bytes), from: source,
+                    after: checksum)
+            }
+        }
+        guard let name = remaining?.popFirst() else { return nil }
+        return try repeating("group \(name) cannot be saved") { try begin(name, attempt: $0) }
+    }
+
+    private func list() throws -> [UInt8] {
+        let survey: BackupSurvey = try onHostLoop { [host] in $0(host.backupSurvey) }
+        let answering = [host.id] + survey.reachable
+        var (names, hosts) = (Set(survey.layout ?? []), Set<NodeID>())
+        for other in answering where survey.layout == nil {
+            var after = ""
+            while true {
+                let page = try KnownGroups(decoding: call(other, .init(.list, group: after)))
+                names.formUnion(page.names)
+                hosts.formUnion(page.hosts)
+                guard let last = page.names.last, last > after else { break }
+                after = last
+            }
+        }
+        let silent = hosts.subtracting(answering).sorted()
+        guard BackupRules.knowAllGroups(without: silent, roll: survey.roll) else {
+            throw RaftError(
+                .unavailable,
+                "the hosts \(silent) do not answer host \(host.id), and may have groups of their own; start them, or run `raft group forget-host`"
+            )
+        }
+        (remaining, hasLayout) = (names.sorted()[...], survey.layout != nil)
+        if silent.isEmpty, !hasLayout { roll = answering }
+        return HostBackup.record(lineage: survey.lineage)
+    }
+
+    private func begin(_ name: String, attempt: Int) throws -> [UInt8] {
+        let found: BackupRules.Source = try onHostLoop { [host] in host.findSource(of: name, $0) }
+        switch found {
+        case .missing(let reason): throw RaftError(.unavailable, reason)
+        case .unborn:
+            guard hasLayout else { return [] }
+            throw RaftError(.unavailable, "it is being created")
+        case .deleted: break
+        case .hosts(let hosts):
+            let source = hosts[attempt % hosts.count]
+            let piece = try SnapshotPiece(
+                decoding: call(source, .init(.build, group: name), within: Self.buildTimeout), at: 0)
+            guard !piece.manifest.configuration.contains(ClusterConfiguration.endMark) else { break }
+            try folder.checkSpace(for: piece.manifest.byteCount)
+            let bytes = try take(piece, from: source, after: 0)
+            saved.append(name)
+            return HostBackup.record(of: name, piece.manifest) + bytes
+        }
+        deleted.append(name)
+        return HostBackup.record(of: name, nil)
+    }
+
+    /// Verifies the snapshot at its last piece, because an encrypted backup cannot be read back.
+    private func take(_ piece: SnapshotPiece, from source: NodeID, after checksum: UInt32) throws -> [UInt8] {
+        let checksum = SnapshotChecksum.of(piece.bytes[...], continuing: checksum)
+        let isLast = piece.bytes.isEmpty || piece.end >= piece.manifest.byteCount
+        if isLast { try piece.manifest.check(byteCount: piece.end, checksum: checksum) }
+        reading = isLast ? nil : (source, piece, checksum)
+        return piece.bytes
+    }
+
+    // MARK: Waiting
+
+    /// Makes at least two attempts, so that the leader is asked even if the local replica has used up the time.
+    private func repeating(_ failure: String, _ step: (_ attempt: Int) throws -> [UInt8]) throws -> [UInt8] {
+        let end = host.loop.now + patience
+        var attempt = 0
+        while true {
+            do { return try step(attempt) } catch {
+                let error = RaftError(error, or: .transport)
+                guard attempt == 0 || host.loop.now < end, error.code != .outOfSpace else {
+                    throw RaftError(error.code, "\(failure): \(error.message)")
+                }
+            }
+            attempt += 1
+            try onHostLoop { [host] done in host.loop.after(host.template.heartbeatInterval, Block { done(()) }) }
+        }
+    }
+
+    private func call(_ other: NodeID, _ request: HostBackupRequest, within timeout: Duration = callTimeout) throws
+        -> [UInt8]
+    {
+        let result: Result<[UInt8], RPCStatus> = try onHostLoop(within: timeout) { [service] in
+            service.call(other, request, within: timeout, $0)
+        }
+        return try result.mapError {
+            let reason = $0.code == .unimplemented ? "its release takes no part in backups; upgrade it" : $0.message
+            return RaftError(.unavailable, "host \(other): \(reason)")
+        }.get()
+    }
+
+    /// Blocks until `work` has passed on its result, or the backup is stopped.
+    private func onHostLoop<Value: Sendable>(
+        within timeout: Duration = callTimeout,
+        _ work: @escaping @Sendable (@escaping @Sendable (Value) -> Void) -> Void
+    ) throws -> Value {
+        try progress()
+        let (result, arrival, end) = (Locked<Value?>(nil), DispatchSemaphore(value: 0), host.loop.now + timeout)
+        host.loop.post(
+            Block {
+                work { value in
+                    result.withLock { $0 = value }
+                    arrival.signal()
+                }
+            })
+        repeat {
+            _ = arrival.wait(timeout: .now() + .milliseconds(100))
+            try progress()
+            if let value = result.withLock({ $0 }) { return value }
+        } while host.loop.now < end
+        throw RaftError(.deadlineExceeded, "there was no answer in \(timeout.components.seconds) s")
+    }
+}

@@ -1,0 +1,152 @@
+internal import Raft
+internal import RaftGroups
+internal import RaftProtocol
+internal import RaftStorage
+internal import RaftTransport
+
+/// Both ends of ``HostWire/backup``. Every host answers it, also one that makes no backups itself.
+final class HostBackupService<Machine: StateMachine>: Sendable {
+    typealias Reply = @Sendable (Result<[UInt8], RPCStatus>) -> Void
+    private static var pageCount: Int { 4000 }
+
+    let host: GroupHost<Machine>
+    private let wire: HostWire
+    private let connections = Locked<[NodeID: RPCConnection]>([:])
+    private let turns = Locked((rules: BackupTurnRules(), term: Term(1), askedAt: Instant.zero))
+    /// The snapshot that each host is reading.
+    private let readings = Locked<[NodeID: SnapshotReads]>([:])
+
+    init(_ host: GroupHost<Machine>, _ wire: HostWire) { (self.host, self.wire) = (host, wire) }
+
+    func makeBackups(_ settings: BackupSettings, _ shared: SharedServices) -> RegularBackups {
+        let folder = BackupFolder(
+            path: settings.directory, cluster: host.template.cluster, node: host.id,
+            isCurrent: { [host] in host.generation.backupIndexes.contains($0) })
+        let maker = BackupMaker(
+            settings, folder: folder, on: shared.backupThread, logger: shared.logger, clock: { TLSContext.now },
+            requestTurn: { self.requestTurn($0, $1) },
+            prepare: { _, done in
+                done { try GroupCollector(self, into: folder, every: settings.interval, progress: $0) }
+            })
+        return RegularBackups(maker, settings, shared)
+    }
+
+    // MARK: Asking
+
+    private func requestTurn(
+        _ report: RequestBackupTurnRequest, _ done: @escaping @Sendable (Result<LogIndex?, RaftError>) -> Void
+    ) {
+        host.loop.post(
+            Block { [self] in
+                call(host.backupSurvey.coordinator, .init(.turn, body: report.encoded()), within: .seconds(10)) {
+                    // After a failure, the next report follows soon.
+                    done(.success((try? RequestBackupTurnResponse(decoding: $0.get()))?.through))
+                }
+            })
+    }
+
+    /// - Parameter timeout: applies only to other hosts.
+    func call(_ other: NodeID, _ request: HostBackupRequest, within timeout: Duration, _ reply: @escaping Reply) {
+        var request = request
+        request.generation = host.generation.id
+        guard other != host.id else { return serve(request, for: other, reply) }
+        let send = { @Sendable [bytes = request.encoded(), connections] (connection: RPCConnection) in
+            connection.call(HostWire.backup, bytes, timeout: timeout) { result in
+                // Its address may lead to another process next time.
+                if result.failure?.code == .failedPrecondition { connections.withLock { $0[other] = nil } }
+                reply(result)
+            }
+        }
+        if let connection = connections.withLock({ $0[other] }), connection.isOpen { return send(connection) }
+        host.findAddress(of: other) { [self] address in
+            guard let address else { return reply(.failure(RPCStatus(.unavailable, "its address is not known"))) }
+            wire.connect(to: other, at: address, timeout: .seconds(10)) { [connections] result in
+                switch result {
+                case .failure(let status): reply(.failure(status))
+                case .success(let new):
+                    // Dropping one that was opened meanwhile would end its calls.
+                    let used = connections.withLock { all in
+                        if all[other]?.isOpen != true { all[other] = new }
+                        return all[other] ?? new
+                    }
+                    send(used)
+                }
+            }
+        }
+    }
+
+    // MARK: Answering
+
+    @Sendable func serve(_ call: ServerCall) {
+        call.answering { () throws(RPCStatus) in
+            serve(try HostBackupRequest(decoding: call.request), for: call.principal.node ?? 0) { result in
+                do throws(RPCStatus) { call.respond(try result.get()) } catch { call.fail(error) }
+            }
+        }
+    }
+
+    private func serve(_ request: HostBackupRequest, for caller: NodeID, _ reply: @escaping Reply) {
+        do throws(RPCStatus) {
+            guard request.generation == host.generation.id else {
+                throw RPCStatus(.failedPrecondition, host.generation.refusal(of: request.generation, on: caller))
+            }
+            switch request.kind {
+            case .turn:
+                let isTurn = isTurn(of: caller, try RequestBackupTurnRequest(decoding: request.body))
+                reply(.success(RequestBackupTurnResponse(through: isTurn ? 1 : nil).encoded()))
+            case .list:
+                host.loop.post(
+                    Block { [host] in
+                        let names = host.knownNames.filter { $0 > request.group }.sorted().prefix(Self.pageCount)
+                        reply(.success(KnownGroups(names: Array(names), hosts: host.knownHosts).encoded()))
+                    })
+            case .build: build(request.group, for: caller, reply)
+            case .read: read(try ReadSnapshotRequest(decoding: request.body), for: caller, reply)
+            case nil: throw RPCStatus(.unimplemented, "an unknown step of a backup")
+            }
+        } catch {
+            reply(.failure(error))
+        }
+    }
+
+    private func isTurn(of caller: NodeID, _ report: RequestBackupTurnRequest) -> Bool {
+        let now = host.loop.now
+        return turns.withLock { turns in
+            // Another host has given the turns meanwhile, so this one must hear all reports first.
+            if now - turns.askedAt > max(BackupTurnRules.pause(report.interval) * 3, .seconds(30)) {
+                turns.term = turns.term.next
+            }
+            turns.askedAt = now
+            // No host has more to do than the others, so none counts as the leader.
+            return turns.rules.isTurn(of: caller, report, leader: 0, term: turns.term, now: now)
+        }
+    }
+
+    private func build(_ name: String, for caller: NodeID, _ reply: @escaping Reply) {
+        guard let group = host.group(name) else { return reply(.failure(RPCStatus(.notFound, "it has no replica"))) }
+        @Sendable func begin(_ built: Result<SnapshotManifest, RaftError>) {
+            do throws(RaftError) {
+                let id = try built.get().id
+                readings.withLock { $0[caller] = SnapshotReads(group.snapshots, on: group.reads) }
+                // Otherwise only a purge removes old snapshots, and a short log is not purged.
+                if host.group(name)?.node === group.node { try? group.snapshots.prune(endingBefore: 0) }
+                read(ReadSnapshotRequest(id: id, offset: 0), for: caller, reply)
+            } catch {
+                reply(.failure(RPCStatus(error)))
+            }
+        }
+        group.node.look(.linearizable, timeout: host.template.electionTimeout.upperBound * 5, forClient: true) { _ in
+            group.node.triggerSnapshot { built in group.reads.post(Block { begin(built) }) }
+        } failure: {
+            reply(.failure(RPCStatus($0)))
+        }
+    }
+
+    private func read(_ request: ReadSnapshotRequest, for caller: NodeID, _ reply: @escaping Reply) {
+        let gone = RPCStatus(.notFound, "snapshot \(request.id) is gone")
+        guard let reads = readings.withLock({ $0[caller] }) else { return reply(.failure(gone)) }
+        reads.read(request.id, at: request.offset) { result in
+            reply(result?.map { $0.encoded() }.mapError { RPCStatus($0) } ?? .failure(gone))
+        }
+    }
+}
