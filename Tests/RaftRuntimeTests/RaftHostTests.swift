@@ -107,7 +107,40 @@ struct RaftHostTests {
         #expect(totals == [1, 6])
     }
 
-    @Test("The tools for a stopped node check a host's directory, and refuse to change it")
+    @Test("The tools for a stopped host read, skip and replay the entries of one group")
+    func skippingOffline() async throws {
+        let lab = try RuntimeLab()
+        let entry = try await lab.host(
+            configure: { _ in },
+            { host in
+                for name in ["bad", "well", "saved"] { try await host.create(name, on: [1], timeout: Self.patience) }
+                for name in ["well", "saved"] { _ = try await host.group(name).propose(.init(amount: 5)) }
+                try await host.group("saved").triggerSnapshot()
+                await #expect(throws: RaftError.self) { try await host.group("bad").propose(.init(amount: -1)) }
+                return try host.group("bad").status.last
+            })
+        #expect(throws: RaftError.self) { try replayRaftDirectory(lab.data(1), group: "bad") { Moody() } }
+        let log = try OfflineLog(lab.data(1))
+        #expect(#expect(throws: RaftError.self) { try log.replica(of: "none") }?.code == .wrongDirectory)
+        let refusal = #expect(throws: RaftError.self) { try log.replica(of: "saved").skip(entry) }
+        #expect(refusal?.message.contains("has applied") == true)
+        #expect(throws: RaftError.self) { try log.replica(of: "bad").skip(LogID(term: 99, index: entry.index)) }
+        for _ in 1...2 { #expect(try log.replica(of: "bad").skip(entry).id == entry) }
+        log.close()
+        for (name, total) in [("bad", 0), ("well", 5), ("saved", 5)] {
+            let replay = try replayRaftDirectory(lab.data(1), group: name) { Moody() }
+            #expect(replay.state.total == total)
+        }
+        let totals = try await lab.host { host in
+            [
+                try await RuntimeLab.propose(.init(amount: 1), host.group("bad")),
+                try await RuntimeLab.propose(.init(amount: 1), host.group("well")),
+            ]
+        }
+        #expect(totals == [1, 6])
+    }
+
+    @Test("A check of a host's directory finds a missing snapshot, and the other tools need the name of a group")
     func offline() async throws {
         let lab = try RuntimeLab()
         var options = HostOptions()
@@ -121,6 +154,10 @@ struct RaftHostTests {
         let check = try DirectoryCheck(lab.data(1))
         #expect(check.isWhole && check.findings.contains { $0.part == "snapshot" }, "\(check.findings)")
         #expect(#expect(throws: RaftError.self) { try OfflineDirectory(lab.data(1)) }?.code == .wrongDirectory)
+        let replay = try replayRaftDirectory(lab.data(1), group: "a") { Moody() }
+        #expect(replay.state.total == 200)
+        try FileManager.default.removeItem(atPath: lab.data(1) + "/groups")
+        #expect(try DirectoryCheck(lab.data(1)).findings.filter { $0.state == .damaged }.map(\.part) == ["group"])
         let log = try OfflineLog(lab.data(1))
         defer { log.close() }
         #expect(log.purged.index > 0)

@@ -36,6 +36,11 @@ struct BackupFile {
         path = "/dev/fd/\(copy)"
     }
 
+    /// The verified contents, if this is a backup of hosts.
+    func ofHosts() throws(Failure) -> HostBackup? {
+        do throws(RaftError) { return try HostBackup(SavedSnapshot(path)) } catch { throw failure(error) }
+    }
+
     func failure(_ error: RaftError) -> Failure {
         Failure(.refused, path == name ? error.message : error.message.replacing(path, with: name))
     }

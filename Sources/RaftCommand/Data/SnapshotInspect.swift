@@ -12,7 +12,7 @@ struct SnapshotInspect: ParsableCommand {
         commandName: "inspect",
         abstract: "Show what a backup or the snapshots of a node hold, and whether they are undamaged.",
         discussion: """
-            With FILE, reads all of it, verifies its checksums, and counts its keys if it is a backup of the server. With --data, lists the snapshots in a \
+            With FILE, reads all of it, verifies its checksums, and counts its keys if it is a backup of the server, or lists its groups if it is one of hosts. With --data, lists the snapshots in a \
             data directory; the node may be running.
 
             Changes nothing. The exit code is 1 if something is damaged, or if FILE is from a witness and so is no backup.
@@ -46,6 +46,7 @@ struct SnapshotInspect: ParsableCommand {
 
     private func show(_ file: String) throws {
         let backup = try BackupFile(file)
+        if let hosts = try backup.ofHosts() { return try show(hosts, of: file, named: backup.name) }
         let manifest: SnapshotManifest
         let time: Int64?
         var summary: KeyValueSummary?
@@ -93,6 +94,33 @@ struct SnapshotInspect: ParsableCommand {
             ]
             try Console.out(JSON.object(Self.fields(file, manifest) + counts).text + "\n")
         }
+    }
+
+    private func show(_ backup: HostBackup, of file: String, named name: String) throws {
+        let generation = String(backup.file.manifest.bootstrap ?? 0, radix: 16)
+        guard output == .table else {
+            let groups = backup.groups.map {
+                JSON.object([.init("name", .string($0.name))] + Self.fields(file, $0.snapshot.manifest).dropFirst())
+            }
+            let all = JSON.object([
+                .init("file", .string(file)), .init("date", .string(backup.file.time.map(UTC.text))),
+                .init("generation", .string(generation)), .init("groups", .array(groups)),
+                .init("deleted", .array(backup.deleted.map { .string($0) })),
+            ])
+            return try Console.out(all.text + "\n")
+        }
+        let head = Table(rows: [
+            ["date", Self.date(backup.file.time, of: file)], ["generation", generation],
+            ["groups", "\(backup.groups.count), and \(backup.deleted.count) deleted"],
+        ])
+        var table = Table(["GROUP", "THROUGH", "BYTES", "VOTERS"])
+        for (group, snapshot) in backup.groups {
+            let manifest = snapshot.manifest
+            let voters = manifest.configuration.voters.map { "\($0)" }.joined(separator: ",")
+            table.add(
+                [MemberText.escaped(group), "\(manifest.last)", "\(manifest.byteCount)", voters].map { .init($0) })
+        }
+        try Console.out("\(name) is complete and undamaged\n\(head.text(color: false))\n\(table.text(color: false))")
     }
 
     private static func date(_ time: Int64?, of file: String) -> String {

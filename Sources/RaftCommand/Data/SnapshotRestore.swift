@@ -1,5 +1,6 @@
 internal import ArgumentParser
 internal import Raft
+internal import RaftGroups
 internal import RaftKeyValue
 internal import RaftKeyValueModel
 internal import RaftServer
@@ -17,6 +18,8 @@ struct SnapshotRestore: ParsableCommand {
             running, give the new one another name, so that clients cannot confuse them. Revisions, sessions and leases \
             that clients got from the original cluster after the file was saved are invalid in the new one, and are \
             never mistaken for others.
+
+            A regular backup of hosts holds all their groups. Name the new hosts in --members, and run this once for each.
 
             The command needs no network. If it is interrupted, the data directory is either complete or absent; run the \
             same command again.
@@ -65,6 +68,7 @@ struct SnapshotRestore: ParsableCommand {
             throw Failure(.usage, "--members does not name node \(id), which is this node; it names \(members)")
         }
         let backup = try BackupFile(file, besides: data)
+        if let hosts = try backup.ofHosts() { return try restore(hosts, from: backup, on: members) }
         let path = backup.path
         var generator = SystemRandomNumberGenerator()
         let progress = ProgressLine()
@@ -108,6 +112,29 @@ struct SnapshotRestore: ParsableCommand {
             cluster generation id \(mark), which must be the same on each member: \(members)
             it supersedes \(plan.configuration.successionText)\(permissions)
             When all members are restored, start this one: \(start)
+
+            """, orExitWith: .unwritten)
+    }
+
+    private func restore(_ backup: HostBackup, from file: BackupFile, on hosts: ClusterConfiguration) throws {
+        let restore = HostRestore(
+            backup, cluster: cluster, hosts: hosts, attempt: attempt,
+            generation.succession(supersedesSource: supersede, isKeyValue: false))
+        var generator = SystemRandomNumberGenerator()
+        let count: Int
+        do { count = try restore.apply(for: NodeID(id), into: data, using: &generator) } catch {
+            throw file.failure(error)
+        }
+        let fate =
+            restore.generation.superseded.isEmpty
+            ? "it supersedes no generation: old hosts are ignored, and keep serving if they run"
+            : "superseded hosts stop when they meet the new ones; fence those that cannot reach them"
+        try Console.out(
+            """
+            host \(id) of cluster \(cluster) is restored in \(data), with \(count) of \(backup.groups.count) groups
+            cluster generation id \(String(restore.generation.id, radix: 16)), which must be the same on each host: \(hosts)
+            \(fate)
+            When all hosts are restored, run your program on \(data), with these hosts
 
             """, orExitWith: .unwritten)
     }

@@ -181,10 +181,22 @@ struct GroupTable {
         let counts = "groups: \(rows.count), in trouble: \(rows.count { $0.problem != nil })\(more)"
         let aside = lists.flatMap { list in list.setAside.map { "set aside on host \(list.host) in \($0)\n" } }
         let parts = [
-            top.text(color: color), aside.prefix(limit).joined(),
+            top.text(color: color), backupNotes, aside.prefix(limit).joined(),
             (rows.isEmpty ? "" : table.text(color: color)) + counts,
         ]
         return parts.filter { !$0.isEmpty }.joined(separator: "\n") + "\n"
+    }
+
+    private var backupNotes: String {
+        guard lists.contains(where: { $0.backups != nil }) else { return "" }
+        let ages = lists.compactMap { list in list.backups?.newest.map { (age: $0.age, host: list.host) } }
+        let newest = ages.min { $0.age < $1.age }.map {
+            "the newest backup is \(ClusterStatus.age($0.age)) old, on host \($0.host)\n"
+        }
+        let problems = lists.compactMap { list in
+            list.backups?.problem.map { "host \(list.host) makes no backups: \(MemberText.escaped($0))\n" }
+        }
+        return (newest ?? "there is no regular backup yet\n") + problems.joined()
     }
 
     func json(limit: Int) -> JSON {
@@ -196,6 +208,10 @@ struct GroupTable {
                 .init("leads", .number(list.map { UInt64($0.leaderCount) })),
                 .init("drained", list.map { .bool($0.isDraining) } ?? .null),
                 .init("problem", .string(result.failure?.message ?? list?.problem)),
+                .init(
+                    "backupSecondsAgo",
+                    .number(list?.backups?.newest.map { UInt64(clamping: $0.age.components.seconds) })),
+                .init("backupProblem", .string(list?.backups?.problem)),
                 .init("setAside", .array((list?.setAside ?? []).map { .string($0) })),
             ])
         }
