@@ -16,7 +16,10 @@ let settings: [SwiftSetting] =
 
 let package = Package(
     name: "swift-raft-benchmarks",
-    products: [.executable(name: "raft-benchmark", targets: ["RaftBenchmark"])],
+    products: [
+        .executable(name: "raft-benchmark", targets: ["RaftBenchmark"]),
+        .executable(name: "actor-benchmark", targets: ["ActorBenchmark"]),
+    ],
     dependencies: [
         // The name is given because a clone's folder may have another one.
         .package(name: "swift-raft", path: ".."),
@@ -63,6 +66,10 @@ let package = Package(
                 .product(name: "NIOPosix", package: "swift-nio"),
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
             ],
+            swiftSettings: settings),
+        // The costs of replicated actors. It imports only what a user's program would.
+        .executableTarget(
+            name: "ActorBenchmark", dependencies: [.product(name: "RaftRuntime", package: "swift-raft")],
             swiftSettings: settings),
         .testTarget(name: "BenchmarkingTests", dependencies: ["Benchmarking"], swiftSettings: settings),
     ]
