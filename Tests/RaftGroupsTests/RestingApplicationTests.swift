@@ -26,6 +26,8 @@ private final class BellLab {
     let wires: HostWires
     /// How far all wall clocks have jumped.
     let jump = Locked(Duration.zero)
+    /// The version of the program at the next start.
+    var version: UInt32 = 0
     private let disks = (0...3).map { _ in SimulatedFileSystem() }
     private var hosts: [NodeID: GroupHost<HostedApplication<Bell>>] = [:]
     private var loops: [SimulatedLoop] = []
@@ -48,7 +50,7 @@ private final class BellLab {
         let lifetime = ProcessLifetime(node: id)
         let loop = SimulatedLoop(scheduler: scheduler, lifetime: lifetime, latency: 1000...2000, seed: id.rawValue)
         var (random, template) = (RandomSource(seed: id.rawValue), Configuration(onHost: id, cluster: "test"))
-        template.replacesOutvotedState = true
+        (template.replacesOutvotedState, template.applicationVersion) = (true, version)
         let directory = try DataDirectory.open(
             "/data", cluster: SharedLog.identity(of: "test"), node: id, mode: .create,
             fileSystem: disks[Int(id.rawValue)],
@@ -150,6 +152,20 @@ struct RestingApplicationTests {
         lab.pass(10)
         lab.jump.withLock { $0 = .seconds(86_400) }
         lab.pass(22)
+        #expect(lab.ringCounts == [1, 1, 1])
+    }
+
+    @Test("A group without calls raises its version after the last host has the new program, and keeps its timer")
+    func version() throws {
+        let lab = try BellLab()
+        _ = try lab.set(seconds: 40)
+        lab.version = 2
+        for id in [1, 2, 3] as [NodeID] {
+            try lab.restart(id)
+            lab.pass(10)
+            #expect(try lab.leader().status.applicationVersion == (id == 3 ? 2 : 0))
+        }
+        lab.pass(6)
         #expect(lab.ringCounts == [1, 1, 1])
     }
 
