@@ -9,10 +9,10 @@ internal import RaftTransport
 enum HostCodec {
     private static let maximumTextBytes = 1024
 
-    static func encode(_ messages: [HostMessage]) -> [UInt8] {
+    static func encode(_ messages: [HostMessage], _ compressor: RequestCompressor = .init()) -> [UInt8] {
         var (batch, head) = (WireWriter(capacity: messages.count * 128), WireWriter())
         for message in messages {
-            let (kind, id, body) = parts(of: message)
+            let (kind, id, body) = parts(of: message, compressor)
             // By hand, because the packer would copy each body once more.
             head.bytes.removeAll(keepingCapacity: true)
             head.put(1, UInt64(kind.rawValue))
@@ -27,10 +27,12 @@ enum HostCodec {
         return batch.bytes
     }
 
-    private static func parts(of message: HostMessage) -> (Raft__Host__V1__Kind, UInt64, [UInt8]) {
+    private static func parts(of message: HostMessage, _ compressor: RequestCompressor) -> (
+        Raft__Host__V1__Kind, UInt64, [UInt8]
+    ) {
         var body = WireWriter()
         switch message {
-        case .request(let link, let request): return (RAFT__HOST__V1__KIND__REQUEST, link, PeerBytes.encode(request))
+        case .request(let link, let request): return (RAFT__HOST__V1__KIND__REQUEST, link, compressor.encode(request))
         case .reply(let link, let reply): return (RAFT__HOST__V1__KIND__REPLY, link, PeerBytes.encode(reply))
         case .open(let link, let hello): return (RAFT__HOST__V1__KIND__OPEN, link, PeerBytes.encode(hello))
         case .opened(let link, let hello): return (RAFT__HOST__V1__KIND__OPENED, link, PeerBytes.encode(hello))
@@ -126,7 +128,7 @@ enum HostCodec {
 
     // MARK: Decoding
 
-    static func decode(_ bytes: [UInt8]) throws(RPCStatus) -> [HostMessage] {
+    static func decode(_ bytes: [UInt8], heardHello: ([UInt8]) -> Void = { _ in }) throws(RPCStatus) -> [HostMessage] {
         // A batch has at most a few thousand messages.
         try ProtobufCodec.decode(bytes, budget: bytes.count + (1 << 20), unpack: raft__host__v1__batch__unpack) {
             batch throws(RPCStatus) in
@@ -134,8 +136,9 @@ enum HostCodec {
             messages.reserveCapacity(batch.pointee.n_messages)
             for case let message? in UnsafeBufferPointer(start: batch.pointee.messages, count: batch.pointee.n_messages)
             {
-                messages.append(
-                    try decode(message.pointee.kind, message.pointee.id, ProtobufCodec.bytes(message.pointee.body)))
+                let (kind, body) = (message.pointee.kind, ProtobufCodec.bytes(message.pointee.body))
+                if kind == RAFT__HOST__V1__KIND__OPENED { heardHello(body) }
+                messages.append(try decode(kind, message.pointee.id, body))
             }
             return messages
         }

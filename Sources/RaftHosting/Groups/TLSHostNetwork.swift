@@ -28,11 +28,14 @@ struct TLSHostNetwork: HostNetwork {
 private final class TLSHostChannel: HostChannel, HostWire.Listener, @unchecked Sendable {
     // @unchecked: belongs to the host's loop.
     private var line: HostWire.Line?
+    private var compressor = RequestCompressor()
     var listener: (any HostListener)?
 
     init(line: HostWire.Line?) { self.line = line }
 
-    func send(_ messages: [HostMessage], isBulk: Bool) { line?.send(HostCodec.encode(messages), isBulk: isBulk) }
+    func send(_ messages: [HostMessage], isBulk: Bool) {
+        line?.send(HostCodec.encode(messages, compressor), isBulk: isBulk)
+    }
 
     func close(_ reason: String) {
         listener = nil
@@ -45,7 +48,10 @@ private final class TLSHostChannel: HostChannel, HostWire.Listener, @unchecked S
     }
 
     func received(_ bytes: [UInt8], isBulk: Bool) {
-        do { listener?.received(try HostCodec.decode(bytes), isBulk: isBulk) } catch {
+        do throws(RPCStatus) {
+            let messages = try HostCodec.decode(bytes) { compressor.heard(hello: $0) }
+            listener?.received(messages, isBulk: isBulk)
+        } catch {
             let reason = "a message cannot be read: \(error.message)"
             line?.close(reason)
             ended(reason, isBroken: false)

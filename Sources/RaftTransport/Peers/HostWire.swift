@@ -145,7 +145,6 @@ package final class HostWire: Sendable {
 
 /// The messages between nodes, as hosts carry them.
 package enum PeerBytes {
-    package static func encode(_ request: PeerRequest) -> [UInt8] { PeerCodec.encode(request) }
     package static func encode(_ reply: PeerReply) -> [UInt8] { PeerCodec.encode(reply) }
     package static func encode(_ hello: Hello) -> [UInt8] { PeerCodec.encode(hello) }
     package static func request(_ bytes: [UInt8]) throws(RPCStatus) -> PeerRequest {

@@ -93,12 +93,7 @@ final class TLSPeerLink: PeerLink, RPCStreamHandler, Sendable {
 
     /// Compresses what has a long way to go, if that saves enough.
     private func encode(_ request: PeerRequest) -> [UInt8] {
-        let count =
-            switch request {
-            case .append(let append) where append.isLongWay: append.byteCount
-            case .snapshot(let snapshot) where snapshot.isLongWay: snapshot.bytes.count
-            default: 0
-            }
+        let count = request.longWayByteCount
         guard count > 0, let zstandard = Zstandard.shared,
             state.withLock({ $0.takesCompressed && $0.gauge.isWorthTrying(count) })
         else { return PeerCodec.encode(request) }

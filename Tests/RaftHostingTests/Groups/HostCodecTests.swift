@@ -1,5 +1,6 @@
 import Raft
 import RaftGroups
+import RaftTransport
 import Testing
 
 @testable import RaftHosting
@@ -39,6 +40,31 @@ struct HostCodecTests {
     func roundTrip() throws {
         let samples = try Self.samples()
         #expect(try HostCodec.decode(HostCodec.encode(samples)).map { "\($0)" } == samples.map { "\($0)" })
+    }
+
+    @Test(
+        "Entries are compressed for a distant host, once its hello has said that it reads them",
+        .enabled(if: TLSTransport.warning(for: Configuration(id: 1, cluster: "test")) == nil))
+    func compression() throws {
+        var builder = EntryBatch.Builder(first: 1, term: 3)
+        builder.append(.command, [UInt8](repeating: 7, count: 10_000))
+        let entries = builder.finish().map { [$0] } ?? []
+        var compressor = RequestCompressor()
+        func size(isLongWay: Bool) throws -> Int {
+            var append = AppendRequest(
+                term: 3, leader: 1, stream: StreamID(rawValue: 4), sequence: 1, previous: .zero, leaderCommit: 0,
+                entries: entries)
+            append.isLongWay = isLongWay
+            let bytes = HostCodec.encode([.request(link: 1, .append(append))], compressor)
+            let arrived: PeerRequest? =
+                if case .request(_, let request)? = try HostCodec.decode(bytes).first { request } else { nil }
+            #expect(arrived == .append(append))
+            return bytes.count
+        }
+        #expect(try size(isLongWay: true) > 10_000)
+        _ = try HostCodec.decode(HostCodec.encode(Self.samples())) { compressor.heard(hello: $0) }
+        #expect(try size(isLongWay: false) > 10_000)
+        #expect(try size(isLongWay: true) < 500)
     }
 
     @Test("Damaged bytes are refused, or read as other messages")
