@@ -98,6 +98,12 @@ package.targets += [
     library("RaftRuntime", ["RaftHosting", "RaftRouting", "RaftApplication", "RaftLifecycle"]),  // `withRaftNode`.
 ]
 
+// MARK: Command lines
+
+package.targets += [
+    library("RaftCommandLine", ["RaftHosting", "RaftRouting", "ArgumentParser"]),  // Flags, signals, `dev`.
+]
+
 // MARK: The key-value server
 
 package.targets += [
@@ -124,7 +130,7 @@ package.targets += [
 package.targets += [
     .target(name: "CDropUnsynced"),  // Replaces the system calls of whatever is linked with it.
     library("RaftEtcdClient", ["RaftEtcd", "NIOHPACK", "NIOHTTP2"]),  // Reads the source of an import.
-    program("RaftCommand", ["RaftServer", "RaftApplication", "RaftEtcdClient", "RaftHistory", "ArgumentParser"]),
+    program("RaftCommand", ["RaftServer", "RaftApplication", "RaftEtcdClient", "RaftHistory", "RaftCommandLine"]),
     library("RaftCampaigns", ["RaftSimulation", "RaftGroups"]),  // Hosts, repairs, crash states and mutants.
     library("RaftKeyValueSimulation", ["RaftSimulation", "RaftServer"]),
     program("RaftSimulateCommand", ["RaftCampaigns", "RaftKeyValueSimulation", "ArgumentParser"]),
@@ -177,6 +183,7 @@ package.targets += [
     tests(of: "RaftProtocol"),
     tests(of: "RaftRouting"),
     tests(of: "RaftHosting"),
+    tests(of: "RaftCommandLine"),
     tests(of: "RaftRuntime"),
     tests(of: "RaftKeyValueModel"),
     tests(of: "RaftKeyValue", ["RaftSimulation"]),

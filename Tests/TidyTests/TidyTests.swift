@@ -82,7 +82,8 @@ struct TidyTests {
 
     @Test("Libraries do not import Foundation, but executables may")
     func noFoundation() {
-        let executables = ["Sources/RaftCommand/", "Sources/RaftSimulateCommand/"]
+        // RaftCommandLine is the part of `raft` that other executables share; ModuleGraphTests keeps it out of the rest.
+        let executables = ["Sources/RaftCommand/", "Sources/RaftCommandLine/", "Sources/RaftSimulateCommand/"]
         for file in Self.sources where !executables.contains(where: file.path.hasPrefix) {
             for (number, text) in file.code where Self.holds(text, "import") && text.contains("Foundation") {
                 breach(

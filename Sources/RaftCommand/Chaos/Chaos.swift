@@ -111,7 +111,7 @@ struct Chaos: AsyncParsableCommand {
     }
 
     func run() async throws {
-        guard let executable = PlainFile.ofThisProgram else {
+        guard let executable = ChildProcess.ownProgram else {
             throw Failure(.refused, "cannot find the path of this program; is /proc mounted?")
         }
         var settings = ChaosCluster.Settings(executable: executable)

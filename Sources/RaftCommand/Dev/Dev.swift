@@ -1,6 +1,4 @@
 internal import ArgumentParser
-internal import FoundationEssentials
-internal import Glibc
 
 struct Dev: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -27,40 +25,12 @@ struct Dev: AsyncParsableCommand {
     var basePort: Int?
     @Flag(name: .customLong("no-restart"), help: "Do not restart a node that has ended.") var noRestart = false
 
-    func validate() throws {
-        if let nodes, !(1...9).contains(nodes) { throw ValidationError("--nodes \(nodes): must be 1 to 9") }
-        if let basePort, !(0...65535).contains(basePort) {
-            throw ValidationError("--base-port \(basePort): must be 0 to 65535")
-        }
-    }
+    func validate() throws { try DevLayout.validate(nodes: nodes, basePort: basePort) }
 
     func run() async throws {
-        guard let executable = PlainFile.ofThisProgram else {
-            throw Failure(.refused, "cannot find the path of this program; is /proc mounted?")
-        }
         try Self.checkInherited()
         let layout = try DevLayout.open(data, count: nodes, basePort: basePort)
-        // The kernel releases the lock when this process ends, however it ends.
-        let lock = open(layout.directory + "/lock", O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
-        guard lock >= 0 else { throw Failure.system("open", layout.directory + "/lock") }
-        guard flock(lock, LOCK_EX | LOCK_NB) == 0 else {
-            throw Failure(
-                .refused, "another `raft dev` is running in \(layout.directory); stop it, or choose another --data")
-        }
-        // If an earlier `raft dev` was killed, its nodes end by themselves and soon free their ports.
-        for attempt in 0... {
-            do throws(Failure) {
-                try layout.checkPorts()
-                break
-            } catch {
-                guard attempt < 30 else { throw error }
-                try await Task.sleep(for: .milliseconds(100))
-            }
-        }
-        let count = layout.addresses.count
-        Console.error(
-            "starting \(count) \(count == 1 ? "node" : "nodes") in \(DevReport.shown(layout.directory))", prefix: "")
-        try await DevSupervisor(layout, executable: executable, restarts: !noRestart).run()
+        try await DevSupervisor(DevNodes(layout: layout), restarts: !noRestart).run()
     }
 
     /// Checks the environment variables that the nodes inherit, so that a mistake is reported once and not by each

@@ -1,4 +1,3 @@
-internal import FoundationEssentials
 internal import RaftClient
 
 /// The text that `raft dev` prints when the cluster is ready: the nodes, and commands to try.
@@ -9,7 +8,7 @@ struct DevReport {
     /// Whether a node that has ended is restarted.
     let restarts: Bool
     /// The path with which `raft` was called, so that the printed commands can be pasted.
-    var program = shown(CommandLine.arguments.first ?? "raft")
+    var program = DevLayout.shown(CommandLine.arguments.first ?? "raft")
     var color = Console.usesColor
 
     var text: String {
@@ -19,10 +18,10 @@ struct DevReport {
             let role = status.nodes.first { $0.id == UInt64(id) }?.status?.role ?? "starting"
             table.add([
                 .init("\(id)"), .init(address), .init(processes[id].map(String.init) ?? "-"),
-                .init(role, role == "leader" ? .green : .plain), .init(Self.shown(layout.log(id))),
+                .init(role, role == "leader" ? .green : .plain), .init(DevLayout.shown(layout.log(id))),
             ])
         }
-        let file = Self.shown(layout.contextFile)
+        let file = DevLayout.shown(layout.contextFile)
         let context = file == "raft-dev/context.json" ? "" : " --context \(file)"
         let leader = status.leader.flatMap { processes[Int($0)] }
         let kill =
@@ -52,11 +51,5 @@ struct DevReport {
         case (false, true): "nothing is served until it comes back"
         case (false, false): "nothing is served any more (--no-restart)"
         }
-    }
-
-    /// The path, relative to the working directory if it is inside it.
-    static func shown(_ path: String) -> String {
-        let here = FileManager.default.currentDirectoryPath + "/"
-        return path.hasPrefix(here) ? String(path.dropFirst(here.count)) : path
     }
 }

@@ -1,5 +1,4 @@
 internal import ArgumentParser
-internal import Glibc
 internal import NIOCore
 internal import NIOPosix
 internal import Raft
@@ -31,14 +30,8 @@ struct ClientOptions: ParsableArguments {
     /// As long as a node waits for a handshake. A connection takes two round trips, so that serves nodes two seconds away.
     private static let connectTimeout = Duration.seconds(5)
 
-    static func defaultContext(exists: (String) -> Bool = { access($0, F_OK) == 0 }) -> String {
-        // A folder of `raft dev` counts even without its file: an experiment must not reach the installed cluster.
-        !exists("./raft-dev") && exists(Installation.context) ? Installation.context : "./raft-dev/context.json"
-    }
-
     func loadContext() throws(Failure) -> ClusterContext {
-        let variable = Console.setting(Console.environment("RAFT_CONTEXT"))
-        return try ClusterContext.load(context.map(ByteText.plain) ?? variable ?? Self.defaultContext())
+        try ClusterContext.load(ClusterContext.path(context.map(ByteText.plain)))
     }
 
     /// Adds the hosts that those of the context file know, because a group may have moved there.
@@ -115,26 +108,7 @@ struct ClientOptions: ParsableArguments {
         connectTimeout: Duration? = nil, inGroup: String? = nil, budget: TimeBudget? = nil,
         on group: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton
     ) throws(Failure) -> KeyValueClient {
-        guard let credentials = role == .admin ? context.admin : context.client else {
-            throw Failure(
-                .usage,
-                "the context file names no \(role) certificate; create one with `raft cert issue --role \(role)` and add it as \"\(role)\""
-            )
-        }
-        let tls: TLSContext
-        do {
-            var files = TLSFiles(certificate: credentials.certificate, key: credentials.key, ca: context.ca)
-            files.identities = context.identities.map { IdentityFile($0, cluster: context.cluster) }
-            tls = try TLSContext(files)
-        } catch {
-            throw Failure(.usage, error.message)
-        }
-        guard tls.principal.cluster == context.cluster else {
-            throw Failure(
-                .usage,
-                "\(credentials.certificate) is for cluster \"\(tls.principal.cluster)\", but the context file names \"\(context.cluster)\"; use a certificate of \"\(context.cluster)\""
-            )
-        }
+        let tls = try context.tls(role).context
         var options = KeyValueClient.Options()
         options.timeout = timeout
         options.usesSessions = usesSessions

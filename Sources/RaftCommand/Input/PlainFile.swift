@@ -48,9 +48,4 @@ enum PlainFile {
         defer { close(folder) }
         guard fsync(folder) == 0 else { throw .system("sync the folder of", path) }
     }
-
-    /// The path of this executable, or nil without /proc.
-    static var ofThisProgram: String? {
-        try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
-    }
 }

@@ -16,7 +16,7 @@ struct Installation {
         let isKept: Bool
     }
 
-    static let context = "/etc/raft/context.json"
+    static let context = ClusterContext.installedPath
     static let data = "/var/lib/raft/data"
     static let health = "/run/raft/health"
 

@@ -1,5 +1,4 @@
 internal import ArgumentParser
-internal import FoundationEssentials
 internal import Logging
 internal import Raft
 internal import RaftServer
@@ -27,7 +26,7 @@ struct Serve: AsyncParsableCommand {
         let configuration = try options.configuration()
         LoggingSystem.bootstrap { _ in StandardErrorLog() }
         let logger = Logger(label: "raft")
-        for warning in ServeOptions.misspelled(ProcessInfo.processInfo.environment.keys) {
+        for warning in ServeOptions.misspelled(Console.variableNames) {
             logger.warning("\(warning)")
         }
         if let warning = DataHandover.warning(serving: configuration.data) { logger.warning("\(warning)") }

@@ -60,39 +60,6 @@ extension ServeOptions {
         var join = false
     }
 
-    struct Certificates: ParsableArguments {
-        @Option(help: ArgumentHelp("The node's certificate, of role peer.  [RAFT_CERT]", valueName: "file"))
-        var cert: String?
-        @Option(
-            help: ArgumentHelp(
-                "The certificate's key, readable by the owner alone; if root owns it, its group may read it too.  [RAFT_KEY]",
-                valueName: "file"))
-        var key: String?
-        @Option(
-            help: ArgumentHelp("The authority that signs the cluster's certificates.  [RAFT_CA]", valueName: "file"))
-        var ca: String?
-        @Option(
-            help: ArgumentHelp(
-                "The authorities' revocation lists, PEM or DER. Default: certificates are not checked for revocation.  [RAFT_CRL]",
-                valueName: "file"))
-        var crl: String?
-        @Option(
-            help: ArgumentHelp(
-                "What to do with certificates whose authority has no current revocation list: fail-closed (refuse them) or fail-open (accept them). Default: fail-closed.  [RAFT_CRL_POLICY]",
-                valueName: "policy"))
-        var crlPolicy: String?
-        @Option(
-            help: ArgumentHelp(
-                "The oldest TLS version accepted from clients and administrators: 1.3, or 1.2 with ECDHE and AEAD suites. Default: 1.3. Members always use 1.3.  [RAFT_TLS_MIN]",
-                valueName: "version"))
-        var tlsMin: String?
-        @Option(
-            help: ArgumentHelp(
-                "Rules that give a role and a name to SPIFFE ids, common names and DNS names, one in each line: cn=NAME authority=NAME role=client name=app. Also the roles that each authority may issue: authority-file=FILE issues=client. Default: only certificates with a raft:// URI are accepted, from any authority.  [RAFT_IDENTITIES]",
-                valueName: "file"))
-        var identities: String?
-    }
-
     struct Timers: ParsableArguments {
         @Option(
             help: ArgumentHelp(
@@ -153,35 +120,7 @@ extension ServeOptions {
     }
 
     struct Storage: ParsableArguments {
-        @Option(
-            help: ArgumentHelp(
-                "Make regular backups in this folder. Of the members with this option, one at a time makes the next backup of the cluster. Default: no regular backups.  [RAFT_BACKUP]",
-                valueName: "dir"))
-        var backup: String?
-        @Option(
-            help: ArgumentHelp(
-                "The time between two regular backups of the cluster, such as 30m. Default: 6h.  [RAFT_EVERY]",
-                valueName: "time"))
-        var every: String?
-        @Option(
-            help: ArgumentHelp(
-                "How many regular backups to keep in the folder. Default: 14.  [RAFT_KEEP]", valueName: "n"))
-        var keep: String?
-        @Option(
-            help: ArgumentHelp(
-                "Pipe each backup through this command, such as 'age -R backup.pub'. If it fails, no backup is made. No command runs in a shell.  [RAFT_BACKUP_ENCRYPT]",
-                valueName: "command"))
-        var backupEncrypt: String?
-        @Option(
-            help: ArgumentHelp(
-                "Copy each encrypted backup to another site, such as 'rclone copyto {file} offsite:backups/{name}'.  [RAFT_BACKUP_UPLOAD]",
-                valueName: "command"))
-        var backupUpload: String?
-        @Option(
-            help: ArgumentHelp(
-                "Print an uploaded backup, such as 'rclone cat offsite:backups/{name}'. A backup counts only if the bytes match.  [RAFT_BACKUP_FETCH]",
-                valueName: "command"))
-        var backupFetch: String?
+        @OptionGroup var backups: BackupFlags
         @Option(
             help: ArgumentHelp(
                 "The maximum rate at which to send a snapshot to one member, in bytes per second. Default: no limit.  [RAFT_SNAPSHOT_RATE]",
@@ -234,41 +173,7 @@ extension ServeOptions {
             help: ArgumentHelp(
                 "The maximum number of concurrent watches. Default: 20000.  [RAFT_MAX_WATCHES]", valueName: "n"))
         var maxWatches: String?
-        @Option(
-            help: ArgumentHelp(
-                "The maximum number of connections; a part of them is reserved for members. Default: 4096.  [RAFT_MAX_CONNECTIONS]",
-                valueName: "n"))
-        var maxConnections: String?
-        @Option(
-            help: ArgumentHelp(
-                "The maximum number of client connections from one address. Default: 1024.  [RAFT_MAX_CONNECTIONS_PER_ADDRESS]",
-                valueName: "n"))
-        var maxConnectionsPerAddress: String?
-        @Option(
-            help: ArgumentHelp(
-                "The maximum number of open calls and streams on one connection. Default: 1024.  [RAFT_MAX_CALLS_PER_CONNECTION]",
-                valueName: "n"))
-        var maxCallsPerConnection: String?
-        @Option(
-            help: ArgumentHelp(
-                "The maximum number of open calls and streams of all clients with the same identity. Default: 65536.  [RAFT_MAX_CALLS_PER_IDENTITY]",
-                valueName: "n"))
-        var maxCallsPerIdentity: String?
-        @Option(
-            help: ArgumentHelp(
-                "The memory for clients' requests and answers, such as 256MiB or 2GiB. Above it, large requests and reads wait. Default: 512MiB, or a quarter of the container's limit if that is less.  [RAFT_MAX_MEMORY]",
-                valueName: "size"))
-        var maxMemory: String?
-        @Option(
-            help: ArgumentHelp(
-                "How long a client that holds much memory may read nothing before its calls are ended. Default: 15s.  [RAFT_STALL_TIMEOUT]",
-                valueName: "time"))
-        var stallTimeout: String?
-        @Option(
-            help: ArgumentHelp(
-                "How long any client may neither read nor answer before its connection is closed. Default: 2m.  [RAFT_PAUSE_TIMEOUT]",
-                valueName: "time"))
-        var pauseTimeout: String?
+        @OptionGroup var connections: ConnectionFlags
     }
 
     struct Monitoring: ParsableArguments {

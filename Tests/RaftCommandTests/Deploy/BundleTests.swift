@@ -119,7 +119,7 @@ struct BundleTests {
 
     @Test("The installed context is the default, except beside a development cluster")
     func defaultContext() {
-        #expect(ClientOptions.defaultContext { $0.hasPrefix("/etc") } == "/etc/raft/context.json")
-        #expect(ClientOptions.defaultContext { _ in true } == "./raft-dev/context.json")
+        #expect(ClusterContext.defaultPath { $0.hasPrefix("/etc") } == "/etc/raft/context.json")
+        #expect(ClusterContext.defaultPath { _ in true } == "./raft-dev/context.json")
     }
 }

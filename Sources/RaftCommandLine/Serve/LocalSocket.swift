@@ -1,7 +1,7 @@
 internal import Glibc
 
 /// Reads what a program on this machine sends at its Unix socket.
-enum LocalSocket {
+package enum LocalSocket {
     static func address(_ path: String) throws(Failure) -> sockaddr_un {
         var address = sockaddr_un()
         address.sun_family = sa_family_t(AF_UNIX)
@@ -18,7 +18,7 @@ enum LocalSocket {
     /// Returns the first line.
     ///
     /// - Throws: a ``Failure`` with code ``Failure/Code/unavailable`` if nothing answers in time.
-    static func read(_ path: String, within time: Duration) throws(Failure) -> String {
+    package static func read(_ path: String, within time: Duration) throws(Failure) -> String {
         var address = try address(path)
         let file = socket(AF_UNIX, Int32(SOCK_STREAM.rawValue), 0)
         guard file >= 0 else { throw .system("open a socket for", path) }

@@ -1,20 +1,20 @@
 internal import ArgumentParser
-internal import Raft
+package import Raft
 
 /// A duration on the command line, such as `5s`, `500ms`, `2m`, `1h30m` or `7d`.
 ///
 /// The unit is required. Some programs read a bare number as milliseconds and others as seconds, and an election
 /// timeout of 1500 s leaves a cluster without a leader for half an hour.
-struct TimeArgument: Hashable, CustomStringConvertible {
-    let duration: Duration
+package struct TimeArgument: Hashable, CustomStringConvertible {
+    package let duration: Duration
 
-    init(_ duration: Duration) { self.duration = duration }
+    package init(_ duration: Duration) { self.duration = duration }
 
-    var description: String { duration.formatted }
+    package var description: String { duration.formatted }
 
     /// - Parameter maximumDays: the longest accepted duration. A longer one is taken for a typing mistake.
     /// - Throws: a description of what is wrong with `text`, to print after the name of its flag.
-    init(parsing text: String, maximumDays: Int = 36_500) throws(ArgumentProblem) {
+    package init(parsing text: String, maximumDays: Int = 36_500) throws(ArgumentProblem) {
         if Double(text)?.isFinite == true, text != "0" {
             throw ArgumentProblem("\"\(text)\" has no unit; write \(text)ms or \(text)s")
         }
@@ -47,16 +47,16 @@ struct TimeArgument: Hashable, CustomStringConvertible {
 }
 
 /// A description of what is wrong with an argument, for the parser to print.
-struct ArgumentProblem: Error, Hashable, CustomStringConvertible {
-    let description: String
-    init(_ description: String) { self.description = description }
+package struct ArgumentProblem: Error, Hashable, CustomStringConvertible {
+    package let description: String
+    package init(_ description: String) { self.description = description }
 }
 
 /// Parses the id of a lease: decimal, as `raft` prints it, or hexadecimal after `0x`.
-enum LeaseIDArgument {
+package enum LeaseIDArgument {
     /// Ids that etcdctl prints have 16 hexadecimal digits and no `0x`. As decimal numbers they could name other leases, so
     /// leading zeros are refused.
-    static func id(_ text: String) throws(ArgumentProblem) -> UInt64 {
+    package static func id(_ text: String) throws(ArgumentProblem) -> UInt64 {
         if text.hasPrefix("0x"), let id = UInt64(text.dropFirst(2), radix: 16) { return id }
         if text == "0" || !text.hasPrefix("0"), let id = UInt64(text) { return id }
         let hint =
@@ -66,8 +66,8 @@ enum LeaseIDArgument {
 }
 
 /// Parses the members of a cluster, such as `1=host:port,2=host:port`.
-enum MembersArgument {
-    static func parse(_ text: String) throws(Failure) -> ClusterConfiguration {
+package enum MembersArgument {
+    package static func parse(_ text: String) throws(Failure) -> ClusterConfiguration {
         var members: [ClusterConfiguration.Member] = []
         for part in parts(text) {
             let sides = part.split(separator: "=", maxSplits: 1)
@@ -98,7 +98,7 @@ enum MembersArgument {
     }
 
     /// Parses a list of node ids, such as `4,5,6`.
-    static func ids(_ text: String) throws(Failure) -> [NodeID] {
+    package static func ids(_ text: String) throws(Failure) -> [NodeID] {
         var ids: [NodeID] = []
         for part in parts(text) {
             guard let number = UInt64(part), number > 0, !ids.contains(NodeID(number)) else {
@@ -115,18 +115,18 @@ enum MembersArgument {
     }
 
     /// Checks an address that may have a part for members.
-    static func checkMemberAddress(_ address: String, _ name: String) throws(Failure) {
+    package static func checkMemberAddress(_ address: String, _ name: String) throws(Failure) {
         if let fault = MemberAddress(address).fault() { throw Failure(.usage, "\(name): \(fault)") }
     }
 
     /// The options with which a node listens at its address.
-    static func listenOptions(_ text: String?) -> String {
+    package static func listenOptions(_ text: String?) -> String {
         let address = MemberAddress(text ?? "")
         return "--listen \(address.client)" + (address.peer.map { " --peer-listen \($0)" } ?? "")
     }
 
     /// - Parameter anyPort: whether port 0 is allowed, which lets the kernel choose a port.
-    static func checkAddress(_ address: String, _ name: String, anyPort: Bool = false) throws(Failure) {
+    package static func checkAddress(_ address: String, _ name: String, anyPort: Bool = false) throws(Failure) {
         if let fault = MemberText.fault(ofAddress: address, anyPort: anyPort) {
             throw Failure(.usage, "\(name): \(fault)")
         }
@@ -135,19 +135,19 @@ enum MembersArgument {
 
 extension Substring {
     /// The text without white space at both ends, such as a space after a comma or the `\r` of a Windows line end.
-    var trimmed: Substring {
+    package var trimmed: Substring {
         let front = drop(while: \.isWhitespace)
         return front.lastIndex { !$0.isWhitespace }.map { front[...$0] } ?? ""
     }
 }
 
-enum OutputFormat: String, ExpressibleByArgument, CaseIterable {
+package enum OutputFormat: String, ExpressibleByArgument, CaseIterable {
     case table, json
 }
 
 extension Duration {
     /// The duration for messages, such as `5 s` or `500 ms`.
-    var formatted: String {
+    package var formatted: String {
         let (seconds, attoseconds) = components
         let milliseconds = attoseconds / 1_000_000_000_000_000
         return milliseconds == 0 ? "\(seconds) s" : "\(seconds * 1000 + milliseconds) ms"
@@ -155,8 +155,8 @@ extension Duration {
 }
 
 /// The name of a zone on the command line.
-enum ZoneArgument {
-    static func parse(_ text: String) throws(ArgumentProblem) -> String {
+package enum ZoneArgument {
+    package static func parse(_ text: String) throws(ArgumentProblem) -> String {
         if let reason = MemberText.fault(ofZone: text) { throw ArgumentProblem(reason) }
         return text
     }

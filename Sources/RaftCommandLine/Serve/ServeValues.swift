@@ -1,25 +1,27 @@
-internal import Raft
+package import Raft
 
 /// Looks up the settings of `raft serve`: first the flag, then its environment variable.
-struct ServeValues {
-    let environment: (String) -> String?
+package struct ServeValues {
+    package let environment: (String) -> String?
 
-    static func variable(_ flag: String) -> String {
+    package init(environment: @escaping (String) -> String?) { self.environment = environment }
+
+    package static func variable(_ flag: String) -> String {
         "RAFT_" + flag.dropFirst(2).uppercased().map { $0 == "-" ? "_" : String($0) }.joined()
     }
 
-    func optional(_ value: String?, _ flag: String) -> String? {
+    package func optional(_ value: String?, _ flag: String) -> String? {
         value ?? Console.setting(environment(Self.variable(flag)))
     }
 
-    func required(_ value: String?, _ flag: String) throws(Failure) -> String {
+    package func required(_ value: String?, _ flag: String) throws(Failure) -> String {
         guard let found = optional(value, flag), !found.isEmpty else {
             throw Failure(.usage, "\(flag) is missing; add it, or set \(Self.variable(flag))")
         }
         return found
     }
 
-    func flag(_ isSet: Bool, _ flag: String) throws(Failure) -> Bool {
+    package func flag(_ isSet: Bool, _ flag: String) throws(Failure) -> Bool {
         if isSet { return true }
         switch optional(nil, flag) ?? "" {
         case "", "0", "false", "no": return false
@@ -28,7 +30,29 @@ struct ServeValues {
         }
     }
 
-    func time(_ value: String?, _ flag: String, maximumDays: Int = 36_500) throws(Failure) -> Duration? {
+    package func id(_ value: String?) throws(Failure) -> NodeID {
+        let idText = try required(value, "--id")
+        guard let number = UInt64(idText), number > 0 else {
+            throw Failure(.usage, "--id \"\(idText)\": a node id is a whole number above 0")
+        }
+        return NodeID(number)
+    }
+
+    package func zone(_ value: String?) throws(Failure) -> String? {
+        guard let text = optional(value, "--zone") else { return nil }
+        do { return try ZoneArgument.parse(text) } catch { throw Failure(.usage, "--zone: \(error)") }
+    }
+
+    package static func check(electionTimeout least: Duration, heartbeat: Duration) throws(Failure) {
+        guard least > heartbeat * 2 else {
+            throw Failure(
+                .usage,
+                "--election-timeout \(least.formatted) is not above twice --heartbeat \(heartbeat.formatted); raise --election-timeout or lower --heartbeat"
+            )
+        }
+    }
+
+    package func time(_ value: String?, _ flag: String, maximumDays: Int = 36_500) throws(Failure) -> Duration? {
         guard let text = optional(value, flag) else { return nil }
         do throws(ArgumentProblem) {
             return try TimeArgument(parsing: text, maximumDays: maximumDays).duration
@@ -39,7 +63,7 @@ struct ServeValues {
     }
 
     /// Returns a number of bytes, which may be written in MiB or GiB.
-    func size(_ value: String?, _ flag: String, minimumMiB: Int) throws(Failure) -> Int? {
+    package func size(_ value: String?, _ flag: String, minimumMiB: Int) throws(Failure) -> Int? {
         guard let text = optional(value, flag) else { return nil }
         let digits = text.prefix { $0.isNumber }
         let shifts = ["": 0, "MiB": 20, "Mi": 20, "GiB": 30, "Gi": 30]
@@ -53,7 +77,7 @@ struct ServeValues {
         return number << shift
     }
 
-    func integer(
+    package func integer(
         _ value: String?, _ flag: String, _ range: ClosedRange<Int>, unit: String = ""
     ) throws(Failure) -> Int? {
         guard let text = optional(value, flag) else { return nil }

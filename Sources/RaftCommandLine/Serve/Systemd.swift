@@ -1,17 +1,17 @@
 internal import Glibc
 
 /// Talks to the service manager.
-enum Systemd {
-    static var isRunning: Bool { access("/run/systemd/system", F_OK) == 0 }
+package enum Systemd {
+    package static var isRunning: Bool { access("/run/systemd/system", F_OK) == 0 }
 
     /// Runs `systemctl VERB raft.service`.
-    static func control(_ verb: String) async throws(Failure) {
+    package static func control(_ verb: String) async throws(Failure) {
         let program = access("/usr/bin/systemctl", X_OK) == 0 ? "/usr/bin/systemctl" : "/bin/systemctl"
         try await ChildProcess.run(program, [verb, "raft.service"], log: "/run/raft-systemctl-\(getpid())")
     }
 
     /// Reports that the node has started (sd_notify). Only then does the unit remove the settings of the first start.
-    static func reportStart(to path: String? = Console.environment("NOTIFY_SOCKET")) throws(Failure) {
+    package static func reportStart(to path: String? = Console.environment("NOTIFY_SOCKET")) throws(Failure) {
         guard let path, !path.isEmpty else { return }
         var address = try LocalSocket.address(path)
         if path.hasPrefix("@") { address.sun_path.0 = 0 }

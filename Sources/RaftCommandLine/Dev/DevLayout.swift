@@ -1,29 +1,34 @@
+internal import ArgumentParser
 internal import FoundationEssentials
 internal import Raft
 internal import RaftTransport
 
 /// Sets up and launches a cluster on this machine, for `raft dev`, `raft chaos` and the integration tests.
-struct DevLayout {
-    static let cluster = "dev"
+package struct DevLayout {
+    package static let cluster = "dev"
 
     /// The absolute path of the directory.
-    let directory: String
+    package let directory: String
     /// The addresses of node 1, 2, …, each `host:port`.
-    let addresses: [String]
-    var name = cluster
+    package let addresses: [String]
+    package let name: String
     /// The names in the certificates of the client and the administrator.
-    var users = (client: "dev", admin: "dev")
+    package let users: (client: String, admin: String)
     /// The path of a certificate in the directory, without `.pem`, for `ca`, `client`, `admin` or `node-ID`.
-    var stem: @Sendable (String) -> String = { "certificates/\($0)" }
+    package let stem: @Sendable (String) -> String
 
-    var contextFile: String { directory + "/context.json" }
-    func data(_ id: Int) -> String { "\(directory)/node-\(id)" }
-    func log(_ id: Int) -> String { "\(directory)/node-\(id).log" }
+    package init(directory: String, addresses: [String], name: String = cluster, users: (client: String, admin: String) = ("dev", "dev"), stem: @escaping @Sendable (String) -> String = { "certificates/\($0)" }) {
+        (self.directory, self.addresses, self.name, self.users, self.stem) = (directory, addresses, name, users, stem)
+    }
+
+    package var contextFile: String { directory + "/context.json" }
+    package func data(_ id: Int) -> String { "\(directory)/node-\(id)" }
+    package func log(_ id: Int) -> String { "\(directory)/node-\(id).log" }
     private func certificate(_ name: String) -> String { "\(directory)/\(stem(name)).pem" }
     private func key(_ name: String) -> String { "\(directory)/\(stem(name))-key.pem" }
 
     /// The arguments of `raft` that give a node its identity, address and data.
-    func serveArguments(_ id: Int, data: String) -> [String] {
+    package func serveArguments(_ id: Int, data: String) -> [String] {
         [
             "serve", "--id", "\(id)", "--listen", addresses[id - 1], "--data", data, "--cluster", name,
             "--cert", certificate("node-\(id)"), "--key", key("node-\(id)"), "--ca", certificate("ca"),
@@ -33,7 +38,7 @@ struct DevLayout {
     /// Starts a node that ends with this process.
     ///
     /// - Parameter command: the path of `raft`, after any program that runs it.
-    func launch(
+    package func launch(
         _ id: Int, _ command: [String], options: [String] = [], variables: [String: String] = [:]
     ) throws(Failure) -> ChildProcess {
         let members = addresses.enumerated().map { "\($0.offset + 1)=\($0.element)" }.joined(separator: ",")
@@ -44,13 +49,26 @@ struct DevLayout {
             hiding: ["RAFT_ADVERTISE", "RAFT_JOIN"], adding: variables)
     }
 
+    /// The path, relative to the working directory if it is inside it.
+    package static func shown(_ path: String) -> String {
+        let here = FileManager.default.currentDirectoryPath + "/"
+        return path.hasPrefix(here) ? String(path.dropFirst(here.count)) : path
+    }
+
+    package static func validate(nodes: Int?, basePort: Int?) throws {
+        if let nodes, !(1...9).contains(nodes) { throw ValidationError("--nodes \(nodes): must be 1 to 9") }
+        if let basePort, !(0...65535).contains(basePort) {
+            throw ValidationError("--base-port \(basePort): must be 0 to 65535")
+        }
+    }
+
     /// Opens the directory of an earlier run, or creates one with certificates for a new cluster.
     ///
     /// - Parameters:
     ///   - count: the number of nodes; nil means that of the earlier run, or 3.
     ///   - basePort: the first port; 0 means free ports, and nil those of the earlier run, or from 7001 on.
     /// - Throws: if the directory contains a different cluster or other files. Nothing is created then.
-    static func open(_ path: String, count: Int?, basePort: Int?) throws(Failure) -> DevLayout {
+    package static func open(_ path: String, count: Int?, basePort: Int?) throws(Failure) -> DevLayout {
         let directory = URL(fileURLWithPath: path).standardizedFileURL.path
         let contextFile = directory + "/context.json"
         if FileManager.default.fileExists(atPath: contextFile) {
@@ -73,7 +91,7 @@ struct DevLayout {
     /// Creates a directory with certificates for a new cluster of nodes at these addresses.
     ///
     /// - Parameter path: a directory that does not exist or is empty.
-    static func make(_ path: String, addresses: [String]) throws(Failure) -> DevLayout {
+    package static func make(_ path: String, addresses: [String]) throws(Failure) -> DevLayout {
         let layout = DevLayout(
             directory: URL(fileURLWithPath: path).standardizedFileURL.path, addresses: addresses)
         try layout.make()
@@ -109,10 +127,23 @@ struct DevLayout {
         return (0..<count).map { UInt16(basePort + $0) }
     }
 
+    /// Records the kinds of a service's actors, and refuses the directory of a program that has none of them.
+    package func reserve(forKinds kinds: [String]) throws(Failure) {
+        let path = directory + "/actors"
+        let earlier = ((try? String(contentsOfFile: path, encoding: .utf8)) ?? "").split(separator: "\n").map(String.init)
+        guard !FileManager.default.fileExists(atPath: data(1)) || earlier.contains(where: kinds.contains) else {
+            let owner = earlier.isEmpty ? "`raft dev`" : "a service with other actors (\(earlier.joined(separator: ", ")))"
+            throw Failure(.refused, "\(directory) has the data of \(owner); run this program in another folder, or set --data")
+        }
+        do { try kinds.joined(separator: "\n").write(toFile: path, atomically: true, encoding: .utf8) } catch {
+            throw Failure(.refused, "cannot write \(path): \(Failure.reason(error))")
+        }
+    }
+
     /// Checks that no other process listens on the nodes' ports.
     ///
     /// - Throws: an error that names the first port in use.
-    func checkPorts() throws(Failure) {
+    package func checkPorts() throws(Failure) {
         for address in addresses {
             let port = address.split(separator: ":").last.flatMap { UInt16($0) } ?? 0
             guard Ports.isFree(port) else {
@@ -139,7 +170,7 @@ struct DevLayout {
     }
 
     /// Writes the certificates and then the context file, into folders that exist.
-    func certify(authority: String) throws(Failure) {
+    package func certify(authority: String) throws(Failure) {
         do throws(RaftError) {
             let authority = try CertificateAuthority(name: authority)
             try authority.write(certificate: certificate("ca"), key: key("ca"))

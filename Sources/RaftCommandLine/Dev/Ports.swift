@@ -2,14 +2,14 @@ internal import Glibc
 internal import Raft
 
 /// Finds free TCP ports of 127.0.0.1.
-enum Ports {
+package enum Ports {
     /// Below the ephemeral ports of Linux (32768 and up) and the IANA (49152 and up): an outgoing connection could take
     /// such a port after it is chosen here and before the node listens on it.
     private static let range: Range<UInt16> = 15_000..<32_000
     private static let given = Locked<Set<UInt16>>([])
 
     /// Returns `count` different free ports. No port is returned twice by the same process.
-    static func free(_ count: Int) throws(Failure) -> [UInt16] {
+    package static func free(_ count: Int) throws(Failure) -> [UInt16] {
         var ports: [UInt16] = []
         for _ in 0..<10_000 where ports.count < count {
             let port = UInt16.random(in: range)
@@ -24,7 +24,7 @@ enum Ports {
         return ports
     }
 
-    static func isFree(_ port: UInt16) -> Bool {
+    package static func isFree(_ port: UInt16) -> Bool {
         let file = socket(AF_INET, Int32(SOCK_STREAM.rawValue) | Int32(SOCK_CLOEXEC.rawValue), 0)
         guard file >= 0 else { return false }
         defer { close(file) }

@@ -1,23 +1,22 @@
 internal import FoundationEssentials
-internal import Raft
-internal import RaftClient
-internal import RaftTransport
+internal import Glibc
 
-/// Starts the nodes of a `raft dev` cluster, restarts them when they end, and stops them all.
+/// Starts the nodes of a `dev` command, restarts them when they end, and stops them all.
 ///
 /// A single loop over one stream of events owns all state; nothing else touches the child processes.
-final class DevSupervisor {
+package final class DevSupervisor<Cluster: SupervisedCluster> {
     private enum Event {
         case signal(Signals.Signal)
         case startAgain(Int)
-        case ready(ClusterStatus)
+        case ready(Cluster.State)
         /// A restarted node is ready again. Includes the cluster's status.
-        case back(Int, ClusterStatus)
+        case back(Int, Cluster.State)
         case noLeaderYet
         case tooLong
     }
 
-    private let layout: DevLayout
+    private let cluster: Cluster
+    private var layout: DevLayout { cluster.layout }
     private let executable: String
     private let restarts: Bool
     private var children: [Int: ChildProcess] = [:]
@@ -31,8 +30,11 @@ final class DevSupervisor {
     private let events: AsyncStream<Event>
     private let post: AsyncStream<Event>.Continuation
 
-    init(_ layout: DevLayout, executable: String, restarts: Bool) {
-        self.layout = layout
+    package init(_ cluster: Cluster, restarts: Bool) throws(Failure) {
+        guard let executable = ChildProcess.ownProgram else {
+ throw Failure(.refused, "cannot find the path of this program; is /proc mounted?")
+        }
+        self.cluster = cluster
         self.executable = executable
         self.restarts = restarts
         (events, post) = AsyncStream.makeStream(of: Event.self)
@@ -41,15 +43,16 @@ final class DevSupervisor {
     /// Runs until Ctrl-C.
     ///
     /// - Throws: if a node does not start. All other nodes have been stopped by then.
-    func run() async throws {
+    package func run() async throws {
+        try await claimDirectory()
         // Catch signals before the first child starts, so that no child's end is missed.
         let signals = Signals([.interrupt, .terminate, .childEnded])
         let forward = Task { [post] in
             for await signal in signals.events { post.yield(.signal(signal)) }
         }
         defer { forward.cancel() }
-        let watch = Task { [post, layout] in
-            guard let status = try? await DevSupervisor.waitUntilReady(layout) else { return }
+        let watch = Task { [post, cluster] in
+            guard let status = try? await cluster.untilReady(node: nil) else { return }
             post.yield(.ready(status))
         }
         let impatience = Task { [post] in
@@ -71,6 +74,29 @@ final class DevSupervisor {
         await stopAll()
     }
 
+    private func claimDirectory() async throws {
+        // The kernel releases the lock when this process ends, however it ends.
+        let lock = open(layout.directory + "/lock", O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
+        guard lock >= 0 else { throw Failure.system("open", layout.directory + "/lock") }
+        guard flock(lock, LOCK_EX | LOCK_NB) == 0 else {
+            throw Failure(
+                .refused, "another `\(cluster.program) dev` is running in \(layout.directory); stop it, or choose another --data")
+        }
+        // If an earlier `\(cluster.program) dev` was killed, its nodes end by themselves and soon free their ports.
+        for attempt in 0... {
+            do throws(Failure) {
+                try layout.checkPorts()
+                break
+            } catch {
+                guard attempt < 30 else { throw error }
+                try await Task.sleep(for: .milliseconds(100))
+            }
+        }
+        let count = layout.addresses.count
+        Console.error(
+            "starting \(count) \(count == 1 ? "node" : "nodes") in \(DevLayout.shown(layout.directory))", prefix: "")
+    }
+
     private func serve(_ signals: Signals) async throws {
         for await event in events {
             switch event {
@@ -79,32 +105,30 @@ final class DevSupervisor {
             case .startAgain(let id):
                 try start(id)
                 returning?.cancel()
-                returning = Task { [post, layout] in
-                    guard let status = try? await DevSupervisor.waitUntilReady(layout, node: id) else { return }
+                returning = Task { [post, cluster] in
+                    guard let status = try? await cluster.untilReady(node: id) else { return }
                     post.yield(.back(id, status))
                 }
             case .back(let id, let status):
-                leader = status.leader.map(Int.init)
+                leader = cluster.leader(in: status)
                 // The node may have ended again meanwhile.
                 guard isReady, let child = children[id] else { break }
-                Console.error(DevReport.back(node: id, process: child.pid, leader: leader), prefix: "")
+                Console.error(cluster.report(status, back: id, process: child.pid), prefix: "")
             case .noLeaderYet where !isReady:
                 Console.error(
-                    "not ready after 5 s: there is no leader, or a node does not answer; still waiting. See \(DevReport.shown(layout.directory))/node-*.log",
+                    "not ready after 5 s: there is no leader, or a node does not answer; still waiting. See \(DevLayout.shown(layout.directory))/node-*.log",
                     prefix: "")
             case .noLeaderYet: break
             case .ready(let status):
                 isReady = true
-                leader = status.leader.map(Int.init)
-                try Console.out(
-                    DevReport(layout: layout, status: status, processes: children.mapValues(\.pid), restarts: restarts)
-                        .text)
+                leader = cluster.leader(in: status)
+                try Console.out(cluster.report(status, processes: children.mapValues(\.pid), restarts: restarts))
             case .tooLong: break
             }
         }
     }
 
-    private func start(_ id: Int) throws(Failure) { children[id] = try layout.launch(id, [executable]) }
+    private func start(_ id: Int) throws(Failure) { children[id] = try layout.launch(id, [executable], variables: cluster.variables) }
 
     private func reap() throws {
         for (id, child) in children.sorted(by: { $0.key < $1.key }) {
@@ -139,7 +163,7 @@ final class DevSupervisor {
     /// Asks all nodes to stop and waits for them. Kills those that are still running after 10 s or at a second Ctrl-C.
     private func stopAll() async {
         // Stop the leader last: it would try to transfer its leadership to a node that is also stopping.
-        let last = children.count > 1 ? await DevSupervisor.currentLeader(layout) ?? leader : nil
+        let last = children.count > 1 ? await cluster.currentLeader() ?? leader : nil
         for (id, child) in children where id != last { child.terminate() }
         func endLast() {
             guard let last, let child = children[last], children.count == 1 else { return }
@@ -164,44 +188,13 @@ final class DevSupervisor {
         }
     }
 
-    /// The current leader; nil if no node answers quickly.
-    private static func currentLeader(_ layout: DevLayout) async -> Int? {
-        guard let context = try? ClusterContext.load(layout.contextFile),
-            let client = try? ClientOptions.client(context, .admin, timeout: .milliseconds(500))
-        else { return nil }
-        let status = try? await Status.gather(client, context)
-        await client.close()
-        return (status?.leader).map(Int.init)
-    }
-
     private func removeEnded() {
         for (id, child) in children where child.reap() != nil { children[id] = nil }
-    }
-
-    /// Waits until there is a leader and the nodes answer.
-    ///
-    /// - Parameter node: the only node that must answer; nil means all.
-    private static func waitUntilReady(_ layout: DevLayout, node: Int? = nil) async throws -> ClusterStatus {
-        let context = try ClusterContext.load(layout.contextFile)
-        let client = try ClientOptions.client(context, .admin, timeout: .seconds(1))
-        while true {
-            // Wait for every node: otherwise a node that cannot start would go unnoticed.
-            if let status = try? await Status.gather(client, context), status.leader != nil,
-                status.nodes.allSatisfy({
-                    $0.status != nil && $0.status?.unavailableReason == nil
-                        || (node != nil && $0.id != node.map(UInt64.init))
-                })
-            {
-                await client.close()
-                return status
-            }
-            try await Task.sleep(for: .milliseconds(50))
-        }
     }
 
     private func lastLine(_ path: String) -> String {
         let bytes = FileManager.default.contents(atPath: path) ?? Data()
         return String(decoding: bytes.suffix(4096), as: UTF8.self).split(separator: "\n").last.map(String.init)
-            .map { $0.hasPrefix("raft: ") ? String($0.dropFirst("raft: ".count)) : $0 } ?? "it logged nothing"
+            .map { $0.hasPrefix("\(cluster.program): ") ? String($0.dropFirst("\(cluster.program): ".count)) : $0 } ?? "it logged nothing"
     }
 }

@@ -3,8 +3,8 @@ internal import Glibc
 internal import Raft
 
 /// A stream of the signals that a command handles, and of the end of its standard input.
-final class Signals: Sendable {
-    enum Signal: Hashable, Sendable, CustomStringConvertible {
+package final class Signals: Sendable {
+    package enum Signal: Hashable, Sendable, CustomStringConvertible {
         case interrupt, terminate, hangUp, childEnded, inputEnded
 
         fileprivate var number: Int32? {
@@ -16,7 +16,7 @@ final class Signals: Sendable {
             case .inputEnded: nil
             }
         }
-        var description: String {
+        package var description: String {
             switch self {
             case .interrupt: "SIGINT"
             case .terminate: "SIGTERM"
@@ -27,14 +27,14 @@ final class Signals: Sendable {
         }
     }
 
-    let events: AsyncStream<Signal>
+    package let events: AsyncStream<Signal>
     private let sources: Locked<[any DispatchSourceSignal]>
     private let requests = Locked(StopRequests())
 
     /// Starts to catch `signals`, which then no longer end the process.
     ///
     /// - Parameter endOfInput: whether to report the end of standard input too. Its content is discarded.
-    init(_ signals: [Signal], endOfInput: Bool = false) {
+    package init(_ signals: [Signal], endOfInput: Bool = false) {
         let (events, continuation) = AsyncStream.makeStream(of: Signal.self, bufferingPolicy: .bufferingNewest(64))
         self.events = events
         let requests = requests
@@ -63,7 +63,7 @@ final class Signals: Sendable {
     }
 
     /// Exits immediately if the process was asked to stop a second time.
-    func leaveIfRepeated() {
+    package func leaveIfRepeated() {
         guard let signal = requests.withLock({ $0.repeated }), let number = signal.number else { return }
         // The exit code that a shell reports for a process that died of the signal.
         Console.leave(128 + number)
@@ -71,16 +71,16 @@ final class Signals: Sendable {
 }
 
 /// Detects that a process was asked to stop a second time. Pure: the caller passes the time.
-struct StopRequests {
+package struct StopRequests {
     private var last: [Signals.Signal: ContinuousClock.Instant] = [:]
     /// The signal that arrived a second time; nil if none has.
-    private(set) var repeated: Signals.Signal?
+    package private(set) var repeated: Signals.Signal?
 
     /// Signals within this time count as one request: `timeout` of coreutils signals its child, and then the child's
     /// whole process group.
-    static let sameRequest = Duration.milliseconds(100)
+    package static let sameRequest = Duration.milliseconds(100)
 
-    mutating func note(_ signal: Signals.Signal, at now: ContinuousClock.Instant) {
+    package mutating func note(_ signal: Signals.Signal, at now: ContinuousClock.Instant) {
         guard signal == .interrupt || signal == .terminate else { return }
         if let last = last[signal], now - last >= Self.sameRequest { repeated = signal }
         last[signal] = now

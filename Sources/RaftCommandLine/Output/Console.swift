@@ -1,9 +1,10 @@
 internal import Dispatch
+internal import FoundationEssentials
 internal import Glibc
 internal import Raft
 
 /// Unbuffered standard input, output and error. Colour is used only on a terminal.
-enum Console {
+package enum Console {
     /// Writes a result to standard output, unbuffered.
     ///
     /// - Parameters:
@@ -12,11 +13,11 @@ enum Console {
     ///     ``Failure/Code/unwritten``, since ``Failure/Code/refused`` means that nothing changed.
     ///   - file: the file descriptor; other than standard output only in tests.
     /// - Throws: when not everything could be written. A closed pipe is not an error.
-    static func out(_ text: String, orExitWith code: Failure.Code = .refused, file: Int32 = 1) throws(Failure) {
+    package static func out(_ text: String, orExitWith code: Failure.Code = .refused, file: Int32 = 1) throws(Failure) {
         try out(printable(text, color: usesColor), orExitWith: code, file: file)
     }
 
-    static func out(_ bytes: [UInt8], orExitWith code: Failure.Code = .refused, file: Int32 = 1) throws(Failure) {
+    package static func out(_ bytes: [UInt8], orExitWith code: Failure.Code = .refused, file: Int32 = 1) throws(Failure) {
         _ = try outPart(bytes, orExitWith: code, file: file)
     }
 
@@ -24,7 +25,7 @@ enum Console {
     ///
     /// - Returns: false if the reader has closed the pipe. The command should then end as if the result were complete.
     /// - Throws: the same errors as ``out(_:orLeaveWith:file:)``.
-    static func outPart(
+    package static func outPart(
         _ bytes: [UInt8], orExitWith code: Failure.Code = .refused, file: Int32 = 1
     ) throws(Failure) -> Bool {
         guard let problem = write(file, bytes) else { return true }
@@ -34,7 +35,7 @@ enum Console {
         return false
     }
 
-    static func outPart(_ text: String, orExitWith code: Failure.Code = .refused) throws(Failure) -> Bool {
+    package static func outPart(_ text: String, orExitWith code: Failure.Code = .refused) throws(Failure) -> Bool {
         try outPart(printable(text, color: usesColor), orExitWith: code)
     }
 
@@ -42,7 +43,7 @@ enum Console {
     /// a file or a certificate, so all of it passes through here.
     ///
     /// - Parameter color: whether the sequences for the styles of tables stay.
-    static func printable(_ text: String, color: Bool) -> [UInt8] {
+    package static func printable(_ text: String, color: Bool) -> [UInt8] {
         let escaped = MemberText.escaped(text, keeping: "\n\t")
         guard color, text.utf8.contains(0x1B) else { return Array(escaped.utf8) }
         let parts = text.unicodeScalars.split(separator: "\u{1B}", omittingEmptySubsequences: false).map(String.init)
@@ -53,7 +54,7 @@ enum Console {
     }
 
     /// Replaces the current line of a terminal's standard error.
-    static func replaceLine(with text: String) {
+    package static func replaceLine(with text: String) {
         _ = write(2, Array("\r\u{1B}[K".utf8) + printable(text, color: false))
     }
 
@@ -61,7 +62,7 @@ enum Console {
     /// write.
     ///
     /// For commands that only read and may wait for a long time. `tail -f` does the same.
-    static func leaveWithReader() {
+    package static func leaveWithReader() {
         DispatchQueue(label: "standard output").async {
             // With no events requested, poll reports only errors and hang-ups.
             var output = pollfd(fd: 1, events: 0, revents: 0)
@@ -74,7 +75,7 @@ enum Console {
     ///
     /// `exit` would run the exit handlers of libraries (OpenSSL, C++), which destroy objects that threads of SwiftNIO,
     /// Dispatch and name lookups still use.
-    static func leave(_ code: Int32) -> Never {
+    package static func leave(_ code: Int32) -> Never {
         fflush(nil)
         _exit(code)
     }
@@ -83,7 +84,7 @@ enum Console {
     ///
     /// Otherwise the next file or socket to be opened would get the stream's descriptor, and be read or written by
     /// mistake.
-    static func holdStandardStreams() {
+    package static func holdStandardStreams() {
         for stream in [Int32(0), 1, 2] where fcntl(stream, F_GETFD) < 0 {
             // `open` returns the lowest free descriptor, which is this one. Opened in the wrong direction, it fails on
             // use like a closed stream.
@@ -92,14 +93,14 @@ enum Console {
     }
 
     /// Prints a message to standard error. An empty message prints nothing.
-    static func error(_ message: String, prefix: String = "raft: ", ending: String = "\n") {
+    package static func error(_ message: String, prefix: String = "raft: ", ending: String = "\n") {
         guard !message.isEmpty else { return }
         // A failed write to standard error cannot be reported anywhere.
         _ = write(2, printable("\(prefix)\(message)\(ending)", color: false))
     }
 
     /// Reads all of standard input, up to a limit far above the size of any value.
-    static func readAll(maximumBytes: Int = 64 << 20) throws(Failure) -> [UInt8] {
+    package static func readAll(maximumBytes: Int = 64 << 20) throws(Failure) -> [UInt8] {
         var bytes: [UInt8] = []
         var chunk = [UInt8](repeating: 0, count: 65_536)
         while true {
@@ -114,20 +115,22 @@ enum Console {
         }
     }
 
-    static var isOutputTerminal: Bool { isatty(1) != 0 }
+    package static var isOutputTerminal: Bool { isatty(1) != 0 }
 
     /// Whether to colour the output: on a terminal, unless NO_COLOR is set (https://no-color.org).
-    static var usesColor: Bool {
+    package static var usesColor: Bool {
         isOutputTerminal && (environment("NO_COLOR") ?? "").isEmpty && environment("TERM") != "dumb"
     }
 
-    static func environment(_ name: String) -> String? { getenv(name).map { String(cString: $0) } }
+    package static var variableNames: [String] { Array(ProcessInfo.processInfo.environment.keys) }
+
+    package static func environment(_ name: String) -> String? { getenv(name).map { String(cString: $0) } }
 
     /// The value of an environment variable without surrounding white space and quotes; nil if nothing is left.
     ///
     /// Environment files are written by hand, on Windows, or for a shell, so values may come with spaces, `\r` or
     /// quotes.
-    static func setting(_ value: String?) -> String? {
+    package static func setting(_ value: String?) -> String? {
         guard var text = value?[...].trimmed else { return nil }
         if text.count > 1, let quote = text.first, quote == text.last, quote == "\"" || quote == "'" {
             text = text.dropFirst().dropLast()
@@ -136,7 +139,7 @@ enum Console {
     }
 
     /// Writes all bytes. Returns nil on success, else the `errno` of the failed write.
-    static func write(_ file: Int32, _ bytes: [UInt8]) -> Int32? {
+    package static func write(_ file: Int32, _ bytes: [UInt8]) -> Int32? {
         var rest = bytes[...]
         while !rest.isEmpty {
             let count = rest.withUnsafeBytes { writeBytes(file, $0.baseAddress, $0.count) }

@@ -1,14 +1,14 @@
 internal import Raft
 
 /// A command whose arguments include keys or values, which may be any bytes.
-protocol TakesBytes {}
+package protocol TakesBytes {}
 
 /// Converts keys and values between command-line text and the bytes that the cluster stores.
 ///
 /// The argument parser works on strings, and Swift replaces invalid UTF-8, which could make two different arguments
 /// equal. So each byte that is not part of valid UTF-8 is mapped to its own private-use scalar, as Python's
 /// `surrogateescape` does.
-enum ByteText {
+package enum ByteText {
     /// The scalar for byte 0. The 255 scalars after it are for the other bytes.
     private static let firstEscape: UInt32 = 0x10FE00
 
@@ -19,13 +19,13 @@ enum ByteText {
     }
 
     /// The arguments of this process, without the program's name, as text from which their bytes can be restored.
-    static var arguments: [String] { rawArguments.dropFirst().map(text(ofArgument:)) }
+    package static var arguments: [String] { rawArguments.dropFirst().map(text(ofArgument:)) }
 
     /// Returns text from which ``bytes(ofArgument:)`` restores the same bytes.
     ///
     /// The dash of a negative number is escaped as well, so that the parser takes it for a value: no option begins with
     /// a digit.
-    static func text(ofArgument bytes: [UInt8]) -> String {
+    package static func text(ofArgument bytes: [UInt8]) -> String {
         let isNegative = bytes.first == 0x2D && bytes.dropFirst().drop { $0 == 0x2E }.first.map(isDigit) ?? false
         if !isNegative, let text = String(validating: bytes, as: UTF8.self), !hasEscapes(text) { return text }
         var scalars = String.UnicodeScalarView()
@@ -50,7 +50,7 @@ enum ByteText {
     }
 
     /// The original bytes of an argument.
-    static func bytes(ofArgument argument: String) -> [UInt8] {
+    package static func bytes(ofArgument argument: String) -> [UInt8] {
         guard hasEscapes(argument) else { return Array(argument.utf8) }
         return argument.unicodeScalars.flatMap { scalar in
             byte(escapedAs: scalar).map { [$0] } ?? Array(UTF8.encode(scalar)!)
@@ -58,11 +58,11 @@ enum ByteText {
     }
 
     /// An argument that is not a key or value, such as a path, as an ordinary string.
-    static func plain(_ argument: String) -> String { String(decoding: bytes(ofArgument: argument), as: UTF8.self) }
+    package static func plain(_ argument: String) -> String { String(decoding: bytes(ofArgument: argument), as: UTF8.self) }
 
     /// A message in which invisible characters, such as a `\r` after a file name, are written as `\xNN`. Line ends and
     /// tabs are kept.
-    static func legible(_ message: String) -> String {
+    package static func legible(_ message: String) -> String {
         var result = ""
         for scalar in message.unicodeScalars {
             if let byte = byte(escapedAs: scalar) {
@@ -91,7 +91,7 @@ enum ByteText {
     }
 
     /// The value given by an argument: its bytes, or all of standard input for `-`.
-    static func value(ofArgument argument: String) throws(Failure) -> [UInt8] {
+    package static func value(ofArgument argument: String) throws(Failure) -> [UInt8] {
         argument == "-" ? try Console.readAll() : bytes(ofArgument: argument)
     }
 
@@ -99,7 +99,7 @@ enum ByteText {
     ///
     /// - Parameter keepingBackslash: true writes a backslash as it is, for text that is never parsed, such as a log
     ///   line.
-    static func shown(_ bytes: [UInt8], keepingBackslash: Bool = false) -> String {
+    package static func shown(_ bytes: [UInt8], keepingBackslash: Bool = false) -> String {
         guard let text = String(validating: bytes, as: UTF8.self) else {
             return bytes.map { (0x20..<0x7F).contains($0) && $0 != 0x5C ? String(UnicodeScalar($0)) : escaped($0) }
                 .joined()

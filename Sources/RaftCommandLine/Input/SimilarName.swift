@@ -1,7 +1,7 @@
 /// Finds the name that a mistyped one was meant to be.
-enum SimilarName {
+package enum SimilarName {
     /// The name with the fewest differences, if those are few for its length.
-    static func closest(to word: String, _ names: [String]) -> String? {
+    package static func closest(to word: String, _ names: [String]) -> String? {
         let best = names.map { (name: $0, distance: distance(Array(word.utf8.prefix(64)), Array($0.utf8))) }
             .min { $0.distance < $1.distance }
         guard let best, best.distance <= max(1, best.name.utf8.count / 3) else { return nil }

@@ -1,36 +1,82 @@
 internal import FoundationEssentials
 internal import Glibc
+internal import Raft
+package import RaftTransport
 
 /// A context file: the addresses of a cluster's nodes, and the certificates for its clients.
-struct ClusterContext: Codable, Hashable {
+package struct ClusterContext: Codable, Hashable {
     /// The paths of a certificate and its key, both PEM files.
-    struct Credentials: Codable, Hashable {
-        var certificate: String
-        var key: String
+    package struct Credentials: Codable, Hashable {
+        package var certificate: String
+        package var key: String
+
+        package init(certificate: String, key: String) { (self.certificate, self.key) = (certificate, key) }
     }
 
-    var cluster: String
+    package var cluster: String
     /// The nodes' addresses, each `host:port`.
-    var endpoints: [String]
+    package var endpoints: [String]
     /// The authority that signed the nodes' certificates.
-    var ca: String
+    package var ca: String
     /// The certificate for commands that read and write keys.
-    var client: Credentials?
+    package var client: Credentials?
     /// The certificate for administration, such as status and member.
-    var admin: Credentials?
+    package var admin: Credentials?
     /// The rules for certificates without a `raft://` URI: those of the nodes, and the two above.
-    var identities: String?
+    package var identities: String?
+
+    package init(cluster: String, endpoints: [String], ca: String, client: Credentials? = nil, admin: Credentials? = nil, identities: String? = nil) {
+        (self.cluster, self.endpoints, self.ca) = (cluster, endpoints, ca)
+        (self.client, self.admin, self.identities) = (client, admin, identities)
+    }
 
     /// A complete context file, as an example in help and errors.
-    static let example = """
+    package static let example = """
         {"cluster": "prod", "endpoints": ["a.example:7001", "b.example:7001"], "ca": "ca.pem",
          "client": {"certificate": "client.pem", "key": "client-key.pem"},
          "admin": {"certificate": "admin.pem", "key": "admin-key.pem"}}
         """
 
+    package static let installedPath = "/etc/raft/context.json"
+
+    package static func defaultPath(exists: (String) -> Bool = { access($0, F_OK) == 0 }) -> String {
+        // A folder of `raft dev` counts even without its file: an experiment must not reach the installed cluster.
+        !exists("./raft-dev") && exists(installedPath) ? installedPath : "./raft-dev/context.json"
+    }
+
+    /// The given path, else that of `RAFT_CONTEXT`, else the default.
+    package static func path(_ given: String?) -> String {
+        given ?? Console.setting(Console.environment("RAFT_CONTEXT")) ?? defaultPath()
+    }
+
+    /// Reads the certificate for `role`, and checks that it is one of this cluster.
+    package func tls(_ role: Role) throws(Failure) -> (files: TLSFiles, context: TLSContext) {
+        guard let credentials = role == .admin ? admin : client else {
+            throw Failure(
+                .usage,
+                "the context file names no \(role) certificate; create one with `raft cert issue --role \(role)` and add it as \"\(role)\""
+            )
+        }
+            var files = TLSFiles(certificate: credentials.certificate, key: credentials.key, ca: ca)
+            files.identities = identities.map { IdentityFile($0, cluster: cluster) }
+        let tls: TLSContext
+        do {
+            tls = try TLSContext(files)
+        } catch {
+            throw Failure(.usage, error.message)
+        }
+        guard tls.principal.cluster == cluster else {
+            throw Failure(
+                .usage,
+                "\(credentials.certificate) is for cluster \"\(tls.principal.cluster)\", but the context file names \"\(cluster)\"; use a certificate of \"\(cluster)\""
+            )
+        }
+        return (files, tls)
+    }
+
     /// Reads a context file, or the `context.json` of a directory. Relative paths in it are resolved against the file's
     /// directory.
-    static func load(_ path: String) throws(Failure) -> ClusterContext {
+    package static func load(_ path: String) throws(Failure) -> ClusterContext {
         var isDirectory = false
         let path =
             FileManager.default.fileExists(atPath: path, isDirectory: &isDirectory) && isDirectory
@@ -41,7 +87,7 @@ struct ClusterContext: Codable, Hashable {
             }
             throw Failure(
                 .usage,
-                "no context file at \(path); start a cluster here with `raft dev`, or name one with --context or RAFT_CONTEXT. For any other cluster, install its operator.bundle as \(Installation.context), or write one: \(example.split(separator: "\n").joined())"
+                "no context file at \(path); start a cluster here with `raft dev`, or name one with --context or RAFT_CONTEXT. For any other cluster, install its operator.bundle as \(installedPath), or write one: \(example.split(separator: "\n").joined())"
             )
         }
         var context: ClusterContext
@@ -77,7 +123,7 @@ struct ClusterContext: Codable, Hashable {
     }
 
     /// Writes the file atomically.
-    func write(_ path: String) throws(Failure) {
+    package func write(_ path: String) throws(Failure) {
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
         do {

@@ -1,7 +1,7 @@
 /// Splits a command into a program and its arguments.
-enum CommandWords {
+package enum CommandWords {
     /// Spaces separate words, except between single or double quotes. Nothing is expanded.
-    static func split(_ text: String, _ flag: String) throws(Failure) -> [String] {
+    package static func split(_ text: String, _ flag: String) throws(Failure) -> [String] {
         var words: [String] = []
         var word: String?
         var quote: Character?

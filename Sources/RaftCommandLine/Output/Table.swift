@@ -1,19 +1,19 @@
 internal import Raft
 
 /// A table with aligned columns.
-struct Table {
+package struct Table {
     /// The style of a cell on a terminal. The raw value is the ANSI code.
-    enum Style: String {
+    package enum Style: String {
         case plain = ""
         case bold = "1"
         case green = "32"
         case red = "31"
         case faint = "2"
     }
-    struct Cell {
-        var text: String
-        var style: Style
-        init(_ text: String, _ style: Style = .plain) {
+    package struct Cell {
+        package var text: String
+        package var style: Style
+        package init(_ text: String, _ style: Style = .plain) {
             self.text = MemberText.escaped(text)
             self.style = style
         }
@@ -21,14 +21,14 @@ struct Table {
 
     private var rows: [[Cell]]
 
-    init(_ header: [String]) { rows = [header.map { Cell($0, .bold) }] }
+    package init(_ header: [String]) { rows = [header.map { Cell($0, .bold) }] }
 
     /// Creates a table without a header.
-    init(rows: [[String]]) { self.rows = rows.map { row in row.map { Cell($0) } } }
+    package init(rows: [[String]]) { self.rows = rows.map { row in row.map { Cell($0) } } }
 
-    mutating func add(_ row: [Cell]) { rows.append(row) }
+    package mutating func add(_ row: [Cell]) { rows.append(row) }
 
-    func text(color: Bool) -> String {
+    package func text(color: Bool) -> String {
         var widths: [Int] = []
         for row in rows {
             for (column, cell) in row.enumerated() {

@@ -1,11 +1,11 @@
 internal import FoundationEssentials
 internal import Glibc
-internal import Raft
-internal import RaftClient
+package import Raft
+package import RaftRouting
 
 /// The error that ends a command: a message and an exit code.
-struct Failure: Error, Hashable {
-    enum Code: Int32, CaseIterable {
+package struct Failure: Error, Hashable {
+    package enum Code: Int32, CaseIterable {
         case refused = 1
         case usage = 2
         case absent = 3
@@ -16,16 +16,16 @@ struct Failure: Error, Hashable {
         case unwritten = 7
     }
 
-    let code: Code
+    package let code: Code
     /// What happened, with which values, and what to do. Empty when the output has already said it.
-    let message: String
+    package let message: String
 
-    init(_ code: Code, _ message: String) {
+    package init(_ code: Code, _ message: String) {
         self.code = code
         self.message = message
     }
 
-    init(_ error: RaftClientError) {
+    package init(_ error: RaftClientError) {
         switch error.code {
         case .refused, .compacted: self.init(.refused, error.message)
         case .outcomeUnknown: self.init(.unknown, error.message)
@@ -35,26 +35,26 @@ struct Failure: Error, Hashable {
     }
 
     /// Creates a failure for a node that did not start or local work that failed: nothing changed in the cluster.
-    init(_ error: RaftError) { self.init(.refused, error.message) }
+    package init(_ error: RaftError) { self.init(.refused, error.message) }
 
     /// The failure of a system call, by default of the last one.
-    static func system(_ action: String, _ path: String, _ code: Int32 = errno) -> Failure {
+    package static func system(_ action: String, _ path: String, _ code: Int32 = errno) -> Failure {
         Failure(.refused, "cannot \(action) \(path): \(reason(code))")
     }
 
     /// The system's description of an error, in lower case for use within a sentence: `no space left on device`.
-    static func reason(_ code: Int32) -> String {
+    package static func reason(_ code: Int32) -> String {
         let text = String(cString: strerror(code))
         return text.prefix(1).lowercased() + text.dropFirst()
     }
 
     /// The system's short description of a file error that Foundation has thrown.
-    static func reason(_ error: any Error) -> String {
+    package static func reason(_ error: any Error) -> String {
         let cause = (error as? CocoaError)?.underlying ?? error
         return (cause as? POSIXError).map { reason($0.code.rawValue) } ?? "\(cause)"
     }
 
-    static let exitCodeHelp = """
+    package static let exitCodeHelp = """
         Exit codes:
           0 success
           1 refused; nothing changed
@@ -69,7 +69,7 @@ struct Failure: Error, Hashable {
 
 extension RaftClientError {
     /// The error of a command that no node has answered.
-    init(ofAll errors: [RaftClientError]) {
+    package init(ofAll errors: [RaftClientError]) {
         let isRefused = errors.allSatisfy { $0.code == .notAuthorized }
         self.init(isRefused ? .notAuthorized : .unavailable, errors.map(\.message).joined(separator: "; "))
     }

@@ -4,10 +4,15 @@ internal import Glibc
 
 /// A child process that can detect the end of this process: its standard input is a pipe that only this process holds
 /// open.
-struct ChildProcess {
-    let pid: pid_t
+package struct ChildProcess {
+    package let pid: Int32
     /// The write end of the child's standard input.
     private let lifeline: Int32
+
+    /// The path of this executable, or nil without /proc.
+    package static var ownProgram: String? {
+        try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
+    }
 
     /// Starts a process in its own group, so that Ctrl-C reaches only this process, which stops its children in order.
     ///
@@ -15,7 +20,7 @@ struct ChildProcess {
     ///   - log: the file to which its standard output and standard error are appended.
     ///   - hiding: environment variables that it does not inherit.
     ///   - adding: environment variables to add or replace.
-    static func spawn(
+    package static func spawn(
         _ executable: String, _ arguments: [String], log: String, hiding: [String] = [], adding: [String: String] = [:]
     ) throws(Failure) -> ChildProcess {
         let output = open(log, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o600)
@@ -40,15 +45,15 @@ struct ChildProcess {
     }
 
     /// Asks the process to shut down.
-    func terminate() { send(SIGTERM) }
+    package func terminate() { send(SIGTERM) }
 
-    func send(_ signal: Int32) { _ = Glibc.kill(pid, signal) }
+    package func send(_ signal: Int32) { _ = Glibc.kill(pid, signal) }
 
     /// Kills the process.
-    func kill() { send(SIGKILL) }
+    package func kill() { send(SIGKILL) }
 
     /// Returns how the process ended, or nil while it runs. Must not be called again after it has returned an ending.
-    func reap() -> Ending? {
+    package func reap() -> Ending? {
         var status: Int32 = 0
         guard waitpid(pid, &status, WNOHANG) == pid else { return nil }
         close(lifeline)
@@ -58,7 +63,7 @@ struct ChildProcess {
 
     /// Waits until the process has ended.
     @discardableResult
-    func wait() async -> Ending {
+    package func wait() async -> Ending {
         while true {
             if let ending = reap() { return ending }
             try? await Task.sleep(for: .milliseconds(1))
@@ -68,7 +73,7 @@ struct ChildProcess {
     /// Runs a program to its end, and throws its first line if it fails.
     ///
     /// - Parameter log: a file for its output, which is removed afterwards.
-    static func run(_ program: String, _ arguments: [String], log: String) async throws(Failure) {
+    package static func run(_ program: String, _ arguments: [String], log: String) async throws(Failure) {
         defer { try? FileManager.default.removeItem(atPath: log) }
         try? FileManager.default.removeItem(atPath: log)
         let ending = try await spawn(program, arguments, log: log).wait()
@@ -80,10 +85,10 @@ struct ChildProcess {
         }
     }
 
-    enum Ending: Hashable, CustomStringConvertible {
+    package enum Ending: Hashable, CustomStringConvertible {
         case exit(Int32)
         case signal(Int32)
-        var description: String {
+        package var description: String {
             switch self {
             case .exit(let code): "exit code \(code)"
             case .signal(let number): "signal \(number)"

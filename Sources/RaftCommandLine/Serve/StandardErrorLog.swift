@@ -1,24 +1,26 @@
-internal import FoundationEssentials
-internal import Logging
+package import FoundationEssentials
+package import Logging
 
 /// Logs to standard error, one line for each event: time, level, message and metadata.
-struct StandardErrorLog: LogHandler {
-    var logLevel = Logger.Level.info
-    var metadata: Logger.Metadata = [:]
+package struct StandardErrorLog: LogHandler {
+    package var logLevel = Logger.Level.info
+    package var metadata: Logger.Metadata = [:]
 
-    subscript(metadataKey key: String) -> Logger.Metadata.Value? {
+    package init() {}
+
+    package subscript(metadataKey key: String) -> Logger.Metadata.Value? {
         get { metadata[key] }
         set { metadata[key] = newValue }
     }
 
-    func log(event: LogEvent) {
+    package func log(event: LogEvent) {
         let extra = metadata.merging(event.metadata ?? [:]) { $1 }.sorted { $0.key < $1.key }
         let fields = extra.map { " \($0.key)=\($0.value)" }.joined()
         Console.error(Self.line(at: .now, event.level, "\(event.message)\(fields)"), prefix: "")
     }
 
     /// Formats one line. Control characters are escaped, so that text from outside cannot forge a log line.
-    static func line(at time: Date, _ level: Logger.Level, _ text: String) -> String {
+    package static func line(at time: Date, _ level: Logger.Level, _ text: String) -> String {
         let stamp = time.formatted(.iso8601.year().month().day().time(includingFractionalSeconds: true))
         return "\(stamp)Z \(level.rawValue) \(ByteText.shown(Array(text.utf8), keepingBackslash: true))"
     }
