@@ -5,6 +5,7 @@ builder:
       # The products, then the modules that they re-export. .ci/checks/docc builds the same list.
       documentation_targets:
         - Raft
+        - RaftActors
         - RaftRuntime
         - RaftApplication
         - RaftCodable

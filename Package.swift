@@ -28,6 +28,7 @@ let package = Package(
         .library(name: "RaftTracing", targets: ["RaftTracing"]),
         .library(name: "RaftCodable", targets: ["RaftCodable"]),
         .library(name: "RaftApplication", targets: ["RaftApplication"]),
+        .library(name: "RaftActors", targets: ["RaftActors"]),
         .library(name: "RaftRuntime", targets: ["RaftRuntime"]),
         .library(name: "RaftStorage", targets: ["RaftStorage"]),
         .library(name: "RaftTransport", targets: ["RaftTransport"]),
@@ -102,6 +103,7 @@ package.targets += [
 
 package.targets += [
     library("RaftCommandLine", ["RaftHosting", "RaftRouting", "ArgumentParser"]),  // Flags, signals, `dev`.
+    library("RaftActors", ["RaftRuntime", "RaftCommandLine"]),  // The `main` of a service of actors.
 ]
 
 // MARK: The key-value server
@@ -184,6 +186,7 @@ package.targets += [
     tests(of: "RaftRouting"),
     tests(of: "RaftHosting"),
     tests(of: "RaftCommandLine"),
+    tests(of: "RaftActors"),
     tests(of: "RaftRuntime"),
     tests(of: "RaftKeyValueModel"),
     tests(of: "RaftKeyValue", ["RaftSimulation"]),

@@ -37,6 +37,7 @@ let package = Package(
             name: "RaftCommandParts",
             dependencies: [
                 .product(name: "Raft", package: "swift-raft"),
+                .product(name: "RaftActors", package: "swift-raft"),  // For RaftCommandLine.
                 .product(name: "RaftClient", package: "swift-raft"),
                 .product(name: "RaftKeyValueModel", package: "swift-raft"),
                 .product(name: "RaftServer", package: "swift-raft"),

@@ -25,10 +25,11 @@ struct ModuleGraphTests {
         "A product compiles nothing that its users do not need",
         arguments: [
             ("Raft", "Raft.|NIO|Proto|SSL"),
-            ("RaftRuntime", "KeyValue|Etcd|RaftClient|LMDB|IndexPages|HTTP2|Simulation"),
+            ("RaftRuntime", "KeyValue|Etcd|RaftClient|LMDB|IndexPages|HTTP2|Simulation|CommandLine|ArgumentParser"),
+            ("RaftActors", "KeyValue|Etcd|RaftClient|LMDB|IndexPages|HTTP2|Simulation"),
             ("RaftHosting", "RaftRouting|RaftApplication"),
             ("RaftClient", "Etcd|LMDB|RaftStorage"),
-            ("RaftServer", "HTTP2|HPACK|RaftHistory"),
+            ("RaftServer", "HTTP2|HPACK|RaftHistory|CommandLine"),
             ("RaftSimulation", "RaftCampaigns|RaftGroups|KeyValue|NIO"),
             ("RaftCommand", "Simulation|DropUnsynced"),
         ])

@@ -157,6 +157,12 @@ package final class GroupServer<Machine: StateMachine>: Sendable {
         ].mapValues(Double.init)
     }
 
+    /// Reads the certificates again, and reopens the audit log.
+    package func reload(_ cause: String) {
+        shared.reloadCertificates(cause)
+        shared.audit.reopen()
+    }
+
     /// Hands the leaderships over, and closes everything. The directory can then be opened again.
     package func close() async {
         shared.stopTasks()

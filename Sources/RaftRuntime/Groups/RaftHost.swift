@@ -9,11 +9,14 @@ internal import RaftHosting
 public final class RaftHost<Machine: StateMachine>: Sendable {
     let host: GroupHost<Machine>
     let client: ClusterClient<Machine>
+    /// Reads the certificates again, and reopens the audit log.
+    package let reload: @Sendable (_ cause: String) -> Void
     /// The calls that wait; nil once the host stops.
     private let calls = Locked<[ObjectIdentifier: HostCall]?>([:])
 
     init(_ server: GroupServer<Machine>) {
         host = server.host
+        reload = { [weak server] in server?.reload($0) }
         var options = RaftClientOptions()
         (options.timeout, options.usesSessions) = (ClusterClient<Machine>.Options().timeout, Machine.sessions != .none)
         let (endpoint, connector) = (host.id.endpoint, HostConnector(server: server))

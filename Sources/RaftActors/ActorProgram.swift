@@ -1,0 +1,47 @@
+public import ArgumentParser
+internal import Logging
+public import Raft
+public import RaftApplication
+internal import RaftCommandLine
+public import RaftRuntime
+
+/// A service of actors that is a whole program. Mark it `@main`.
+///
+/// The command `serve` runs one host, with the flags, environment variables and signals of `raft serve`. The command `dev`
+/// runs three on this machine, and makes their certificates.
+public protocol ActorProgram: ActorService {
+    /// The program's own commands, such as clients. Write the type out: an array of another type is ignored.
+    static var commands: [any ParsableCommand.Type] { get }
+
+    /// Changes the defaults of a host, and of each of its groups. Flags and variables have precedence.
+    static func configure(host: inout HostOptions, groups: inout Configuration)
+
+    /// Runs on every host once it has started. Set the handlers of effects here, and do any other work.
+    ///
+    /// The host continues if this returns, and stops if it throws. A signal to stop cancels it, and the host serves
+    /// until it has ended.
+    static func run(on host: ActorHost<Self>) async throws
+
+    /// Calls `LoggingSystem.bootstrap` for `serve`. By default the log goes to standard error.
+    static func bootstrapLogging()
+}
+
+extension ActorProgram {
+    /// None.
+    public static var commands: [any ParsableCommand.Type] { [] }
+
+    /// Changes nothing.
+    public static func configure(host: inout HostOptions, groups: inout Configuration) {}
+
+    /// Returns at once.
+    public static func run(on host: ActorHost<Self>) async throws {}
+
+    /// Logs to standard error, in the format of `raft serve`.
+    public static func bootstrapLogging() { LoggingSystem.bootstrap { _ in StandardErrorLog() } }
+
+    /// Runs the command that the process's arguments name, and exits with one of the codes of `raft`.
+    @concurrent public static func main() async { await main(Array(CommandLine.arguments.dropFirst())) }
+
+    /// Like ``main()``, with other arguments. They do not include the program's name.
+    public static func main(_ arguments: [String]) async -> Never { await ProgramCommand<Self>.execute(arguments) }
+}

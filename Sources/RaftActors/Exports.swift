@@ -1,0 +1,3 @@
+// One import is enough for a program with commands of its own.
+@_exported public import ArgumentParser
+@_exported public import RaftRuntime

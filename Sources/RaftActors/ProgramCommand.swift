@@ -1,0 +1,56 @@
+internal import ArgumentParser
+internal import Glibc
+internal import RaftCommandLine
+
+/// The root of a program's commands.
+struct ProgramCommand<Program: ActorProgram>: AsyncParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: programName, discussion: Failure.exitCodeHelp,
+            subcommands: [DevCommand<Program>.self, ServeCommand<Program>.self] + Program.commands)
+    }
+
+    static func execute(_ arguments: [String]) async -> Never {
+        Console.holdStandardStreams()
+        bufferByLine()
+        do {
+            var command = try parseAsRoot(arguments)
+            if var asynchronous = command as? any AsyncParsableCommand {
+                try await asynchronous.run()
+            } else {
+                try command.run()
+            }
+        } catch {
+            if let failure = Failure(known: error) {
+                Console.error(failure.message, prefix: "\(programName): ")
+                Console.leave(failure.code.rawValue)
+            }
+            let (code, message) = (exitCode(for: error), fullMessage(for: error))
+            if code == .success, !message.isEmpty { print(message) } else { Console.error(message, prefix: "") }
+            Console.leave(code == .validationFailure ? Failure.Code.usage.rawValue : code.rawValue)
+        }
+        Console.leave(0)
+    }
+
+    /// Otherwise `print` would reach a log file late, and not at all after a kill.
+    private static func bufferByLine() {
+        // Swift 6 refuses the name `stdout`, because it is a global variable.
+        guard let variable = dlsym(nil, "stdout") else { return }
+        setlinebuf(variable.load(as: UnsafeMutablePointer<FILE>.self))
+    }
+}
+
+/// The file name with which this program was called.
+let programName = String(CommandLine.arguments.first?.split(separator: "/").last ?? "program")
+
+extension Failure {
+    /// Nil for an error that is not of this library.
+    init?(known error: any Error) {
+        switch error {
+        case let failure as Failure: self = failure
+        case let error as RaftClientError: self.init(error)
+        case let error as RaftError: self.init(error)
+        default: return nil
+        }
+    }
+}

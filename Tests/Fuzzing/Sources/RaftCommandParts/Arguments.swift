@@ -1,1 +1,0 @@
-../../../../Sources/RaftCommand/Input/Arguments.swift

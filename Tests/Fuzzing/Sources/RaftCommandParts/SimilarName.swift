@@ -1,1 +1,0 @@
-../../../../Sources/RaftCommand/Input/SimilarName.swift
