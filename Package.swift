@@ -145,13 +145,12 @@ package.targets += [
     library("ExamplesSupport", ["RaftServer"], path: "Examples/Support"),  // Starts a server for a client's example.
 ]
 let examples = [
-    runtimeExample("Counter"),
+    runtimeExample("Counter", "RaftActors"),
     runtimeExample("Durable"),
-    runtimeExample("JobQueue"),
-    runtimeExample("Bank"),
+    runtimeExample("JobQueue", "RaftActors"),
+    runtimeExample("Bank", "RaftActors"),
     runtimeExample("Upgrade"),
     example("InMemory", ["Raft"]),
-    example("Lock", ["Raft"]),
     example("Ledger", ["RaftStorage"]),
     example("SQLite", ["RaftStorage", "CSQLite"]),
     example("Discovery", ["ExamplesSupport"]),
@@ -212,7 +211,7 @@ package.targets += [
     tests("IntegrationTests", ["RaftCommand", "RaftSimulation"] + examples.map(\.name)),  // Real processes.
     tests(
         "ExamplesTests",
-        ["RaftSimulation"] + ["Durable", "InMemory", "JobQueue", "Ledger", "Lock", "SQLite"].map { "\($0)Example" }),
+        ["RaftSimulation"] + ["Bank", "Counter", "Durable", "InMemory", "JobQueue", "Ledger", "SQLite"].map { "\($0)Example" }),
     program("LongRuns", ["RaftCampaigns", "RaftKeyValueSimulation"], path: "Tests/LongRuns"),  // Runs optimized.
     // The fragments in a release's articles, and every public symbol that it had.
     .testTarget(
@@ -267,9 +266,9 @@ func tests(of module: String, _ uses: [String] = [], exclude: [String] = []) -> 
 func example(_ name: String, _ uses: [String]) -> Target { program("\(name)Example", uses, path: "Examples/\(name)") }
 
 /// Like a reader's package, it has the default settings and sees only what is public.
-func runtimeExample(_ name: String) -> Target {
+func runtimeExample(_ name: String, _ product: Target.Dependency = "RaftRuntime") -> Target {
     .executableTarget(
-        name: "\(name)Example", dependencies: ["RaftRuntime"], path: "Examples/\(name)", packageAccess: false)
+        name: "\(name)Example", dependencies: [product], path: "Examples/\(name)", packageAccess: false)
 }
 
 /// An example of a release, unchanged. It may use deprecated names.

@@ -1,28 +1,34 @@
-import RaftRuntime
+import RaftActors
 
-struct Counter: StateMachine, Codable {
-    struct Add: ReplicatedCommand, Codable { var amount: Int }
-    private(set) var total = 0
+struct Counter: ReplicatedActor {
+    static let kind = "counter"
+    static let messages: [any ActorMessage<Self>.Type] = [Increment.self]
+    var total = 0
+}
 
-    mutating func apply(_ command: Add, at id: LogID) -> Int {
-        total += command.amount
-        return total
+struct Increment: ActorMessage {
+    static let name = "increment"
+
+    func apply(to counter: inout Counter) -> Int {
+        counter.total += 1
+        return counter.total
     }
 }
 
 @main
-struct Example {
-    static func main() async throws {
-        let folder = "raft-dev/certificates"
-        let tls = TLSFiles(certificate: "\(folder)/node-1.pem", key: "\(folder)/node-1-key.pem", ca: "\(folder)/ca.pem")
-        try await withRaftNode(
-            id: 1, directory: "counter-data", machine: Counter(), listen: "127.0.0.1:0", tls: tls,
-            members: [1: "127.0.0.1:0"]
-        ) { node in
-            try await node.untilLeader()
-            let total = try await node.propose(.init(amount: 5))  // committed and applied
-            let read = try await node.read { $0.total }  // linearizable
-            print("total \(total), read \(read)")
+enum Counters: ActorProgram {
+    static let actors: [any ReplicatedActor.Type] = [Counter.self]
+    static let commands: [any ParsableCommand.Type] = [Count.self]
+    static func allows(_ call: ActorCall) -> Bool { true }  // every client with a certificate
+}
+
+struct Count: AsyncParsableCommand {
+    @Argument var name: String
+
+    func run() async throws {
+        try await withActorClient(Counters.self) { counters in
+            let total = try await counters.actor(Counter.self, name).send(Increment())  // applied once
+            print("\(name): \(total)")
         }
     }
 }

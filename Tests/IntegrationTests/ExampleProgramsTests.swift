@@ -19,25 +19,13 @@ struct ExampleProgramsTests {
         #expect(left == [], "\(program)")
     }
 
-    @Test("The README's counter runs with the certificates of `raft dev`, and keeps its total")
-    func readme() async throws {
-        let cluster = try await DevCluster()
-        _ = try await cluster.stop()
-        try FileManager.default.moveItem(atPath: cluster.data, toPath: cluster.directory.file("raft-dev"))
-        for total in [5, 10] {
-            let ending = try await RaftProgram.run([], program: "CounterExample", in: cluster.directory.path)
-            #expect(ending.text == "total \(total), read \(total)\n", "\(ending.errors)")
-        }
-    }
-
-    @Test("The counter, lock and ledger examples print their results")
+    @Test("The counter and ledger examples print their results")
     func machines() async throws {
         try await run("InMemoryExample", shows: ["total 5, read 5"])
-        try await run("LockExample", shows: ["his write is accepted: true", "her write is accepted: false"])
         try await run("LedgerExample", shows: ["run 2: the ledger shows entry", "ann: balance(10)"])
     }
 
-    @Test("The program of Getting started continues where it was after all three processes are killed")
+    @Test("The vote counter continues where it was after all three processes are killed")
     func durable() async throws {
         let directory = try TemporaryDirectory()
         func certificate(_ arguments: String...) async throws {

@@ -102,7 +102,6 @@ enum RecordedData: String, CaseIterable {
     // MARK: An application
 
     private func startQueue(_ queue: Queue) throws {
-        queue.program = "ReleasedJobQueue"
         for id in 1...3 { try queue.start(id, "data") }
     }
 
@@ -137,7 +136,6 @@ enum RecordedData: String, CaseIterable {
     // MARK: Hosts
 
     private func startBank(_ bank: Bank) async throws {
-        bank.program = "ReleasedBank"
         for id in 1...3 { try bank.start(id) }
         for id in 1...3 { try await bank.untilServing(id) }
     }

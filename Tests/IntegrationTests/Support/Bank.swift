@@ -5,11 +5,11 @@ import Testing
 
 @testable import RaftCommand
 
-/// The example's hosts, with what an operator has.
+/// The hosts of the bank of 0.3.0, which places its own groups, with what an operator has.
 final class Bank {
     let directory: TemporaryDirectory
     /// The program of the hosts that are started next.
-    var program = "BankExample"
+    var program = "ReleasedBank"
     var environment: [String: String] = [:]
     private let addresses: [String]
     private let cutsPower: Bool

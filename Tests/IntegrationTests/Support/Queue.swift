@@ -4,11 +4,11 @@ import Testing
 
 @testable import RaftCommand
 
-/// The example's processes, with what an operator has.
+/// The job queue of 0.3.0, an application on single nodes, with what an operator has.
 final class Queue {
     let directory: TemporaryDirectory
     /// The program of the nodes and clients that are started next.
-    var program = "JobQueueExample"
+    var program = "ReleasedJobQueue"
     var environment: [String: String] = [:]
     private let port: Int
     private(set) var nodes: [Int: RunningProgram] = [:]
