@@ -71,16 +71,16 @@ package final class Signals: Sendable {
 }
 
 /// Detects that a process was asked to stop a second time. Pure: the caller passes the time.
-package struct StopRequests {
+struct StopRequests {
     private var last: [Signals.Signal: ContinuousClock.Instant] = [:]
     /// The signal that arrived a second time; nil if none has.
-    package private(set) var repeated: Signals.Signal?
+    private(set) var repeated: Signals.Signal?
 
     /// Signals within this time count as one request: `timeout` of coreutils signals its child, and then the child's
     /// whole process group.
-    package static let sameRequest = Duration.milliseconds(100)
+    static let sameRequest = Duration.milliseconds(100)
 
-    package mutating func note(_ signal: Signals.Signal, at now: ContinuousClock.Instant) {
+    mutating func note(_ signal: Signals.Signal, at now: ContinuousClock.Instant) {
         guard signal == .interrupt || signal == .terminate else { return }
         if let last = last[signal], now - last >= Self.sameRequest { repeated = signal }
         last[signal] = now

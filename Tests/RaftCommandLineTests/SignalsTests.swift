@@ -1,6 +1,6 @@
 import Testing
 
-@testable import RaftCommand
+@testable import RaftCommandLine
 
 @Suite("Requests to stop")
 struct SignalsTests {
