@@ -5,8 +5,9 @@ import Testing
 /// Compares the files that the article shows with files that are compiled and run. `.ci/checks/dependency` tries its manifest.
 @Suite("Getting started", .heavy)
 struct GettingStartedTests {
-    private static let path = "docs/library/getting-started.md"
     private static let compiled = [
+        "Sources/Tally/Counter.swift": "Examples/Counter/Counter.swift",
+        "Tests/TallyTests/CounterTests.swift": "Tests/ExamplesTests/CounterTests.swift",
         "Sources/Votes/Votes.swift": "Examples/Durable/Votes.swift",
         "Sources/Votes/Program.swift": "Examples/Durable/Program.swift",
         "Tests/VotesTests/VotesTests.swift": "Tests/ExamplesTests/VotesTests.swift",
@@ -16,19 +17,22 @@ struct GettingStartedTests {
         try String(contentsOf: SourceFile.root.appending(path: path), encoding: .utf8)
     }
 
-    @Test("Every Swift file in the article is one that is compiled")
-    func files() throws {
-        let article = try Self.text(Self.path)
+    @Test(
+        "Every Swift file in a tutorial is one that is compiled",
+        arguments: [("docs/library/getting-started.md", "Tally"), ("docs/library/nodes.md", "Votes")])
+    func files(path: String, module: String) throws {
+        let article = try Self.text(path)
         let shown = article.matches(of: /`([^`\n]+)`:\n\n```swift\n((?s:.*?))```\n/)
-        #expect(shown.map { String($0.1) }.sorted() == (["Package.swift"] + Self.compiled.keys).sorted())
+        let names = Self.compiled.keys.filter { $0.contains(module) }
+        #expect(shown.map { String($0.1) }.sorted() == (["Package.swift"] + names).sorted())
         #expect(
             shown.count == article.components(separatedBy: "```swift").count - 1,
-            "a Swift block of \(Self.path) has no file name above it, so nothing compiles it")
+            "a Swift block of \(path) has no file name above it, so nothing compiles it")
         for file in shown {
             guard let source = Self.compiled[String(file.1)] else { continue }
             // A reader's module has another name.
-            let expected = try Self.text(source).replacing("import DurableExample", with: "import Votes")
-            #expect(String(file.2) == expected, "copy \(source) to \(file.1) in \(Self.path)")
+            let expected = try Self.text(source).replacing(/import \w+Example/, with: "import \(module)")
+            #expect(String(file.2) == expected, "copy \(source) to \(file.1) in \(path)")
         }
     }
 

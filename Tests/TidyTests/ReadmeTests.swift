@@ -16,6 +16,7 @@ struct ReadmeTests {
         #expect(
             try shown == Self.text("Examples/Counter/Counter.swift"),
             "copy Examples/Counter/Counter.swift between the two marks of README.md")
+        #expect(try #require(shown).count(where: \.isNewline) <= 40)
     }
 
     @Test("Every folder of Sources is listed in the page about the architecture")
