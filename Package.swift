@@ -211,7 +211,8 @@ package.targets += [
     tests("IntegrationTests", ["RaftCommand", "RaftSimulation"] + examples.map(\.name)),  // Real processes.
     tests(
         "ExamplesTests",
-        ["RaftSimulation"] + ["Bank", "Counter", "Durable", "InMemory", "JobQueue", "Ledger", "SQLite"].map { "\($0)Example" }),
+        ["RaftSimulation"]
+            + ["Bank", "Counter", "Durable", "InMemory", "JobQueue", "Ledger", "SQLite"].map { "\($0)Example" }),
     program("LongRuns", ["RaftCampaigns", "RaftKeyValueSimulation"], path: "Tests/LongRuns"),  // Runs optimized.
     // The fragments in a release's articles, and every public symbol that it had.
     .testTarget(

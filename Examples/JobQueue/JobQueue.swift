@@ -44,7 +44,9 @@ enum JobQueue: ActorProgram {
                     // After an error the job returns to the queue by itself.
                     guard let ticket = try? await jobs.send(Jobs.Take(time: .seconds(5))) else { continue }
                     print("took \(ticket.text), attempt \(ticket.attempt)")
-                    if (try? await jobs.send(Jobs.Finish(ticket: ticket))) == .finished { print("finished \(ticket.text)") }
+                    if (try? await jobs.send(Jobs.Finish(ticket: ticket))) == .finished {
+                        print("finished \(ticket.text)")
+                    }
                 }
             }
         }

@@ -61,7 +61,9 @@ struct Jobs: ReplicatedActor {
 
         func apply(to jobs: inout Jobs, in context: inout Jobs.Context) -> Reply {
             let timer = Timer.offer(job: ticket.job)
-            guard jobs.open[ticket.job] == ticket, ticket.attempt > 0, context.dueTime(of: timer) != nil else { return .notHeld }
+            guard jobs.open[ticket.job] == ticket, ticket.attempt > 0, context.dueTime(of: timer) != nil else {
+                return .notHeld
+            }
             jobs.open[ticket.job] = nil
             context.cancelTimer(timer)
             context.request(.finished(ticket))

@@ -20,7 +20,9 @@ struct DevHosts: SupervisedCluster {
         try await withAdminClient(endpoints: layout.addresses, tls: files) { client in
             while true {
                 var lists: [GroupList?] = []
-                for address in layout.addresses { lists.append(try? await client.groups(of: address, timeout: .seconds(1))) }
+                for address in layout.addresses {
+                    lists.append(try? await client.groups(of: address, timeout: .seconds(1)))
+                }
                 let led = lists.compactMap { $0 }.flatMap { list in list.replicas.filter { $0.leader == list.host } }
                 let answers = node.map { lists[$0 - 1] != nil } ?? !lists.contains(nil)
                 if answers, Set(led.map(\.group)).count == groupCount { return }

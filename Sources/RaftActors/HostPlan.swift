@@ -17,7 +17,9 @@ struct HostPlan: Sendable {
     private(set) var groups: Configuration
 
     /// Checks everything that can be checked without reading a file.
-    init(_ flags: HostFlags, _ values: ServeValues, defaults: (inout HostOptions, inout Configuration) -> Void) throws(Failure) {
+    init(_ flags: HostFlags, _ values: ServeValues, defaults: (inout HostOptions, inout Configuration) -> Void)
+        throws(Failure)
+    {
         id = try values.id(flags.host.id)
         cluster = try values.required(flags.host.cluster, "--cluster")
         listen = try values.required(flags.host.listen, "--listen")
@@ -52,7 +54,10 @@ struct HostPlan: Sendable {
     func checkFiles() throws {
         let certified = try TLSContext(tls.beside(options.peerListener)).principal.cluster
         guard certified == cluster else {
-            throw Failure(.refused, "\(tls.certificate) is for cluster \"\(certified)\", but --cluster is \"\(cluster)\"; correct one of them")
+            throw Failure(
+                .refused,
+                "\(tls.certificate) is for cluster \"\(certified)\", but --cluster is \"\(cluster)\"; correct one of them"
+            )
         }
         guard !bootstraps, !joins, try DataDirectory.contents(of: data) == .empty else { return }
         throw Failure(
@@ -71,7 +76,8 @@ struct HostPlan: Sendable {
         if let listener = try flags.peers.listener(values) { options.peerListener = listener }
         if let backup = try flags.backups.settings(values, isWitness: false) {
             guard backup.encrypt != nil || options.backup?.encrypt == nil else {
-                throw Failure(.usage, "--backup replaces this program's settings, which encrypt backups; add --backup-encrypt")
+                throw Failure(
+                    .usage, "--backup replaces this program's settings, which encrypt backups; add --backup-encrypt")
             }
             options.backup = backup
         }
@@ -103,14 +109,18 @@ struct HostPlan: Sendable {
         if let least = try values.time(flags.electionTimeout, "--election-timeout", maximumDays: 1) {
             groups.electionTimeout = least...(least * 2)
         }
-        if let time = try values.time(flags.heartbeat, "--heartbeat", maximumDays: 1) { groups.heartbeatInterval = time }
+        if let time = try values.time(flags.heartbeat, "--heartbeat", maximumDays: 1) {
+            groups.heartbeatInterval = time
+        }
         try ServeValues.check(electionTimeout: groups.electionTimeout.lowerBound, heartbeat: groups.heartbeatInterval)
         if let drift = try values.integer(flags.clockDrift, "--clock-drift", 0...500_000, unit: " millionths") {
             groups.maximumClockDrift = drift
         }
         if try values.flag(flags.holdClusterVersion, "--hold-cluster-version") { groups.raisesClusterVersion = false }
         if try values.flag(flags.noCompression, "--no-compression") { groups.compressesForDistantMembers = false }
-        if let rate = try values.integer(flags.snapshotRate, "--snapshot-rate", (64 << 10)...(1 << 40), unit: " bytes a second") {
+        if let rate = try values.integer(
+            flags.snapshotRate, "--snapshot-rate", (64 << 10)...(1 << 40), unit: " bytes a second")
+        {
             options.configuration.maximumSnapshotBytesPerSecond = rate
         }
         if let count = try values.integer(flags.maxSnapshotBytes, "--max-snapshot-bytes", 1...Int.max, unit: " bytes") {

@@ -20,7 +20,9 @@ struct ServeCommand<Program: ActorProgram>: AsyncParsableCommand {
         let plan = try HostPlan(flags, ServeValues(environment: Console.environment), defaults: Program.configure)
         Program.bootstrapLogging()
         let logger = Logger(label: "raft")
-        for warning in HostFlags.misspelled(Console.variableNames, program: programName) { logger.warning("\(warning)") }
+        for warning in HostFlags.misspelled(Console.variableNames, program: programName) {
+            logger.warning("\(warning)")
+        }
         try plan.checkFiles()
         let (untilStop, stop) = AsyncStream.makeStream(of: Void.self)
         let (hangUps, hangUp) = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))

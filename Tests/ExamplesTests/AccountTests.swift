@@ -20,7 +20,8 @@ import Testing
     #expect(try cluster.send(Account.Deposit(amount: .max), to: "ann") == .invalidAmount)
     #expect(try cluster.send(Account.Transfer(amount: -1, receiver: "bob"), to: "ann") == .invalidAmount)
     #expect(try cluster.send(Account.Transfer(amount: 1, receiver: ""), to: "ann") == .invalidReceiver)
-    #expect(try cluster.send(Account.Transfer(amount: 11, receiver: "bob"), to: "ann") == .insufficientFunds(balance: 10))
+    #expect(
+        try cluster.send(Account.Transfer(amount: 11, receiver: "bob"), to: "ann") == .insufficientFunds(balance: 10))
     #expect(throws: (any Error).self) { try cluster.send(Account.Credit(amount: 1, key: "a"), to: "ann", as: teller) }
     #expect(try cluster.read(Account.Balance(), of: "ann") == 10)
     #expect(cluster.effects(of: Account.self).isEmpty)

@@ -32,7 +32,8 @@ private final class DevService {
     }
 
     var logs: String {
-        (1...3).compactMap { try? String(contentsOfFile: directory.file("raft-dev/node-\($0).log"), encoding: .utf8) }.joined()
+        (1...3).compactMap { try? String(contentsOfFile: directory.file("raft-dev/node-\($0).log"), encoding: .utf8) }
+            .joined()
     }
 }
 
@@ -76,7 +77,10 @@ struct ActorProgramTests {
         let (folder, audit) = ("raft-dev/certificates", service.directory.file("audit"))
         let host = try service.start(
             "serve --id 1 --cluster dev --listen \(address) --members 1=\(address) --data raft-dev/node-1 --audit audit",
-            ["RAFT_CERT": "\(folder)/node-1.pem", "RAFT_KEY": "\(folder)/node-1-key.pem", "RAFT_CA": "\(folder)/ca.pem"])
+            [
+                "RAFT_CERT": "\(folder)/node-1.pem", "RAFT_KEY": "\(folder)/node-1-key.pem",
+                "RAFT_CA": "\(folder)/ca.pem",
+            ])
         try await eventually("the host is ready") { host.errors.contains("ready: every group") }
         try FileManager.default.removeItem(atPath: audit)
         host.signal(SIGHUP)

@@ -26,7 +26,10 @@ struct HostPlanTests {
             (host.configuration.zone, host.audit, host.health) = ("program", "program", "program")
             groups.maximumSessions = 7
         }
-        #expect([plan.options.configuration.zone, plan.options.audit, plan.options.health] == ["flag", "variable", "program"])
+        #expect(
+            [plan.options.configuration.zone, plan.options.audit, plan.options.health] == [
+                "flag", "variable", "program",
+            ])
         var groups = Configuration(id: 1, cluster: "dev")
         groups.applicationVersion = 3
         plan.configure(&groups)
@@ -37,9 +40,11 @@ struct HostPlanTests {
         "Each flag changes the plan, and its variable does the same",
         arguments: [
             "--bootstrap", "--join", "--only-listed-hosts", "--leader-zones a", "--replace-hosts-after never",
-            "--replace-hosts-after 5s", "--no-group-moves", "--election-timeout 3s", "--heartbeat 50ms", "--clock-drift 5",
+            "--replace-hosts-after 5s", "--no-group-moves", "--election-timeout 3s", "--heartbeat 50ms",
+            "--clock-drift 5",
             "--hold-cluster-version", "--no-compression", "--snapshot-rate 100000", "--max-snapshot-bytes 9",
-            "--scrub-interval 1h", "--max-effects 2", "--effect-timeout 2s", "--metrics a:2", "--health h", "--backup b",
+            "--scrub-interval 1h", "--max-effects 2", "--effect-timeout 2s", "--metrics a:2", "--health h",
+            "--backup b",
             "--peer-listen a:3", "--max-connections 99", "--crl c", "--identities i", "--tls-min 1.2",
         ])
     func flags(line: String) throws {

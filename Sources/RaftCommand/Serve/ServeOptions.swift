@@ -53,7 +53,8 @@ struct ServeOptions: ParsableArguments {
         let (cluster, data) = (try values.required(node.cluster, "--cluster"), try values.required(node.data, "--data"))
         let files = try tls.files(values, cluster: cluster, peers: peers)
         var configuration = ServerConfiguration(
-            id: id, cluster: cluster, listen: listen, data: data, certificate: files.certificate, key: files.key, ca: files.ca)
+            id: id, cluster: cluster, listen: listen, data: data, certificate: files.certificate, key: files.key,
+            ca: files.ca)
         configuration.advertise = advertise
         configuration.metrics = values.optional(monitoring.metrics, "--metrics")
         if let metrics = configuration.metrics { try MembersArgument.checkAddress(metrics, "--metrics", anyPort: true) }
@@ -159,6 +160,7 @@ struct ServeOptions: ParsableArguments {
         if let drift = try values.integer(timers.clockDrift, "--clock-drift", 0...500_000, unit: " millionths") {
             configuration.maximumClockDrift = drift
         }
-        try ServeValues.check(electionTimeout: configuration.electionTimeout.lowerBound, heartbeat: configuration.heartbeatInterval)
+        try ServeValues.check(
+            electionTimeout: configuration.electionTimeout.lowerBound, heartbeat: configuration.heartbeatInterval)
     }
 }

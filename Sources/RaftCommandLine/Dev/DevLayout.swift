@@ -17,7 +17,11 @@ package struct DevLayout {
     /// The path of a certificate in the directory, without `.pem`, for `ca`, `client`, `admin` or `node-ID`.
     package let stem: @Sendable (String) -> String
 
-    package init(directory: String, addresses: [String], name: String = cluster, users: (client: String, admin: String) = ("dev", "dev"), stem: @escaping @Sendable (String) -> String = { "certificates/\($0)" }) {
+    package init(
+        directory: String, addresses: [String], name: String = cluster,
+        users: (client: String, admin: String) = ("dev", "dev"),
+        stem: @escaping @Sendable (String) -> String = { "certificates/\($0)" }
+    ) {
         (self.directory, self.addresses, self.name, self.users, self.stem) = (directory, addresses, name, users, stem)
     }
 
@@ -130,10 +134,13 @@ package struct DevLayout {
     /// Records the kinds of a service's actors, and refuses the directory of a program that has none of them.
     package func reserve(forKinds kinds: [String]) throws(Failure) {
         let path = directory + "/actors"
-        let earlier = ((try? String(contentsOfFile: path, encoding: .utf8)) ?? "").split(separator: "\n").map(String.init)
+        let earlier = ((try? String(contentsOfFile: path, encoding: .utf8)) ?? "").split(separator: "\n").map(
+            String.init)
         guard !FileManager.default.fileExists(atPath: data(1)) || earlier.contains(where: kinds.contains) else {
-            let owner = earlier.isEmpty ? "`raft dev`" : "a service with other actors (\(earlier.joined(separator: ", ")))"
-            throw Failure(.refused, "\(directory) has the data of \(owner); run this program in another folder, or set --data")
+            let owner =
+                earlier.isEmpty ? "`raft dev`" : "a service with other actors (\(earlier.joined(separator: ", ")))"
+            throw Failure(
+                .refused, "\(directory) has the data of \(owner); run this program in another folder, or set --data")
         }
         do { try kinds.joined(separator: "\n").write(toFile: path, atomically: true, encoding: .utf8) } catch {
             throw Failure(.refused, "cannot write \(path): \(Failure.reason(error))")

@@ -32,7 +32,7 @@ package final class DevSupervisor<Cluster: SupervisedCluster> {
 
     package init(_ cluster: Cluster, restarts: Bool) throws(Failure) {
         guard let executable = ChildProcess.ownProgram else {
- throw Failure(.refused, "cannot find the path of this program; is /proc mounted?")
+            throw Failure(.refused, "cannot find the path of this program; is /proc mounted?")
         }
         self.cluster = cluster
         self.executable = executable
@@ -80,7 +80,8 @@ package final class DevSupervisor<Cluster: SupervisedCluster> {
         guard lock >= 0 else { throw Failure.system("open", layout.directory + "/lock") }
         guard flock(lock, LOCK_EX | LOCK_NB) == 0 else {
             throw Failure(
-                .refused, "another `\(cluster.program) dev` is running in \(layout.directory); stop it, or choose another --data")
+                .refused,
+                "another `\(cluster.program) dev` is running in \(layout.directory); stop it, or choose another --data")
         }
         // If an earlier `\(cluster.program) dev` was killed, its nodes end by themselves and soon free their ports.
         for attempt in 0... {
@@ -128,7 +129,9 @@ package final class DevSupervisor<Cluster: SupervisedCluster> {
         }
     }
 
-    private func start(_ id: Int) throws(Failure) { children[id] = try layout.launch(id, [executable], variables: cluster.variables) }
+    private func start(_ id: Int) throws(Failure) {
+        children[id] = try layout.launch(id, [executable], variables: cluster.variables)
+    }
 
     private func reap() throws {
         for (id, child) in children.sorted(by: { $0.key < $1.key }) {
@@ -195,6 +198,7 @@ package final class DevSupervisor<Cluster: SupervisedCluster> {
     private func lastLine(_ path: String) -> String {
         let bytes = FileManager.default.contents(atPath: path) ?? Data()
         return String(decoding: bytes.suffix(4096), as: UTF8.self).split(separator: "\n").last.map(String.init)
-            .map { $0.hasPrefix("\(cluster.program): ") ? String($0.dropFirst("\(cluster.program): ".count)) : $0 } ?? "it logged nothing"
+            .map { $0.hasPrefix("\(cluster.program): ") ? String($0.dropFirst("\(cluster.program): ".count)) : $0 }
+            ?? "it logged nothing"
     }
 }

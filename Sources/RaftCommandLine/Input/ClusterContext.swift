@@ -25,7 +25,10 @@ package struct ClusterContext: Codable, Hashable {
     /// The rules for certificates without a `raft://` URI: those of the nodes, and the two above.
     package var identities: String?
 
-    package init(cluster: String, endpoints: [String], ca: String, client: Credentials? = nil, admin: Credentials? = nil, identities: String? = nil) {
+    package init(
+        cluster: String, endpoints: [String], ca: String, client: Credentials? = nil, admin: Credentials? = nil,
+        identities: String? = nil
+    ) {
         (self.cluster, self.endpoints, self.ca) = (cluster, endpoints, ca)
         (self.client, self.admin, self.identities) = (client, admin, identities)
     }
@@ -57,8 +60,8 @@ package struct ClusterContext: Codable, Hashable {
                 "the context file names no \(role) certificate; create one with `raft cert issue --role \(role)` and add it as \"\(role)\""
             )
         }
-            var files = TLSFiles(certificate: credentials.certificate, key: credentials.key, ca: ca)
-            files.identities = identities.map { IdentityFile($0, cluster: cluster) }
+        var files = TLSFiles(certificate: credentials.certificate, key: credentials.key, ca: ca)
+        files.identities = identities.map { IdentityFile($0, cluster: cluster) }
         let tls: TLSContext
         do {
             tls = try TLSContext(files)

@@ -58,7 +58,9 @@ package enum ByteText {
     }
 
     /// An argument that is not a key or value, such as a path, as an ordinary string.
-    package static func plain(_ argument: String) -> String { String(decoding: bytes(ofArgument: argument), as: UTF8.self) }
+    package static func plain(_ argument: String) -> String {
+        String(decoding: bytes(ofArgument: argument), as: UTF8.self)
+    }
 
     /// A message in which invisible characters, such as a `\r` after a file name, are written as `\xNN`. Line ends and
     /// tabs are kept.

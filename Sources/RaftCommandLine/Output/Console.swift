@@ -17,7 +17,8 @@ package enum Console {
         try out(printable(text, color: usesColor), orExitWith: code, file: file)
     }
 
-    package static func out(_ bytes: [UInt8], orExitWith code: Failure.Code = .refused, file: Int32 = 1) throws(Failure) {
+    package static func out(_ bytes: [UInt8], orExitWith code: Failure.Code = .refused, file: Int32 = 1) throws(Failure)
+    {
         _ = try outPart(bytes, orExitWith: code, file: file)
     }
 

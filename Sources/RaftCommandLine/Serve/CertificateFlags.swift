@@ -37,7 +37,9 @@ package struct CertificateFlags: ParsableArguments {
     package init() {}
 
     package func files(_ values: ServeValues, cluster: String, peers: PeerFlags) throws(Failure) -> TLSFiles {
-        var files = TLSFiles(certificate: try values.required(cert, "--cert"), key: try values.required(key, "--key"), ca: try values.required(ca, "--ca"))
+        var files = TLSFiles(
+            certificate: try values.required(cert, "--cert"), key: try values.required(key, "--key"),
+            ca: try values.required(ca, "--ca"))
         files.identities = values.optional(identities, "--identities").map { IdentityFile($0, cluster: cluster) }
         files.crl = values.optional(crl, "--crl")
         if let text = values.optional(crlPolicy, "--crl-policy") {

@@ -47,8 +47,7 @@ package struct ConnectionFlags: ParsableArguments {
             limits.reservedPeerConnections = min(limits.reservedPeerConnections, count / 4)
             limits.maximumHandshakes = min(limits.maximumHandshakes, count / 2)
         }
-        if let count = try values.integer(maxConnectionsPerAddress, "--max-connections-per-address", 1...65_536)
-        {
+        if let count = try values.integer(maxConnectionsPerAddress, "--max-connections-per-address", 1...65_536) {
             limits.maximumConnectionsPerAddress = count
         }
         // Members use the same limit, and forward the calls of many clients on one connection.
