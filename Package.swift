@@ -214,6 +214,9 @@ package.targets += [
         ["RaftSimulation"]
             + ["Bank", "Counter", "Durable", "InMemory", "JobQueue", "Ledger", "SQLite"].map { "\($0)Example" }),
     program("LongRuns", ["RaftCampaigns", "RaftKeyValueSimulation"], path: "Tests/LongRuns"),  // Runs optimized.
+    // The service and the load of .ci/campaigns/actors.
+    .executableTarget(
+        name: "ActorCampaign", dependencies: ["RaftActors"], path: "Tests/ActorCampaign", packageAccess: false),
     // The fragments in a release's articles, and every public symbol that it had.
     .testTarget(
         name: "ReleasedProgramTests",
