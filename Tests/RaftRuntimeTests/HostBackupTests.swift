@@ -131,6 +131,29 @@ struct HostBackupTests {
         #expect(backup.groups.map { $0.name } == ["g1"] && backup.deleted == ["g2"])
     }
 
+    @Test("A restored host that starts first creates neither a group that has moved away nor a new one")
+    func creatingAfterRestore() async throws {
+        let name = try await host(1, backup: plain) { first in
+            try await host(2) { _ in
+                try await first.create("moved", on: [1], timeout: patience)
+                try await add(7, to: "moved", at: first)
+                try await first.move("moved", from: 1, to: 2, timeout: patience)
+                return try await nextBackup()
+            }
+        }
+        try restore("\(near)/\(name)", in: "new", on: [1, 2])
+        try await host(1, in: "new") { first in
+            for name in ["moved", "new"] {
+                await #expect(throws: RaftError.self) { try await first.create(name, on: [1], timeout: .seconds(1)) }
+            }
+            try await host(2, in: "new") { _ in
+                try await first.create("moved", on: [1], timeout: patience)
+                let total = try await add(1, to: "moved", at: first)
+                #expect(total == 8)
+            }
+        }
+    }
+
     @Test("Restored hosts ignore an old host, or stop it if they supersede it, and take an empty one in")
     func oldHosts() async throws {
         let name = try await host(1, backup: plain) { first in

@@ -26,10 +26,20 @@ extension GroupHost {
             // 0.3.0 reports no disk, and gives no turns.
             if peer.beat?.disk != nil { survey.coordinator = min(survey.coordinator, peer.id) }
         }
-        survey.roll = memory.roll.filter { address(of: $0) != nil }
+        survey.roll = roll
         let disks = [directory.rawValue] + acquaintances.values.compactMap { $0.disks.first?.id }
         survey.lineage = generation.id == 0 ? disks.sorted() : [generation.id] + generation.superseded
         return survey
+    }
+
+    /// The hosts of the restore, or of the last backup for which all have answered, without the retired ones.
+    var roll: [NodeID] { memory.roll.filter { address(of: $0) != nil } }
+
+    /// Why a group that no answering host has may still exist. Restored groups have no claims that would tell.
+    func doubt(aboutCreating name: String, without silent: [NodeID]) -> String? {
+        guard memory[isSaved: name], !silent.isEmpty else { return nil }
+        return
+            "a backup has had it, and the hosts \(silent) do not answer; start them, or run `raft group forget-host`"
     }
 
     /// Every group that this host has heard of, with duplicates.

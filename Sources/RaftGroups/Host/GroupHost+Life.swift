@@ -108,6 +108,9 @@ extension GroupHost {
                 case .wait(let host): retry(call, because: failure?.message ?? "host \(host) has not answered", again)
                 case .exists: awaitLeader(name, call)
                 case .claim(let founding, let ballot):
+                    if let doubt = doubt(aboutCreating: name, without: failures.keys.sorted()) {
+                        return retry(call, because: doubt, again)
+                    }
                     claim(founding, name, ballot: ballot, of: reports.map(\.host)) { [self] obstacle in
                         if let obstacle {
                             retry(call, because: obstacle, again)
@@ -150,7 +153,7 @@ extension GroupHost {
         let writing = hosts.filter { ($0 == id ? board.beat : board.peers[$0]?.beat)?.isStalled != true }
         askAll(.claim(ballot: ballot, isPromised ? founding : nil), name, of: writing) { [self] reports, _ in
             let obstacle = FoundingRules.obstacle(
-                to: founding, ballot: ballot, reports, met: Set([id] + acquaintances.keys))
+                to: founding, ballot: ballot, reports, met: Set([id] + acquaintances.keys).union(roll))
             guard obstacle == nil, !isPromised else { return done(obstacle) }
             claim(founding, name, ballot: ballot, of: reports.map(\.host), isPromised: true, done)
         }

@@ -18,6 +18,10 @@ extension GroupHost {
         case .claim(let ballot, let founding):
             var claim = memory[claim: name]
             guard replica == nil, tombstones[name] == nil, ballot >= claim.promised else { break }
+            // The caller may have been added after a restore, and know nothing of the name.
+            if let doubt = doubt(aboutCreating: name, without: board.beat.unreachable) {
+                return answer(.failure(RaftError(.transport, doubt)))
+            }
             claim.promised = ballot
             if let founding { (claim.accepted, claim.founding) = (ballot, founding) }
             memory[claim: name] = claim

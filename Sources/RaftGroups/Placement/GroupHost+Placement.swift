@@ -121,7 +121,8 @@ extension GroupHost {
     private func found(_ layout: GroupLayout, _ reports: [Reports], silent: [NodeID], _ all: Countdown) -> Bool {
         let unknown = reports.indices.filter { reports[$0].allSatisfy { $0.report.knowledge == .unknown } }
         if unknown.isEmpty { memory.isFounding = false }
-        guard unknown.count == reports.count || memory.isFounding else { return false }
+        // A restored service is never new, even if the hosts that should have its groups are empty.
+        guard generation.id == 0, unknown.count == reports.count || memory.isFounding else { return false }
         placement.dueAt = loop.now
         let awaited = Set(silent + board.peers.values.filter { $0.beat == nil }.map(\.id)).sorted()
         if let other = board.sortedPeers.first(where: { $0.beat?.groupCount ?? reports.count != reports.count }) {

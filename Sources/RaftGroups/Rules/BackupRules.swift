@@ -28,7 +28,7 @@ package enum BackupRules {
         if isUnborn, !founders.isEmpty, reports.allSatisfy({ $0.report.knowledge == .unknown }) { return .unborn }
         guard silent.isEmpty else { return .missing("no host has it, and the hosts \(silent) do not answer") }
         return .missing(
-            "no host has it any more. Restore a backup, or give it up with `raft group delete \(name) --force`; if that finds no group, create it first"
+            "no host has it any more. Restore a backup, or go on without its data: `raft group create` begins it empty, and `raft group delete` then ends its name for good"
         )
     }
 

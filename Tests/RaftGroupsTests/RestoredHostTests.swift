@@ -1,0 +1,34 @@
+import Raft
+import TestSupport
+import Testing
+
+@testable import RaftCampaigns
+@testable import RaftGroups
+@testable import RaftSimulation
+
+@Suite("Restored hosts put no empty group in the place of a restored one", .heavy)
+struct RestoredHostTests {
+    @Test("A majority creates a saved group only once all hosts answer", arguments: [1, 2] as [NodeID])
+    func silentHost(caller: NodeID) throws {
+        let lab = try HostLab(starting: [1, 2, 3, 4])
+        lab.world.host(1).host?.memory[isSaved: "a"] = true
+        #expect(throws: RaftError.self) { try lab.call(at: caller) { $0.create("a", on: [1], within: $1, $2) } }
+        #expect(lab.places(of: "a") == [])
+        try lab.start(5)
+        try lab.create("a", on: 1)
+    }
+
+    @Test("A restored host without replicas begins no new service with hosts that were left empty")
+    func bootstrap() throws {
+        let lab = try HostLab(starting: [])
+        lab.world.settings.layout = GroupLayout(groupCount: 2, replicaCount: 1, bootstraps: true)
+        try lab.start(1)
+        let first = try #require(lab.world.host(1).host)
+        first.memory.generation = HostGeneration(id: 1 << 48)
+        first.publishGeneration()
+        try lab.start(2, 3, 4, 5)
+        try lab.pass(seconds: 40)
+        #expect(lab.world.hosts.map(\.groups.count) == [0, 0, 0, 0, 0])
+        #expect(first.status.problem?.contains("no host has 2 of") == true)
+    }
+}
