@@ -182,6 +182,22 @@ struct ActorHostTests {
         #expect(error?.message.contains("has had data there") == true)
     }
 
+    @Test("An empty host begins no new service beside the backups of a lost one")
+    func bootstrapBesideBackups() async throws {
+        var options = HostOptions()
+        options.backup = BackupSettings(directory: lab.directory.path)
+        try Data([1]).write(to: URL(filePath: lab.directory.file("test-20261220T153715Z-1-1.snapshot.enc")))
+        for _ in 1...2 {
+            let error = await #expect(throws: RaftError.self) {
+                try await withActorHost(
+                    town, id: 1, directory: lab.data(1), listen: address(1), tls: lab.files(1), hosts: [1: address(1)],
+                    bootstrap: true, options: options, logger: lab.logger
+                ) { _ in }
+            }
+            #expect(error?.message.contains("has run before") == true)
+        }
+    }
+
     @Test("A single node runs the same actors, for itself and for clients")
     func singleNode() async throws {
         var options = NodeOptions<ActorGroup<City>>()

@@ -15,8 +15,7 @@ package struct HostGeneration: Hashable, Sendable {
         (self.id, self.superseded) = (id, Array(superseded.prefix(ClusterConfiguration.maximumMemberCount)))
     }
 
-    /// The numbers of this generation's backups. They are above those of its source, so that old hosts that share a folder
-    /// with it do not push its backups out.
+    /// The numbers of this generation's backups, which tell them from others in a folder even if they are encrypted.
     package var backupIndexes: ClosedRange<LogIndex> { LogIndex(id & ~0xFFFF_FFFF | 1)...LogIndex(id | 0xFFFF_FFFF) }
 
     /// Why this host has nothing to do with one of another generation.

@@ -43,7 +43,8 @@ struct BackupFolder: Sendable {
     /// The command that encrypts backups.
     var encryption: [String]?
     var upload: BackupUpload?
-    /// Whether a backup with this index is of the running generation. Only hosts can tell.
+    /// Whether a backup with this index is of the running generation. Only hosts can tell. They remove no others, which may
+    /// be those of the hosts that really serve: a drill has a later generation than they have.
     var isCurrent: @Sendable (LogIndex) -> Bool = { _ in true }
 
     /// A backup is not begun if it would leave less than this many bytes, or a tenth of a smaller disk: the node's own
@@ -150,7 +151,7 @@ struct BackupFolder: Sendable {
     func send(_ backup: Backup, progress: () throws(RaftError) -> Void) throws(RaftError) -> Backup {
         guard let upload else { return backup }
         // So failed attempts neither fill the disk nor push out older backups. A failure must not stop the upload.
-        try? remove(contents().complete.filter { $0.stage == .unsent && $0 != backup && $0.index <= backup.index })
+        try? remove(removable().filter { $0.stage == .unsent && $0 != backup && $0.index <= backup.index })
         let file = try fileSystem.open(path + "/" + backup.name, .read)
         defer { file.close() }
         do throws(RaftError) { try upload.send(file, as: backup.moved(to: .encrypted).name) { try progress() } } catch {
@@ -195,10 +196,12 @@ struct BackupFolder: Sendable {
     /// - Parameter new: always stays. Backups of later entries, as an earlier generation may have left them, are counted
     ///   separately: this one may never reach their indexes, and they may be all that is left of that one.
     func prune(keeping count: Int, and new: Backup? = nil) throws(RaftError) {
-        let all = try contents().complete
+        let all = try removable()
         let end = new.flatMap { new in all.firstIndex { $0.index > new.index } } ?? all.count
         for part in [all[..<end], all[end...]] { try remove(part.dropLast(count).filter { $0 != new }) }
     }
+
+    private func removable() throws(RaftError) -> [Backup] { try contents().complete.filter { isCurrent($0.index) } }
 
     private func remove(_ old: [Backup]) throws(RaftError) {
         for backup in old { try fileSystem.remove(path + "/" + backup.name) }

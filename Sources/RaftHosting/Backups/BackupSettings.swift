@@ -48,6 +48,11 @@ public struct BackupSettings: Hashable, Sendable {
         return nil
     }
 
+    /// The name of a backup of this cluster in the folder; nil if none can be found. It blocks.
+    package func findBackup(of cluster: String) -> String? {
+        try? BackupFolder(path: directory, cluster: cluster, node: 0).contents().complete.last?.name
+    }
+
     func validate() throws(RaftError) {
         if let problem = commandProblem(prefix: "backup.") { throw RaftError(.invalidConfiguration, problem) }
         guard interval <= .zero || maximumCount < 1 else { return }

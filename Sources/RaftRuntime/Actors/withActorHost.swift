@@ -2,6 +2,7 @@ public import Logging
 public import Raft
 public import RaftApplication
 internal import RaftGroups
+internal import RaftHosting
 internal import RaftStorage
 public import RaftTransport
 
@@ -37,6 +38,15 @@ public func withActorHost<Service: ActorService, Value: Sendable>(
         throw RaftError(
             .wrongDirectory,
             "there is no data in \(directory), but host \(id) has had data there; mount its disk. If the data is lost, start without bootstrap, or restore a backup. To begin a new, empty service, remove \(mark.path) on each host"
+        )
+    }
+    // The backups of an empty service would push out those of the lost one.
+    if bootstrap, let backup = options.backup, case .empty = try DataDirectory.contents(of: directory),
+        let name = backup.findBackup(of: cluster)
+    {
+        throw RaftError(
+            .wrongDirectory,
+            "there is no data in \(directory), but the service has run before: there is a backup \(backup.directory)/\(name). If other hosts have the data, start without bootstrap; otherwise restore a backup. To begin a new, empty service, choose another folder for its backups"
         )
     }
     var (options, clients) = (options, ClientRules<ActorGroup<Service>>())

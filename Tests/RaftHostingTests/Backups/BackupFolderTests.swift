@@ -113,6 +113,15 @@ struct BackupFolderTests {
         #expect(try names() == [0, 1, 3, 4].map { backups[$0].name })
     }
 
+    @Test("Hosts remove no backup of an earlier or a later generation")
+    func otherGenerations() throws {
+        var drill = folder
+        drill.isCurrent = { (10..<20).contains($0.rawValue) }
+        let backups = try [1, 2, 11, 12, 21, 22].map { (index: UInt64) in try write(index, at: Int64(index)) }
+        try drill.prune(keeping: 1, and: backups[3])
+        #expect(try folder.contents().complete.map(\.index) == [1, 2, 12, 21, 22])
+    }
+
     @Test("A damaged backup does not count, and is not removed")
     func damaged() throws {
         let old = try write(6, at: 1000)
