@@ -4,7 +4,9 @@
 /// half a change: make a refusal one case of the reply.
 public protocol ActorMessage<Target>: Codable, Sendable {
     /// The actor that takes it.
-    associatedtype Target: ReplicatedActor
+    associatedtype Target: ReplicatedActor = PlainTarget
+    /// Inferred: `Target` for an `apply` without a context, else `Never`. It keeps a message with neither form from compiling.
+    associatedtype PlainTarget = Never
     /// What the sender gets: a `Codable` value, or nothing. Sessions store replies, so old ones must stay decodable.
     associatedtype Reply: Sendable
 
@@ -15,7 +17,7 @@ public protocol ActorMessage<Target>: Codable, Sendable {
     var requiredVersion: UInt32 { get }
 
     /// Changes the actor, and returns the reply.
-    func apply(to actor: inout Target) -> Reply
+    func apply(to actor: inout PlainTarget) -> Reply
 
     /// The same with the actor's id, the time, timers and effects.
     func apply(to actor: inout Target, in context: inout ActorContext<Target>) -> Reply
@@ -23,13 +25,21 @@ public protocol ActorMessage<Target>: Codable, Sendable {
 
 extension ActorMessage {
     public var requiredVersion: UInt32 { 0 }
+}
 
-    /// For unit tests: applies the message with an empty id at time zero, and discards its timers and effects.
-    public func apply(to actor: inout Target) -> Reply {
+extension ActorMessage where PlainTarget == Never {
+    /// Stands in for the form without a context, and cannot be called.
+    public func apply(to actor: inout Never) -> Reply {}
+
+    /// For unit tests: applies the message at time zero, and discards its timers and effects.
+    public func apply(to actor: inout Target, id: String = "") -> Reply {
         var context = ActorContext<Target>()
+        context.id = id
         return apply(to: &actor, in: &context)
     }
+}
 
+extension ActorMessage where PlainTarget == Target {
     /// Calls the form without a context.
     public func apply(to actor: inout Target, in context: inout ActorContext<Target>) -> Reply { apply(to: &actor) }
 }
