@@ -96,6 +96,44 @@ struct PlacementTests {
         for name in names { #expect(try lab.write(name, at: 2) == 2) }
     }
 
+    @Test("A founder that lists only itself and has lost its disk rejoins the service that has grown from it")
+    func grownFromOne() throws {
+        lab.world.host(1).strangers = [2, 3, 4, 5]
+        try lab.start(1)
+        try wait { places.allSatisfy { $0 == [1] } }
+        for name in names { try lab.write(name, at: 1) }
+        try lab.start(2, 3)
+        try wait { names.allSatisfy { (try? lab.node($0, on: 2))?.status.configuration?.voters == [1, 2, 3] } }
+        try lab.pass(seconds: 1)
+        lab.world.host(1).loseDisk()
+        try lab.pass(seconds: 5)
+        try lab.start(1)
+        try wait { names.allSatisfy { [.follower, .leader].contains((try? lab.node($0, on: 1))?.status.role) } }
+        for name in names { #expect(try lab.write(name, at: 1) == 2) }
+    }
+
+    @Test("A host that is lost while a replica moves to it leaves the group, and can be forgotten")
+    func lostTarget() throws {
+        func hasLearner() -> Bool {
+            names.contains { (try? lab.node($0, on: 2))?.status.configuration?.learners == [4] }
+        }
+        try lab.start(1, 2, 3)
+        try awaitLeaders()
+        lab.world.host(4).start()
+        for _ in 1...30_000 where !hasLearner() { try lab.world.run(for: .milliseconds(1)) }
+        try lab.kill(4)
+        try #require(hasLearner())
+        try wait { !hasLearner() }
+        try lab.call(at: 2) { $0.forget(host: 4, within: $1, $2) }
+    }
+
+    @Test("Empty hosts of which none may create the groups report a problem")
+    func noFounder() throws {
+        lab.world.settings.layout = GroupLayout(groupCount: 4, replicaCount: 3)
+        try lab.start(1, 2, 3)
+        try wait { lab.world.host(1).host?.status.problem?.contains("restore a backup") == true }
+    }
+
     @Test("A group that has lost all its replicas is reported, and not created again", arguments: [1, 3] as [NodeID])
     func lostGroup(host: NodeID) throws {
         lab.world.settings.layout = GroupLayout(groupCount: 4, replicaCount: 1, bootstraps: true)

@@ -19,6 +19,8 @@ struct Placement {
 
 extension GroupHost {
     private static var changeTimeout: Duration { .seconds(60) }
+    /// Three of the pauses between the calls to a host that does not answer.
+    private static var beatsUntilCalled: Int { 15 }
 
     /// Ends once every group of the layout has a leader.
     package func awaitLayout(within timeout: Duration, _ call: HostCall) {
@@ -124,7 +126,11 @@ extension GroupHost {
         // A restored service is never new, even if the hosts that should have its groups are empty.
         guard generation.id == 0, unknown.count == reports.count || memory.isFounding else { return false }
         placement.dueAt = loop.now
-        let awaited = Set(silent + board.peers.values.filter { $0.beat == nil }.map(\.id)).sorted()
+        // A host that has called during the survey was not asked.
+        let unheard = board.sortedPeers.filter { peer in
+            peer.beat == nil || !reports.allSatisfy { $0.contains { $0.host == peer.id } }
+        }
+        let awaited = Set(silent + unheard.map(\.id)).sorted()
         if let other = board.sortedPeers.first(where: { $0.beat?.groupCount ?? reports.count != reports.count }) {
             tell(
                 "host \(other.id) has a groupCount of \(other.beat?.groupCount ?? 0), and this one of \(reports.count); run the same service on all hosts",
@@ -133,7 +139,11 @@ extension GroupHost {
             tell("waiting for the hosts \(awaited): no other host has the groups of actors")
         } else if !isFounder(of: layout) {
             tell(
-                "no host has the groups of actors; for a new service, start the host with the lowest id with bootstrap")
+                "no host has the groups of actors; bring their disks back, or restore a backup. For a new service, start the host with the lowest id with bootstrap",
+                isProblem: true)
+        } else if board.peers.isEmpty, board.beatCount < Self.beatsUntilCalled {
+            // The service may have grown from this host, which has forgotten the others with its disk.
+            tell("waiting a moment for calls from the hosts of an existing service")
         } else {
             tell("creating \(unknown.count) empty groups for a new service")
             memory.makeDurable()
@@ -155,9 +165,13 @@ extension GroupHost {
         for (index, end) in placement.postponed where loop.now < end { groups[index].isSettled = false }
         guard let step = rules(layout).next(groups) else { return }
         let name = layout.names[step.group]
-        logger.notice(
-            "giving host \(step.target) a replica of group \(name)\(step.source == step.target ? "" : " in the place of host \(step.source)")"
-        )
+        if step.source == step.target {
+            logger.notice("giving host \(step.target) a replica of group \(name)")
+        } else if groups[step.group].voters.contains(step.target) {
+            logger.notice("giving up the move of group \(name) to host \(step.source), which is silent")
+        } else {
+            logger.notice("giving host \(step.target) a replica of group \(name) in the place of host \(step.source)")
+        }
         placement.dueAt = loop.now
         move(name, from: step.source, to: step.target, within: Self.changeTimeout, call(for: step.group, all))
     }

@@ -17,6 +17,7 @@ struct PlacementRules {
 
     struct Group {
         var voters: [NodeID]
+        var learners: [NodeID] = []
         /// Whether it has a leader, no stopped replica, and no change under way.
         var isSettled = true
         /// The voters that answer, but have lost their replica.
@@ -25,7 +26,7 @@ struct PlacementRules {
         var occupied: [NodeID] = []
     }
 
-    /// With the same host twice, it gives that host a replica.
+    /// With the same host twice, it gives that host a replica. From a learner to a voter, it removes the learner.
     struct Step: Equatable {
         var group: Int
         var source, target: NodeID
@@ -79,6 +80,12 @@ struct PlacementRules {
 
     private func repair(of group: Group, _ loads: [NodeID: Int]) -> (source: NodeID, target: NodeID)? {
         if let host = group.emptied.first(where: fit.contains) { return (host, host) }
+        // The target of a move that was lost on the way. As a member it would hold back the group's version.
+        if let learner = group.learners.first(where: { hosts[$0]?.condition == .lost }),
+            let voter = group.voters.first(where: fit.contains)
+        {
+            return (learner, voter)
+        }
         let lost = group.voters.first { hosts[$0]?.condition == .lost }
         guard lost != nil || group.voters.count < replicaCount else { return nil }
         return best(beside: group.voters.filter { $0 != lost }, except: group.occupied, loads).map { (lost ?? $0, $0) }
@@ -101,7 +108,7 @@ extension PlacementRules.Group {
     init(_ reports: Reports) {
         let led = EndingRules.leader(in: reports)?.report.configuration
         let configuration = led ?? reports.compactMap(\.report.configuration).first
-        self.init(voters: configuration?.voters ?? [])
+        self.init(voters: configuration?.voters ?? [], learners: configuration?.learners ?? [])
         isSettled = led?.isJoint == false
         for (host, report) in reports {
             if report.knowledge == .replica || report.knowledge == .deleted { occupied.append(host) }

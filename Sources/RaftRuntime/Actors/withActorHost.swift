@@ -15,7 +15,7 @@ public import RaftTransport
 ///   - listen: `host:port` to listen on.
 ///   - tls: the certificate, its key, and the authority of the cluster.
 ///   - hosts: the addresses of this host and of others. Those that call are learned.
-///   - bootstrap: true for the first hosts of a new service, also at their later starts. The lowest id creates the groups
+///   - bootstrap: true for the first start of a new service's first hosts. The lowest id creates the groups
 ///     if all hosts answer and none has ever had any. False for a host that is added, or has lost its disk.
 ///   - options: the zone, backups, metrics and what else all groups share.
 ///   - maximumConcurrentEffects: how many effects of each group may run at once.
