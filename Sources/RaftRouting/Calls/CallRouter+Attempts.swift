@@ -6,11 +6,17 @@ package import RaftTransport
 
 extension CallRouter {
     /// A failed first attempt.
-    struct FailedAttempt {
+    package struct FailedAttempt {
         let endpoint: String
         let status: RPCStatus
         /// When the whole call began.
         let begun: Duration
+
+        package init(endpoint: String, status: RPCStatus, begun: Duration) {
+            self.endpoint = endpoint
+            self.status = status
+            self.begun = begun
+        }
     }
 
     /// A larger request may itself keep a slow link so busy that the node seems silent.
@@ -33,7 +39,7 @@ extension CallRouter {
     /// - Parameters:
     ///   - failed: the first attempt of this call, if it has already been made.
     ///   - span: the span of this call, which ends with it; nil if it is not traced.
-    func call<Response>(
+    package func call<Response>(
         _ method: Method, _ request: [UInt8], isRead: Bool, in session: SessionRequest? = nil, needsLeader: Bool,
         first: String?, after failed: FailedAttempt?, traced span: (any CallSpan)?, _ timeout: Duration?,
         decode: (_ bytes: [UInt8]) throws(RPCStatus) -> Response
@@ -117,7 +123,7 @@ extension CallRouter {
         }
     }
 
-    static func read<Response>(
+    package static func read<Response>(
         _ answer: [UInt8], _ decode: (_ bytes: [UInt8]) throws(RPCStatus) -> Response
     ) throws(RPCStatus) -> Response {
         do throws(RPCStatus) { return try decode(answer) } catch {
@@ -136,7 +142,7 @@ extension CallRouter {
     }
 
     /// The node that usually serves such a call, if it is connected and answers. Nearly every call finds its node here.
-    func usualPlace(
+    package func usualPlace(
         for method: Method, isRead: Bool, needsLeader: Bool, first: String?, now: Duration
     ) -> NodeFinder.Place? {
         let canForward = ClientMethods.canForward(method)
@@ -187,7 +193,7 @@ extension CallRouter {
     }
 
     /// Remembers the leader. Neither a read nor a forwarded write proves that the node leads.
-    func note(_ place: NodeFinder.Place, served method: Method, isRead: Bool) {
+    package func note(_ place: NodeFinder.Place, served method: Method, isRead: Bool) {
         let isWrite = ClientMethods.canForward(method)
         guard !isRead, !place.forwards, !(options.forwardsWrites && isWrite) else { return }
         directory.withLock { directory in

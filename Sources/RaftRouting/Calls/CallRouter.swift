@@ -16,7 +16,7 @@ package final class CallRouter: Sendable {
     package let clock: any ClientClock
     let random: @Sendable () -> Double
     /// Runs the client's own tasks; nil for the default executor.
-    let executor: (any TaskExecutor)?
+    package let executor: (any TaskExecutor)?
     /// The position of the endpoint that was used for the last read, with ``RaftClientOptions/spreadsReads``.
     private let turn = Locked(0)
     private let hasClosed = Locked(false)
@@ -105,7 +105,7 @@ package final class CallRouter: Sendable {
     }
 
     /// Begins the span of a call, if it is traced. Administrative calls are not: their requests have no field for it.
-    func beginSpan(_ method: Method) -> (any CallSpan)? {
+    package func beginSpan(_ method: Method) -> (any CallSpan)? {
         guard let tracer = options.tracer, method.purpose == .client else { return nil }
         return tracer.begin(method.name)
     }

@@ -1,10 +1,11 @@
-package import RaftTransport
+internal import Raft
+internal import RaftTransport
 
-// Calls without a task.
+// Calls without a task. They are in the module of their callers, so that they are specialized for each answer.
 
 extension CallRouter {
     /// Makes one attempt at the node that most likely serves the call, if it is connected. A task does everything else.
-    package func begin<Response: Sendable>(
+    func begin<Response: Sendable>(
         _ method: Method, _ request: [UInt8], isRead: Bool, needsLeader: Bool = true, first: String? = nil,
         _ timeout: Duration?, _ completion: @escaping @Sendable (Result<Response, RaftClientError>) -> Void,
         decode: @escaping @Sendable (_ bytes: [UInt8]) throws(RPCStatus) -> Response
@@ -36,7 +37,7 @@ extension CallRouter {
         }
     }
 
-    package func inTask<Response: Sendable>(
+    func inTask<Response: Sendable>(
         _ completion: @escaping @Sendable (Result<Response, RaftClientError>) -> Void,
         _ body: @escaping @Sendable () async throws(RaftClientError) -> Response
     ) {
