@@ -110,16 +110,22 @@ final class RoleRunner<Rules: RoleRules> {
 
     /// Updates `status`. It does not change `rules`; `inout` prevents a copy.
     func report(_ rules: inout Rules, as role: NodeRole, into status: inout NodeStatus, withPeers: Bool) -> RoleReport {
-        withState { state in
-            state.settings.share?.settle(&state, uncommitted: rules.uncommittedBytes)
-            status.update(state, role: role)
-            rules.report(into: &status, withPeers: withPeers, state)
-            return RoleReport(
-                deadline: earliest(rules.deadline(state), state.handedOver.deadline),
-                configurationID: state.membership.currentID,
-                clusterGenerationID: state.membership.clusterGenerationID, history: state.history, leader: state.leader,
-                lastLeaderContact: state.lastLeaderContact)
-        } ?? RoleReport()
+        guard state != nil else { return RoleReport() }
+        return Self.report(&rules, &state!, role, &status, withPeers)
+    }
+
+    // Inlined into the actor, it would copy the rules.
+    @inline(never)
+    private static func report(
+        _ rules: inout Rules, _ state: inout NodeState, _ role: NodeRole, _ status: inout NodeStatus, _ withPeers: Bool
+    ) -> RoleReport {
+        state.settings.share?.settle(&state, uncommitted: rules.uncommittedBytes)
+        status.update(state, role: role)
+        rules.report(into: &status, withPeers: withPeers, state)
+        return RoleReport(
+            deadline: earliest(rules.deadline(state), state.handedOver.deadline),
+            configurationID: state.membership.currentID, clusterGenerationID: state.membership.clusterGenerationID,
+            history: state.history, leader: state.leader, lastLeaderContact: state.lastLeaderContact)
     }
 
     func add(to set: inout WorkingSet) {

@@ -11,22 +11,25 @@ extension ClientService {
             if let reason = KeyValueLimits.refusal(leaseMilliseconds: request.milliseconds) {
                 return call.fail(RPCStatus(refusing: reason))
             }
-            propose(.grant(milliseconds: request.milliseconds), WriteContext(call, request.session, request.forwards)) {
+            self.propose(
+                .grant(milliseconds: request.milliseconds), WriteContext(call, request.session, request.forwards)
+            ) {
                 output in
                 guard case .granted(let lease) = output else { return nil }
                 return LeaseResponse(lease: lease, milliseconds: request.milliseconds).encoded()
             }
         }
         table.register(ClientMethods.revokeLease, LeaseRequest.init(decoding:)) { call, request in
-            propose(.revoke(lease: request.lease), WriteContext(call, request.session, request.forwards)) { output in
+            self.propose(.revoke(lease: request.lease), WriteContext(call, request.session, request.forwards)) {
+                output in
                 guard case .revoked(let wasThere, let keyCount) = output else { return nil }
                 return LeaseResponse(lease: wasThere ? request.lease : nil, keyCount: keyCount).encoded()
             }
         }
         table.register(ClientMethods.keepLease, LeaseRequest.init(decoding:), isForwardable: true) { call, request in
-            leases.keepAlive(request.lease, for: call.principal.name, within: call.timeout) { result in
+            self.leases.keepAlive(request.lease, for: call.principal.name, within: call.timeout) { result in
                 switch result {
-                case .failure(let error): fail(call, error, forwards: request.forwards)
+                case .failure(let error): self.fail(call, error, forwards: request.forwards)
                 case .success(let milliseconds):
                     call.respond(
                         LeaseResponse(
@@ -37,11 +40,11 @@ extension ClientService {
         }
         table.register(ClientMethods.leaseStatus, LeaseStatusRequest.init(decoding:), isForwardable: true) {
             call, request in
-            leases.status(of: request.lease, for: call.principal.name, within: call.timeout) { result in
+            self.leases.status(of: request.lease, for: call.principal.name, within: call.timeout) { result in
                 switch result {
-                case .failure(let error): fail(call, error, forwards: request.forwards)
+                case .failure(let error): self.fail(call, error, forwards: request.forwards)
                 case .success(let status?) where request.includesKeys:
-                    read(.local, call) { state in
+                    self.read(.local, call) { state in
                         try state.check(lease: status.id, state.rights(of: call.principal), writes: false)
                         var whole = status
                         whole.keys = try state.keys(ofLease: status.id)
@@ -53,7 +56,7 @@ extension ClientService {
             }
         }
         table.register(ClientMethods.listLeases) { call in
-            read(.linearizable, call) { state in
+            self.read(.linearizable, call) { state in
                 let rights = state.rights(of: call.principal)
                 return ListLeasesResponse(
                     leases: try state.leases().filter { try state.allows(lease: $0.id, rights, writes: false) }

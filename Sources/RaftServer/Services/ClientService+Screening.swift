@@ -11,18 +11,18 @@ extension ClientService {
     ) {
         let (call, user) = (context.call, context.call.principal.name)
         let checkCommand: WriteScreen.Completion = { objection, waited in
-            if let objection { return fail(call, for: objection) }
+            if let objection { return self.fail(call, for: objection) }
             let context = context.after(waited)
-            screen.check(command, by: user, within: context.timeout) { objection, waited in
+            self.screen.check(command, by: user, within: context.timeout) { objection, waited in
                 var command = command
                 if let objection {
                     guard context.session != nil, case .refused(let reason) = objection else {
-                        return fail(call, for: objection)
+                        return self.fail(call, for: objection)
                     }
                     // Another attempt may be applied or on its way, so only the session can answer.
-                    if screen.knowsTenants { command = KeyValueCommand(.refuse(reason.encoded)) }
+                    if self.screen.knowsTenants { command = KeyValueCommand(.refuse(reason.encoded)) }
                 }
-                submit(command, context.after(waited), isNamed: namesCaller || published.isEnforced, encode)
+                self.submit(command, context.after(waited), isNamed: namesCaller || self.published.isEnforced, encode)
             }
         }
         guard let session = context.session?.session else { return checkCommand(nil, .zero) }
@@ -31,13 +31,13 @@ extension ClientService {
 
     var sessions: SessionService<KeyValueMachine> {
         SessionService(node) { call, session, proceed in
-            screen.check(session: session, of: call.principal.name, within: call.timeout) { objection, _ in
+            self.screen.check(session: session, of: call.principal.name, within: call.timeout) { objection, _ in
                 switch objection {
-                case nil: proceed(screen.owner(call.principal.name))
+                case nil: proceed(self.screen.owner(call.principal.name))
                 case .failed(let error)?
                 where error.code == .sessionExpired && call.method.id == ClientMethods.closeSession.id:
                     call.respond(SessionResponse().encoded())
-                case let objection?: fail(call, for: objection)
+                case let objection?: self.fail(call, for: objection)
                 }
             }
         }

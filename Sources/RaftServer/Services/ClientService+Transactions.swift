@@ -32,7 +32,7 @@ extension ClientService {
         let action = "delete the history through revision \(request.revision)"
         audit.changeHistory(action, by: call.principal, published) { end in
             let call = ServerCall(call, telling: end)
-            propose(.compact(through: request.revision), WriteContext(call, request.session, request.forwards)) {
+            self.propose(.compact(through: request.revision), WriteContext(call, request.session, request.forwards)) {
                 output in
                 guard case .compacted(let revision) = output else { return nil }
                 return CompactResponse(revision: revision).encoded()
@@ -44,7 +44,7 @@ extension ClientService {
         let wanted = try CompactRequest(decoding: call.request).revision
         audit.changeHistory("raise the revision to \(wanted)", by: call.principal, published) { end in
             let call = ServerCall(call, telling: end)
-            propose(KeyValueCommand(.raiseRevision(wanted)), WriteContext(call, nil)) { output in
+            self.propose(KeyValueCommand(.raiseRevision(wanted)), WriteContext(call, nil)) { output in
                 guard case .compacted(let revision) = output else { return nil }
                 return CompactResponse(revision: revision).encoded()
             }

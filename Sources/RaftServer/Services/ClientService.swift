@@ -6,7 +6,9 @@ internal import RaftTransport
 
 /// Implements the methods of Protos/client.proto. Each maps one call to one method of the node, without creating a
 /// task.
-struct ClientService: Sendable {
+///
+/// A class, because the closures of each call would copy every field of a struct.
+final class ClientService: Sendable {
     let node: RaftNode<KeyValueMachine>
     let published: PublishedState
     let audit: AuditLog?
@@ -25,24 +27,46 @@ struct ClientService: Sendable {
     let newest: NewestRevision
     let screen: WriteScreen
 
+    init(
+        node: RaftNode<KeyValueMachine>, published: PublishedState, audit: AuditLog?, maximumValueBytes: Int,
+        maximumTransactionCount: Int, watches: WatchHub, leases: LeaseExpirer, forwardToLeader: ForwardToLeader?,
+        placement: LeaderPlacement?, largeWork: LargeWork, reads: ClientReads, largeWrites: LargeWrites,
+        newest: NewestRevision, screen: WriteScreen
+    ) {
+        self.node = node
+        self.published = published
+        self.audit = audit
+        self.maximumValueBytes = maximumValueBytes
+        self.maximumTransactionCount = maximumTransactionCount
+        self.watches = watches
+        self.leases = leases
+        self.forwardToLeader = forwardToLeader
+        self.placement = placement
+        self.largeWork = largeWork
+        self.reads = reads
+        self.largeWrites = largeWrites
+        self.newest = newest
+        self.screen = screen
+    }
+
     var table: ServiceTable {
         var table = ServiceTable()
-        table.register(ClientMethods.put) { answering($0, put) }
-        table.register(ClientMethods.delete) { answering($0, delete) }
-        table.register(ClientMethods.compareAndSwap) { answering($0, compareAndSwap) }
-        table.register(ClientMethods.get) { answering($0, get) }
-        table.register(ClientMethods.range) { answering($0, range) }
-        table.register(ClientMethods.query) { answering($0, query) }
+        table.register(ClientMethods.put) { self.answering($0, self.put) }
+        table.register(ClientMethods.delete) { self.answering($0, self.delete) }
+        table.register(ClientMethods.compareAndSwap) { self.answering($0, self.compareAndSwap) }
+        table.register(ClientMethods.get) { self.answering($0, self.get) }
+        table.register(ClientMethods.range) { self.answering($0, self.range) }
+        table.register(ClientMethods.query) { self.answering($0, self.query) }
         table.register(ClientMethods.txn) { call in
-            guard largeWork.isLarge(call.request.count) else { return answering(call, transact) }
-            largeWork.run { answering(call, transact) }
+            guard self.largeWork.isLarge(call.request.count) else { return self.answering(call, self.transact) }
+            self.largeWork.run { self.answering(call, self.transact) }
         }
-        table.register(ClientMethods.compact) { answering($0, compact) }
-        table.register(ClientMethods.raiseRevision) { answering($0, raiseRevision) }
-        table.register(ClientMethods.awaitCopies) { answering($0, awaitCopies) }
-        table.register(ClientMethods.reportWrites) { answering($0, reportWrites) }
+        table.register(ClientMethods.compact) { self.answering($0, self.compact) }
+        table.register(ClientMethods.raiseRevision) { self.answering($0, self.raiseRevision) }
+        table.register(ClientMethods.awaitCopies) { self.answering($0, self.awaitCopies) }
+        table.register(ClientMethods.reportWrites) { self.answering($0, self.reportWrites) }
         table.register(ClientMethods.accessStatus) { call in
-            read(.linearizable, call) { AccessStatusResponse(isEnforced: $0.policy.rules.isEnforced).encoded() }
+            self.read(.linearizable, call) { AccessStatusResponse(isEnforced: $0.policy.rules.isEnforced).encoded() }
         }
         watches.offer(&table)
         offerLeases(&table)
@@ -163,9 +187,9 @@ struct ClientService: Sendable {
                 let output = StoreOutput(output)
                 // A session would return the same refusal.
                 if !isNamed, context.session == nil, output.lacksCaller {
-                    return propose(bare, context, namesCaller: true, encode: encode)
+                    return self.propose(bare, context, namesCaller: true, encode: encode)
                 }
-                answer(call, output, isNamed: isNamed, encode)
+                self.answer(call, output, isNamed: isNamed, encode)
             }
         }
         var options = ProposalOptions(
@@ -178,7 +202,7 @@ struct ClientService: Sendable {
             [options] waited, done in
             var options = options
             options.timeout = options.timeout.map { $0 - waited }
-            node.propose(command, options: options) { result in
+            self.node.propose(command, options: options) { result in
                 done()
                 settle(result)
             }
