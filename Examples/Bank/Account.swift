@@ -1,6 +1,8 @@
 import RaftActors
 
 /// No transaction spans two actors. So a transfer takes the money from one account, and an effect brings it to the other.
+///
+/// A backup saves the two at different moments, so a restore can keep only one half of a transfer.
 struct Account: ReplicatedActor {
     static let kind = "account"
     static let messages: [any ActorMessage<Self>.Type] = [Deposit.self, Transfer.self, Credit.self]

@@ -83,7 +83,7 @@ package final class DevSupervisor<Cluster: SupervisedCluster> {
                 .refused,
                 "another `\(cluster.program) dev` is running in \(layout.directory); stop it, or choose another --data")
         }
-        // If an earlier `\(cluster.program) dev` was killed, its nodes end by themselves and soon free their ports.
+        // If an earlier `dev` was killed, its nodes end by themselves and soon free their ports.
         for attempt in 0... {
             do throws(Failure) {
                 try layout.checkPorts()
