@@ -64,6 +64,10 @@ struct PlacementTests {
         try #require(isDone(), "\(lab.world.replicaLines)")
     }
 
+    private func hasLearner() -> Bool {
+        names.contains { (try? lab.node($0, on: 2))?.status.configuration?.learners == [4] }
+    }
+
     private func awaitLeaders() throws { try lab.call(at: 2) { $0.awaitLayout(within: $1, $2) } }
 
     @Test("Groups begin once all hosts answer, spread to a new host, and leave a lost one with their data")
@@ -114,9 +118,6 @@ struct PlacementTests {
 
     @Test("A host that is lost while a replica moves to it leaves the group, and can be forgotten")
     func lostTarget() throws {
-        func hasLearner() -> Bool {
-            names.contains { (try? lab.node($0, on: 2))?.status.configuration?.learners == [4] }
-        }
         try lab.start(1, 2, 3)
         try awaitLeaders()
         lab.world.host(4).start()
@@ -125,6 +126,49 @@ struct PlacementTests {
         try #require(hasLearner())
         try wait { !hasLearner() }
         try lab.call(at: 2) { $0.forget(host: 4, within: $1, $2) }
+    }
+
+    @Test("A learner that has lost its disk leaves its group, also if no move leads to its host")
+    func emptiedLearner() throws {
+        try lab.start(1, 2, 3)
+        try awaitLeaders()
+        lab.world.host(4).start()
+        for _ in 1...30_000 where !hasLearner() { try lab.world.run(for: .milliseconds(1)) }
+        lab.world.host(4).loseDisk()
+        try lab.pass(seconds: 1)
+        try lab.kill(1)
+        try #require(hasLearner())
+        lab.world.host(4).start()
+        try lab.call(at: 4) { $0.drain(true, within: $1, $2) }
+        try lab.start(1)
+        try wait { !hasLearner() }
+    }
+
+    @Test("The two lowest hosts do not replace each other again and again while the link between them is broken")
+    func brokenLink() throws {
+        func replicas() -> [[Incarnation]] { lab.world.hosts.map { $0.groups.map(\.group.incarnation) } }
+        lab.world.settings.replacesHostsAfter = .seconds(5)
+        try lab.start(1, 2, 3, 4)
+        try wait { lab.world.hosts.map(\.groups.count) == [3, 3, 3, 3, 0] }
+        lab.world.wires.cuts = [[1, 2]]
+        try lab.pass(seconds: 45)
+        let settled = replicas()
+        try lab.pass(seconds: 20)
+        #expect(replicas() == settled)
+    }
+
+    @Test("New groups have the service's version from their first entry, and wait with a host that lacks it")
+    func firstVersion() throws {
+        try lab.start(3)
+        lab.world.template.applicationVersion = 2
+        try lab.start(1, 2)
+        try awaitLeaders()
+        try lab.pass(seconds: 15)
+        #expect(places.allSatisfy { $0 == [1, 2] })
+        for name in names { #expect(try lab.node(name, on: 1).status.applicationVersion == 2) }
+        try lab.kill(3)
+        try lab.start(3)
+        try wait { places.allSatisfy { $0 == [1, 2, 3] } }
     }
 
     @Test("Empty hosts of which none may create the groups report a problem")

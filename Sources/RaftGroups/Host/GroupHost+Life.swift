@@ -128,7 +128,8 @@ extension GroupHost {
                     spread(founding, name, to: FoundingRules.absentees(of: founding, reports)[...], act)
                 }
             }
-            let decision = FoundingRules.decide(name, on: hosts.map { ($0, address(of: $0) ?? "") }, reports: reports)
+            let decision = FoundingRules.decide(
+                name, on: hosts.map { ($0, address(of: $0) ?? "") }, reports: reports, policy: firstPolicy)
             if let stranger = hosts.first(where: { address(of: $0) == nil }) {
                 switch decision {
                 case .wait: return call.end(.failure(unknown(stranger)))

@@ -36,6 +36,11 @@ extension GroupHost {
             guard replica == nil, tombstones[name] == nil, founding.member(id)?.incarnation == incarnation else {
                 break
             }
+            guard founding.policy.applicationVersion <= template.applicationVersion else {
+                let text =
+                    "group \(name) begins with version \(founding.policy.applicationVersion), and host \(id) has \(template.applicationVersion); update its program"
+                return answer(.failure(RaftError(.invalidConfiguration, text)))
+            }
             return begin(Replica(name, incarnation, founding: founding, board), answer)
         case .catchUp:
             guard replica == nil, tombstones[name] == nil else { break }

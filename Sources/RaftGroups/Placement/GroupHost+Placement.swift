@@ -22,6 +22,15 @@ extension GroupHost {
     /// Three of the pauses between the calls to a host that does not answer.
     private static var beatsUntilCalled: Int { 15 }
 
+    /// A new group of actors begins with the service's version. Its first messages would otherwise be refused, or be treated
+    /// as by the first release.
+    var firstPolicy: ClusterConfiguration.Policy {
+        guard settings.layout != nil, template.raisesClusterVersion, template.applicationVersion > 0 else {
+            return .init()
+        }
+        return .init(version: .places, applicationVersion: template.applicationVersion)
+    }
+
     /// Ends once every group of the layout has a leader.
     package func awaitLayout(within timeout: Duration, _ call: HostCall) {
         run(call, "electing the leaders of all groups", timeout) { [self] in awaitLayout(call) }
@@ -161,14 +170,14 @@ extension GroupHost {
     }
 
     private func moveOne(_ layout: GroupLayout, _ reports: [Reports], _ all: Countdown) {
-        var groups = reports.map { PlacementRules.Group($0) }
+        var groups = reports.map { PlacementRules.Group($0) { board.peers[$0]?.beat?.unreachable } }
         for (index, end) in placement.postponed where loop.now < end { groups[index].isSettled = false }
         guard let step = rules(layout).next(groups) else { return }
         let name = layout.names[step.group]
         if step.source == step.target {
             logger.notice("giving host \(step.target) a replica of group \(name)")
         } else if groups[step.group].voters.contains(step.target) {
-            logger.notice("giving up the move of group \(name) to host \(step.source), which is silent")
+            logger.notice("giving up the move of group \(name) to host \(step.source), which is silent or empty")
         } else {
             logger.notice("giving host \(step.target) a replica of group \(name) in the place of host \(step.source)")
         }

@@ -20,10 +20,12 @@ struct PlacementRules {
         var learners: [NodeID] = []
         /// Whether it has a leader, no stopped replica, and no change under way.
         var isSettled = true
-        /// The voters that answer, but have lost their replica.
+        /// The members that answer, but have lost their replica.
         var emptied: [NodeID] = []
         /// The hosts that cannot take a new replica, such as those that still have an old one.
         var occupied: [NodeID] = []
+        /// The members that its leader reaches. Two hosts with a broken link would otherwise replace each other without end.
+        var reached: [NodeID] = []
     }
 
     /// With the same host twice, it gives that host a replica. From a learner to a voter, it removes the learner.
@@ -79,14 +81,15 @@ struct PlacementRules {
     }
 
     private func repair(of group: Group, _ loads: [NodeID: Int]) -> (source: NodeID, target: NodeID)? {
-        if let host = group.emptied.first(where: fit.contains) { return (host, host) }
+        func isLost(_ host: NodeID) -> Bool { hosts[host]?.condition == .lost && !group.reached.contains(host) }
+        if let host = group.voters.filter(group.emptied.contains).first(where: fit.contains) { return (host, host) }
         // The target of a move that was lost on the way. As a member it would hold back the group's version.
-        if let learner = group.learners.first(where: { hosts[$0]?.condition == .lost }),
+        if let learner = group.learners.first(where: { isLost($0) || group.emptied.contains($0) }),
             let voter = group.voters.first(where: fit.contains)
         {
             return (learner, voter)
         }
-        let lost = group.voters.first { hosts[$0]?.condition == .lost }
+        let lost = group.voters.first(where: isLost)
         guard lost != nil || group.voters.count < replicaCount else { return nil }
         return best(beside: group.voters.filter { $0 != lost }, except: group.occupied, loads).map { (lost ?? $0, $0) }
     }
@@ -105,18 +108,21 @@ struct PlacementRules {
 }
 
 extension PlacementRules.Group {
-    init(_ reports: Reports) {
-        let led = EndingRules.leader(in: reports)?.report.configuration
+    /// - Parameter unreachable: returns the hosts that another host cannot call.
+    init(_ reports: Reports, unreachable: (_ from: NodeID) -> [NodeID]?) {
+        let leader = EndingRules.leader(in: reports)
+        let led = leader?.report.configuration
         let configuration = led ?? reports.compactMap(\.report.configuration).first
         self.init(voters: configuration?.voters ?? [], learners: configuration?.learners ?? [])
         isSettled = led?.isJoint == false
+        if let leader, let cut = unreachable(leader.host) { reached = (voters + learners).filter { !cut.contains($0) } }
         for (host, report) in reports {
             if report.knowledge == .replica || report.knowledge == .deleted { occupied.append(host) }
             guard let member = configuration?.member(host) else { continue }
             let isVoter = voters.contains(host)
             if report.knowledge == .replica {
                 if !isVoter || report.isStarting || report.stopReason != nil { isSettled = false }
-            } else if isVoter, report.knowledge == .unknown, member.incarnation != report.incarnation {
+            } else if report.knowledge == .unknown, member.incarnation != report.incarnation {
                 emptied.append(host)
             } else if isVoter {
                 isSettled = false

@@ -43,7 +43,8 @@ enum FoundingRules {
     ///   - hosts: the founders and their addresses, in the order of their ids.
     ///   - reports: the answers of all hosts that have given one.
     static func decide(
-        _ name: String, on hosts: [(id: NodeID, address: String)], reports: Reports
+        _ name: String, on hosts: [(id: NodeID, address: String)], reports: Reports,
+        policy: ClusterConfiguration.Policy
     ) -> Decision {
         let (ids, known) = (hosts.map(\.id), EndingRules.living(in: reports).map(\.report))
         if EndingRules.isDeleted(reports) || known.contains(where: { $0.configuration?.hasEnded == true }) {
@@ -64,7 +65,9 @@ enum FoundingRules {
             guard claimed.voters == ids else { return .refuse(conflict(name, claimed, ids)) }
             founding = claimed
         } else {
-            do { founding = try ClusterConfiguration(voters: members) } catch { return .refuse(error) }
+            do { founding = try ClusterConfiguration(voterSets: [ids], members: members, policy: policy) } catch {
+                return .refuse(error)
+            }
         }
         // A round, and a hash of the configuration. Callers that want the same share a ballot, and do not outbid each other.
         let (highest, round) = (reports.map(\.report.claim.promised).max() ?? 0, UInt64(1) << 40)
