@@ -61,10 +61,10 @@ private final class BellLab {
             loops: .init(loop: loop, disk: loop, preparation: nil, apply: { loop }, reads: { loop }, builds: { loop }),
             seed: UInt64(loops.count), logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() },
             machine: { _ in HostedApplication(bell) }, failed: { Issue.record($0) })
-        host.assemble = { [jump] plan in
+        host.assemble = { [jump, scheduler] plan in
             let node = try ApplicationNode<Bell>(
                 plan.configuration, on: plan.loop,
-                wallClock: { LeaderTime(sinceEpoch: .seconds(1 << 30) + loop.now + jump.withLock { $0 }) },
+                wallClock: { LeaderTime(sinceEpoch: .seconds(1 << 30) + scheduler.now + jump.withLock { $0 }) },
                 logger: plan.logger, makeNode: plan.makeNode)
             return (node.raft, node)
         }
@@ -173,7 +173,7 @@ struct RestingApplicationTests {
     func outvoted() throws {
         let lab = try BellLab(odd: 3)
         let isFound = (0..<30).contains { _ in
-            try? lab.leader().propose(.init(seconds: 999), for: nil, options: .init()) { _ in }
+            lab.node(1)?.propose(.init(seconds: 999), for: nil, options: .init(forwarding: .toLeader())) { _ in }
             return lab.pass(2) { lab.node(3)?.raft.gate.isOutvoted == true }
         }
         try #require(isFound)
