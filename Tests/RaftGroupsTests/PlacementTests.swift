@@ -171,6 +171,24 @@ struct PlacementTests {
         try wait { places.allSatisfy { $0 == [1, 2, 3] } }
     }
 
+    @Test("An added host gets replicas although it lists only one that does not plan the moves")
+    func unknownToPlanner() throws {
+        try lab.start(1, 2, 3)
+        try awaitLeaders()
+        lab.world.host(4).strangers = [1, 2, 5]
+        try lab.start(4)
+        try wait { lab.world.hosts.map(\.groups.count) == [3, 3, 3, 3, 0] }
+    }
+
+    @Test("No group of the service can be deleted, and no other one created")
+    func fixedGroups() throws {
+        try lab.start(1, 2, 3)
+        try awaitLeaders()
+        #expect(throws: RaftError.self) { try lab.create("other", on: 1, 2, 3) }
+        #expect(throws: RaftError.self) { try lab.call(at: 1) { $0.delete(names[0], force: true, within: $1, $2) } }
+        #expect(lab.world.hosts.map(\.groups.count) == [4, 4, 4, 0, 0])
+    }
+
     @Test("Empty hosts of which none may create the groups report a problem")
     func noFounder() throws {
         lab.world.settings.layout = GroupLayout(groupCount: 4, replicaCount: 3)

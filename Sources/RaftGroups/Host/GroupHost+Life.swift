@@ -92,6 +92,9 @@ extension GroupHost {
     /// Ends once the group exists and has a leader.
     package func create(_ name: String, on hosts: [NodeID], within timeout: Duration, _ call: HostCall) {
         if let fault = FoundingRules.fault(ofName: name) { return call.end(.failure(fault)) }
+        if let reason = settings.layout?.refusal(of: name) {
+            return call.end(.failure(RaftError(.invalidConfiguration, reason)))
+        }
         guard !hosts.isEmpty, Set(hosts).count == hosts.count else {
             return call.end(
                 .failure(RaftError(.invalidConfiguration, "group \(name) needs different hosts, not \(hosts)")))
@@ -257,6 +260,11 @@ extension GroupHost {
     /// - Parameter force: whether to remove the replicas without a leader that commits the group's end.
     package func delete(_ name: String, force: Bool, within timeout: Duration, _ call: HostCall) {
         if let fault = FoundingRules.fault(ofName: name) { return call.end(.failure(fault)) }
+        guard settings.layout?.index(of: name) == nil else {
+            let text =
+                "group \(name) cannot be deleted, because the ids of its actors could never be used again; if it has lost its majority, run `raft group recover`"
+            return call.end(.failure(RaftError(.invalidConfiguration, text)))
+        }
         run(call, "deleting group \(name)", timeout) { [self] in delete(name, force: force, call) }
     }
 

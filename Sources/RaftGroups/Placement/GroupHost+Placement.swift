@@ -54,7 +54,13 @@ extension GroupHost {
             placement.silentSince[peer.id] = isHeard ? nil : placement.silentSince[peer.id] ?? board.beatCount
         }
         guard !placement.isBusy, placement.dueAt <= loop.now else { return }
-        guard isFounder(of: layout) || isPlanner else { return tell(nil) }
+        guard isFounder(of: layout) || isPlanner else {
+            // This host then calls all members. Otherwise the planner, or the leader of a move, might never hear of it.
+            if board.beatCount % (Self.beatsUntilCalled * (replicas.isEmpty ? 1 : 10)) == 0 {
+                survey(layout.names) { _, _ in }
+            }
+            return tell(nil)
+        }
         placement.isBusy = true
         survey(layout.names) { [self] reports, silent in
             let all = Countdown(on: loop) { [self] in placement.isBusy = false }
