@@ -36,23 +36,31 @@ struct HostPlanTests {
         #expect(groups.maximumSessions == 7 && groups.applicationVersion == 3)
     }
 
-    @Test(
-        "Each flag changes the plan, and its variable does the same",
-        arguments: [
-            "--bootstrap", "--join", "--only-listed-hosts", "--leader-zones a", "--replace-hosts-after never",
-            "--replace-hosts-after 5s", "--no-group-moves", "--election-timeout 3s", "--heartbeat 50ms",
-            "--clock-drift 5",
-            "--hold-cluster-version", "--no-compression", "--snapshot-rate 100000", "--max-snapshot-bytes 9",
-            "--scrub-interval 1h", "--max-effects 2", "--effect-timeout 2s", "--metrics a:2", "--health h",
-            "--backup b",
-            "--peer-listen a:3", "--max-connections 99", "--crl c", "--identities i", "--tls-min 1.2",
-        ])
-    func flags(line: String) throws {
-        let words = line.split(separator: " ").map(String.init) + ["1"]
-        let (variable, alone) = (ServeValues.variable(words[0]), "--members 1=a:1")
-        let changed = "\(try plan("\(alone) \(line)"))"
-        #expect(try changed != "\(plan(alone))")
-        #expect(try changed == "\(plan(alone, [variable: words[1]]))")
+    @Test("Each variable changes the plan, and its flag does the same")
+    func flags() throws {
+        let alone = try HostFlags.parse(["--members", "1=a:1"])
+        func text(_ variables: [String: String]) throws -> String {
+            let plan = try HostPlan(alone, ServeValues { variables[$0] ?? Self.required[$0] }) { _, _ in }
+            return "\(plan)"
+        }
+        // Several at once, because parsing is slow in a debug build. Their values differ, so a mix-up shows.
+        for flags in [
+            ["--bootstrap", "--leader-zones a", "--replace-hosts-after never", "--crl c"],
+            ["--join", "--replace-hosts-after 5s", "--election-timeout 3s", "--heartbeat 50ms"],
+            ["--only-listed-hosts", "--clock-drift 5", "--snapshot-rate 100000", "--identities i"],
+            ["--no-group-moves", "--max-snapshot-bytes 9", "--scrub-interval 1h", "--max-effects 2"],
+            ["--hold-cluster-version", "--effect-timeout 2s", "--metrics a:2", "--health h", "--tls-min 1.2"],
+            ["--no-compression", "--backup b", "--peer-listen a:3", "--max-connections 99"],
+        ] {
+            var variables: [String: String] = [:]
+            for flag in flags {
+                let (words, before) = (flag.split(separator: " ").map(String.init) + ["1"], try text(variables))
+                variables[ServeValues.variable(words[0])] = words[1]
+                #expect(try text(variables) != before, "\(flag)")
+            }
+            let parsed = try plan("--members 1=a:1 " + flags.joined(separator: " "))
+            #expect(try text(variables) == "\(parsed)")
+        }
     }
 
     @Test(
