@@ -5,6 +5,10 @@ func serve(id: NodeID, directory: String, listen: String, tls: TLSFiles, members
     // block: struct Count
 
     func call() async throws {
-        // block: let tls
+        // block: let tls = TLSFiles(certificate: "client
     }
+}
+
+func administer() async throws {
+    // block: let tls = TLSFiles(certificate: "admin
 }

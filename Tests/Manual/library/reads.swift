@@ -1,4 +1,4 @@
-// with: README.md
+// with: Examples/InMemory/Counter.swift
 import RaftRuntime
 
 func read(node: RaftNode<Counter>) async throws {

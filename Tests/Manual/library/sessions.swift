@@ -1,4 +1,4 @@
-// with: README.md
+// with: Examples/InMemory/Counter.swift
 import RaftRuntime
 
 func propose(command: Counter.Add, leader: RaftNode<Counter>) async throws {
