@@ -105,9 +105,11 @@ public struct EntryBatch: Sendable {
 
     /// The configuration entries in this batch, in order.
     public var configurations: [Entry] {
-        guard flags & EntryKind.configuration.flag != 0 else { return [] }
+        guard mayHoldConfigurations else { return [] }
         return (0..<count).map { self[$0] }.filter { $0.kind == .configuration }
     }
+
+    var mayHoldConfigurations: Bool { flags & EntryKind.configuration.flag != 0 }
 
     /// Whether the batch may hold session entries. If false, it holds none.
     var mayHoldSessions: Bool { flags & EntryKind.session.flag != 0 }
@@ -240,6 +242,7 @@ public struct EntryBatch: Sendable {
         guard bytes.count <= Int(UInt32.max) else {
             throw MalformedRecords(offset: 0, reason: "\(bytes.count) bytes are more than a batch can hold")
         }
+        offsets.reserveCapacity(2)
         bytes.withUnsafeBytes { all in
             while offset < all.count {
                 switch EntryBatch.check(all, at: offset, group: group, after: previous) {

@@ -172,7 +172,7 @@ actor LogWriter: Activated {
     }
 
     private func noteIdle() {
-        guard job == nil, !isHeldBack else { return }
+        guard isClosed, job == nil, !isHeldBack else { return }
         for waiting in whenIdle { waiting() }
         whenIdle = []
     }

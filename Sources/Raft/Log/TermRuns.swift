@@ -34,7 +34,7 @@ struct TermRuns: Sendable {
 
     mutating func append(first: LogID, last newLast: LogID, runStarts: [LogID] = []) {
         if starts.isEmpty || starts[starts.count - 1].term != first.term { starts.append(first) }
-        starts.append(contentsOf: runStarts)
+        if !runStarts.isEmpty { starts.append(contentsOf: runStarts) }
         last = newLast
     }
 

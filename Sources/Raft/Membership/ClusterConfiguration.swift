@@ -122,6 +122,7 @@ public struct ClusterConfiguration: Hashable, Sendable {
     func add(to set: inout WorkingSet) {
         set.add(contents)
         set.add(storageOf: members)
+        set.add(storageOf: voters)
         set.add(storageOf: voterSets)
         for voters in voterSets { set.add(storageOf: voters) }
     }
@@ -282,11 +283,13 @@ public struct ClusterConfiguration: Hashable, Sendable {
     /// Whether a change of voters is under way. Decisions then need a majority of each of two sets.
     public var isJoint: Bool { voterSets.count > 1 }
     /// Whether the node votes in any of the sets.
-    public func isVoter(_ id: NodeID) -> Bool { voterSets.contains { $0.contains(id) } }
+    public func isVoter(_ id: NodeID) -> Bool { voters.contains(id) }
     /// Whether the node is a member, voter or learner.
     public func contains(_ id: NodeID) -> Bool { position(of: id) != nil }
     /// Returns the member with this id, or nil if there is none.
     public func member(_ id: NodeID) -> Member? { position(of: id).map { members[$0] } }
+    /// The incarnation to which a member is bound.
+    func incarnation(of id: NodeID) -> Incarnation? { position(of: id).flatMap { members[$0].incarnation } }
     /// Finds a member without copying the others.
     private func position(of id: NodeID) -> Int? { members.indices.first { members[$0].id == id } }
     /// Returns the address of a member, or nil if the node is not a member.

@@ -4,14 +4,20 @@ struct MembershipHistory: Sendable {
     /// `members` is the entry that last changed the members. It is an earlier entry if this one only binds members to
     /// their incarnations.
     private var entries: [(id: LogID, configuration: ClusterConfiguration, members: LogID)] = [] {
-        didSet { timing = entries.last?.configuration.policy.timing }
+        didSet { summarize() }
     }
-    /// The timers of the configuration in force, which every step needs.
+    /// How often the configurations have changed. What follows from them is stored, because every step needs it.
+    private(set) var changeCount = 0
+    /// The timers of the configuration in force.
     private(set) var timing: ClusterTiming?
+    /// Whether a leader has nothing to add to the configuration in force: it is not joint, and binds every member.
+    private(set) var isComplete = false
+    /// The id of its history, and the first of these entries that names it.
+    private var history: (id: UInt64, since: LogIndex)?
 
     /// The configuration in force, or nil if the node does not belong to a cluster yet.
-    var current: ClusterConfiguration? { entries.last?.configuration }
-    var currentID: LogID { entries.last?.id ?? .zero }
+    private(set) var current: ClusterConfiguration?
+    private(set) var currentID = LogID.zero
     /// The entry that last changed the members. Entries that only bind incarnations do not count.
     var membersID: LogID { entries.last?.members ?? .zero }
 
@@ -35,13 +41,23 @@ struct MembershipHistory: Sendable {
     /// leaders would then use the one before it. A configuration is appended only when the previous one is committed,
     /// to revert it, or once to commit without a lost zone. So of any four consecutive ones the first is committed, and
     /// no lease depends on those before it.
-    var leaseWindow: Duration? { entries.suffix(4).compactMap(\.configuration.leaseWindow).max() }
+    private(set) var leaseWindow: Duration?
+
+    private mutating func summarize() {
+        changeCount += 1
+        current = entries.last?.configuration
+        currentID = entries.last?.id ?? .zero
+        timing = current?.policy.timing
+        leaseWindow = entries.suffix(4).compactMap(\.configuration.leaseWindow).max()
+        (history, isComplete) = (nil, false)
+        guard let current, let id = current.historyID else { return }
+        history = entries.first { $0.configuration.historyID == id }.map { (id, $0.id.index) }
+        isComplete = !current.isJoint && current.members.allSatisfy { $0.incarnation != nil }
+    }
 
     /// Returns the cluster history that the log belongs to, or nil if no configuration names one.
     func history(committedThrough index: LogIndex) -> ClusterHistory? {
-        guard let id = entries.last?.configuration.historyID else { return nil }
-        return ClusterHistory(
-            id: id, isCommitted: entries.contains { $0.id.index <= index && $0.configuration.historyID == id })
+        history.map { ClusterHistory(id: $0.id, isCommitted: $0.since <= index) }
     }
 
     /// The cluster generation id: the checksum of the configuration in entry 1. Nil if this node does not know that

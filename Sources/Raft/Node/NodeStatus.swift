@@ -38,6 +38,10 @@ public struct NodeStatus: Sendable {
     package var clusterVersion = ClusterVersion.first
     /// The last committed configuration whose versions were noted.
     private var versionsID = LogID.zero
+    /// What the fields about members and leader were last derived from.
+    private var source: (changeCount: Int, isCommitted: Bool, leader: NodeID?, removedBy: NodeID?) = (
+        -1, false, nil, nil
+    )
     /// Whether this node is a replica of an idle group on a host, and neither sends nor expects heartbeats.
     public var isResting = false
     /// Whether this node has been removed from the cluster. It no longer takes part and can be stopped.
@@ -88,6 +92,18 @@ public struct NodeStatus: Sendable {
         lastApplied = state.lastApplied
         if snapshot?.id != state.snapshots.newest?.id { snapshot = state.snapshots.newest.map(SnapshotStatus.init) }
         purged = state.log.purged.index
+        let now = (state.membership.changeCount, state.isConfigurationCommitted, state.leader, state.removedBy)
+        if source != now {
+            source = now
+            updateMembers(state)
+        }
+        let reason = state.noLeaderReason
+        if reason != nil || noLeaderReason != nil { noLeaderReason = reason }
+        isResting = state.isResting
+        if (logShortage == nil) != (state.logShortage == nil) { logShortage = state.logShortage }
+    }
+
+    private mutating func updateMembers(_ state: borrowing NodeState) {
         configuration = state.membership.current
         configurationID = state.membership.currentID
         if versionsID != configurationID, state.isConfigurationCommitted {
@@ -96,11 +112,7 @@ public struct NodeStatus: Sendable {
             applicationVersion = max(applicationVersion, configuration?.policy.applicationVersion ?? 0)
         }
         leader = state.leaderHint
-        let reason = state.noLeaderReason
-        if reason != nil || noLeaderReason != nil { noLeaderReason = reason }
         isRemoved = state.isRemoved
-        isResting = state.isResting
-        if (logShortage == nil) != (state.logShortage == nil) { logShortage = state.logShortage }
     }
 
     /// Whether this incarnation has its role for good, and has applied all that an earlier one can have acknowledged.

@@ -88,7 +88,10 @@ actor ReplicationManager {
     }
 
     private func stream(_ peer: NodeID, _ id: StreamID) -> ReplicationStream? {
-        slots.first { $0.peer == peer && $0.slot.stream?.id == id }?.slot.stream
+        // By position, because a slot is costly to copy.
+        guard let at = slots.indices.first(where: { slots[$0].peer == peer }), let stream = slots[at].slot.stream
+        else { return nil }
+        return stream.id == id ? stream : nil
     }
 
     private func start(_ peer: NodeID) {

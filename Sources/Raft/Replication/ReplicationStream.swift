@@ -48,6 +48,7 @@ actor ReplicationStream: PatientLinkObserver {
 
     func append(_ order: OutgoingAppend) {
         guard !isEnded else { return }
+        if !isReading, queue.isEmpty, order.readThrough == nil { return send(.append(order.request)) }
         queue.append(order)
         drain()
     }

@@ -9,6 +9,7 @@ final class RoleRunner<Rules: RoleRules> {
     @exclusivity(unchecked) private var effects = Effects()
     /// The emptied array of the previous step, kept to reuse its storage.
     @exclusivity(unchecked) private var emptied: [Effect] = []
+    private var announcedID: LogID?
 
     /// Takes the node's state and begins the role. Returns the next role if this one ends immediately.
     func begin(_ rules: inout Rules, _ taken: consuming NodeState, now: Instant) -> NextRole? {
@@ -142,7 +143,11 @@ final class RoleRunner<Rules: RoleRules> {
     func releaseState() -> NodeState? { state.take() }
 
     func perform(with executor: EffectExecutor) {
-        withState { executor.announce($0.membership.current, $0.membership.currentID) }
+        withState { state in
+            guard announcedID != state.membership.currentID else { return }
+            announcedID = state.membership.currentID
+            executor.announce(state.membership.current, state.membership.currentID)
+        }
         perform { executor.perform($0) }
     }
 

@@ -73,7 +73,7 @@ enum Following {
                     state.log.term(at: keep.index.next) == state.log.last.term ? .cutOneTerm : .cutManyTerms)
             }
             var configurations: [(LogID, ClusterConfiguration)] = []
-            for entry in batches.flatMap(\.configurations) {
+            for entry in batches.contains(where: \.mayHoldConfigurations) ? batches.flatMap(\.configurations) : [] {
                 guard let configuration = try? ClusterConfiguration(decoding: entry.payload) else {
                     effects.alarm(
                         "append of node \(request.leader) ignored: configuration entry \(entry.id) cannot be decoded; that node may run a newer version"

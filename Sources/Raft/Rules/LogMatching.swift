@@ -21,6 +21,7 @@ enum LogMatching: Equatable {
                 return .conflict(hint: log.terms.lastPossibleMatch(with: previous))
             }
         }
+        if previous == log.last, !request.entries.isEmpty { return .extend(keeping: previous, with: request.entries) }
         for (position, batch) in request.entries.enumerated() {
             // If the last entry of a batch agrees, so does the whole batch (Log Matching property).
             let last = batch.last

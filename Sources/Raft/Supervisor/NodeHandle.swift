@@ -13,6 +13,16 @@ final class NodeHandle: PeerReceiver, KnowsMembers, Sendable {
         var version: UInt64 = 0
         var isWatched = false
         var hasEnded = false
+
+        /// The usual case of ``NodeHandle/admit(_:)``, without copies: the peer is bound by a lasting configuration.
+        @inline(__always)
+        func isBound(_ peer: Hello) -> Bool {
+            peer.node != hello.node && peer.cluster == hello.cluster
+                && (peer.bootstrap == nil || peer.bootstrap == hello.bootstrap)
+                && (peer.history == nil || peer.history?.id == hello.history?.id)
+                && min(status.commitIndex, status.durableIndex) >= hello.configuration.index
+                && configuration?.incarnation(of: peer.node) == peer.incarnation
+        }
     }
 
     /// How many requests of peers the mailbox accepts beyond its limit, so that callers cannot keep peers out.
@@ -171,7 +181,7 @@ final class NodeHandle: PeerReceiver, KnowsMembers, Sendable {
             published.hello.history = roleReport.history
             published.leader = roleReport.leader
             published.lastLeaderContact = roleReport.lastLeaderContact
-            published.configuration = published.status.configuration
+            if isNew { published.configuration = published.status.configuration }
             return (roleReport.deadline, isNew ? published.configuration : nil, roleReport.leader, published.isWatched)
         }
         if isWatched { notifyWatchers() }
@@ -194,6 +204,7 @@ final class NodeHandle: PeerReceiver, KnowsMembers, Sendable {
     /// Decides whether a peer may connect. The transport has already checked its certificate. Here its membership
     /// counts, by the newer of the two configurations.
     func admit(_ hello: Hello) -> Admission {
+        if published.withLock({ $0.isBound(hello) }) { return .accepted }
         let (mine, configuration, commitIndex, durableIndex, leader) = published.withLock {
             ($0.hello, $0.configuration, $0.status.commitIndex, $0.status.durableIndex, $0.leader)
         }

@@ -175,7 +175,7 @@ struct LeaderRules: RoleRules {
                 proposal.call, at: index, bytes: proposal.payload.count + EntryFormat.headerSize)
         }
         if state.settings.tracer != nil { trace(gathered, from: first, &state, &effects) }
-        gathered.removeAll(keepingCapacity: true)
+        gathered.empty()
         gatheredBytes = 0
         if let batch = builder.finish() {
             state.write(keeping: state.log.last, [batch], configurations: [], &effects)

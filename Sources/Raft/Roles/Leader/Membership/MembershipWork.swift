@@ -65,4 +65,10 @@ struct MembershipWork: Sendable {
 
     /// Whether no membership change is in progress or waiting, and this leader keeps its vote.
     var isIdle: Bool { change == nil && deferredChange == nil && requestedVoters == nil && stepDownDeadline == nil }
+
+    /// Whether, besides, nobody waits for the end of an earlier change.
+    var isEmpty: Bool {
+        isIdle && undoReason == nil && relaxing.isEmpty && confirmations.isEmpty && catchUps.isEmpty
+            && departures.isEmpty
+    }
 }

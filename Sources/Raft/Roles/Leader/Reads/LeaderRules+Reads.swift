@@ -119,7 +119,7 @@ extension LeaderRules {
     }
 
     mutating func notePause(_ state: borrowing NodeState) {
-        guard isLate(state), state.membership.current?.leaseWindow != nil else { return }
+        guard state.membership.current?.leaseWindow != nil, isLate(state) else { return }
         if lease.expiry(state) != nil { state.settings.reached(.leaseLostInPause) }
         lease.interrupt(at: state.now)
     }

@@ -11,6 +11,7 @@ enum Commitment {
     static func index(
         _ configuration: ClusterConfiguration, progress: [Progress], _ state: borrowing NodeState
     ) -> LogIndex? {
+        guard state.commitIndex < state.log.last.index else { return nil }
         let me = state.me
         let durable = state.durableIndex
         func held(by id: NodeID) -> LogIndex {

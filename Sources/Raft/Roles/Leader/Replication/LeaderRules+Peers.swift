@@ -1,7 +1,7 @@
 // Handles requests and replies of peers, and sends them entries and heartbeats.
 
 extension LeaderRules {
-    func position(of peer: NodeID) -> Int? { progress.firstIndex { $0.peer == peer } }
+    func position(of peer: NodeID) -> Int? { progress.indices.first { progress[$0].peer == peer } }
 
     mutating func answer(
         _ request: PeerRequest, _ path: any ReplyPath, _ state: inout NodeState, _ effects: inout Effects

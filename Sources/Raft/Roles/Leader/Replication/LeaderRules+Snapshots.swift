@@ -16,7 +16,7 @@ struct SnapshotPush: Sendable {
 
 extension LeaderRules {
     /// The log after this entry is kept for peers that receive a snapshot, until they can continue from the newest one.
-    var heldIndex: LogIndex? { progress.compactMap(\.heldIndex).min() }
+    var heldIndex: LogIndex? { progress.indices.compactMap { progress[$0].heldIndex }.min() }
 
     /// A peer that catches up from the log would otherwise need a snapshot after each purge. On a nearly full link, that
     /// transfer leaves it as far behind as before.
