@@ -15,10 +15,19 @@ public final class MessageQueue<Message: Sendable>: Sendable {
         /// How many commands wait in the groups of `messages`, apart from the first of each.
         var joinedCount = 0
         var isClosed = false
+        /// Whether the owner has been woken for `messages`.
+        var isAwake = false
         /// Not a weak reference: an object with one weak reference pays for it on every retain and release.
         var owner: (any Activated)?
 
         var count: Int { messages.count + joinedCount + heldBackCount }
+
+        /// Returns the owner if it must be woken.
+        mutating func wake() -> (any Activated)? {
+            guard !isAwake else { return nil }
+            isAwake = true
+            return owner
+        }
 
         mutating func flush() {
             guard let message = heldBack else { return }
@@ -50,6 +59,11 @@ public final class MessageQueue<Message: Sendable>: Sendable {
     @discardableResult
     public func post(_ message: consuming Message) -> Bool { add(message, limit: .max, keepsOrder: false) == .accepted }
 
+    /// Like ``post(_:)``. Unless it `wakes` the actor, the message waits until something else does.
+    func post(_ message: consuming Message, wakes: Bool) {
+        _ = add(message, limit: .max, keepsOrder: false, wakes: wakes)
+    }
+
     /// Adds a message if there is room for it.
     ///
     /// - Parameter headroom: How far this message may exceed the limit, so that messages of one kind cannot keep out
@@ -60,7 +74,7 @@ public final class MessageQueue<Message: Sendable>: Sendable {
     }
 
     /// - Parameter keepsOrder: Whether the message must not overtake a group that is held back.
-    private func add(_ message: consuming Message, limit: Int, keepsOrder: Bool) -> Offer {
+    private func add(_ message: consuming Message, limit: Int, keepsOrder: Bool, wakes: Bool = true) -> Offer {
         // Not `withLock`: a closure would have to copy the message.
         contents.lock()
         guard !contents.value.isClosed, contents.value.count < limit else {
@@ -70,7 +84,7 @@ public final class MessageQueue<Message: Sendable>: Sendable {
             withExtendedLifetime(message) {}
             return refusal
         }
-        let sleeper = contents.value.messages.isEmpty ? contents.value.owner : nil
+        let sleeper = wakes ? contents.value.wake() : nil
         if keepsOrder, contents.value.heldBackCount > 0 { contents.value.flush() }
         if contents.value.heldBackCount == 0 { contents.value.lastGroup = nil }
         contents.value.messages.append(message)
@@ -135,7 +149,7 @@ public final class MessageQueue<Message: Sendable>: Sendable {
     private func flushLocked() -> (any Activated)? {
         guard contents.value.heldBackCount > 0 else { return nil }
         contents.value.flush()
-        return contents.value.messages.count == 1 ? contents.value.owner : nil
+        return contents.value.wake()
     }
 
     /// Moves all waiting messages into `empty`, which must be empty. The mailbox reuses its storage.
@@ -143,6 +157,7 @@ public final class MessageQueue<Message: Sendable>: Sendable {
         contents.withLock { contents in
             swap(&contents.messages, &empty)
             contents.joinedCount = 0
+            contents.isAwake = false
             if contents.heldBackCount == 0 { contents.lastGroup = nil }
         }
     }

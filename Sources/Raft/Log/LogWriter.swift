@@ -13,6 +13,7 @@ actor LogWriter: Activated {
     private let queue: (any QueueingLogStore)?
     private let mailbox: MessageQueue<Message>
     private let hooks: (any SimulationHooks)?
+    private let share: HostShare?
 
     // Exclusivity is not checked at run time: every write uses these, and accesses never overlap.
     @exclusivity(unchecked) private var operations: [LogOperation] = []
@@ -36,7 +37,7 @@ actor LogWriter: Activated {
 
     init(
         loop: any Loop, disk: any Loop, store: any LogStore, mailbox: MessageQueue<Message>,
-        hooks: (any SimulationHooks)? = nil
+        hooks: (any SimulationHooks)? = nil, share: HostShare? = nil
     ) {
         self.loop = loop
         self.disk = disk
@@ -44,6 +45,7 @@ actor LogWriter: Activated {
         queue = store as? any QueueingLogStore
         self.mailbox = mailbox
         self.hooks = hooks
+        self.share = share
         unownedExecutor = loop.asUnownedSerialExecutor()
     }
 
@@ -77,7 +79,8 @@ actor LogWriter: Activated {
 
     private func attempt() {
         let next = LogWriteJob(store: store, operations: operations, id: newest, replies: replies) { [self] in
-            loop.post(self)
+            // A queue reports on this loop.
+            if queue == nil { loop.post(self) } else { activate() }
         }
         operations = []
         replies = []
@@ -112,7 +115,7 @@ actor LogWriter: Activated {
             if isBlocked { hooks?.reached(.logRoomAgain) }
             isBlocked = false
             if !isClosed { for held in done.replies { held.path.send(held.reply) } }
-            if let id = done.id { mailbox.post(.durable(id)) }
+            if let id = done.id { mailbox.post(.durable(id), wakes: share?.unawaited.writes != true) }
             if isCurrent(done.shortage) { note(done.shortage) }
             begin()
         case .failure(let error) where error.code == .outOfSpace:

@@ -34,6 +34,15 @@ package final class AvoidedHosts: @unchecked Sendable {
     package init() {}
 }
 
+/// The messages for which a node on a host is not woken, because it would only take note of them. They stay in its mailbox,
+/// in order, until its next step.
+struct Unawaited: Equatable {
+    /// That its own writes are durable.
+    var writes = false
+    /// That a peer has accepted entries.
+    var acknowledgements = false
+}
+
 /// What differs for a node that is one of many groups on a host.
 package final class HostShare: @unchecked Sendable {
     // @unchecked: only the node's loop uses what changes.
@@ -49,6 +58,8 @@ package final class HostShare: @unchecked Sendable {
     private var uncommittedBytes = 0
     /// Empty until the node has been busy.
     var workingSet = WorkingSet()
+    /// As of the last step. Log and transport must report on the node's loop, and never during a step.
+    var unawaited = Unawaited()
 
     package init(_ budget: MemoryBudget, rests: Bool, noticeDelay: Duration, avoided: AvoidedHosts = AvoidedHosts()) {
         self.avoided = avoided

@@ -14,6 +14,7 @@ actor ReplicationStream: PatientLinkObserver {
     private nonisolated let mailbox: MessageQueue<Message>
     private nonisolated let onOpen: @Sendable (Incarnation, Hello?) -> Void
     private nonisolated let onFailure: @Sendable (String) -> Void
+    private nonisolated let share: HostShare?
     private let reader: LogReader
     private let maximumBytes: Int
 
@@ -27,7 +28,7 @@ actor ReplicationStream: PatientLinkObserver {
     /// - Parameter onFailure: Called on the loop, once, if the stream cannot continue.
     init(
         id: StreamID, peer: NodeID, loop: any Loop, mailbox: MessageQueue<Message>, reader: LogReader,
-        maximumBytes: Int,
+        maximumBytes: Int, share: HostShare? = nil,
         onOpen: @escaping @Sendable (Incarnation, Hello?) -> Void,
         onFailure: @escaping @Sendable (String) -> Void
     ) {
@@ -35,6 +36,7 @@ actor ReplicationStream: PatientLinkObserver {
         self.peer = peer
         self.loop = loop
         self.mailbox = mailbox
+        self.share = share
         self.reader = reader
         self.maximumBytes = maximumBytes
         self.onOpen = onOpen
@@ -116,7 +118,14 @@ actor ReplicationStream: PatientLinkObserver {
     private nonisolated func opened(_ incarnation: Incarnation, _ hello: Hello?) {
         loop.post(Block { [self] in onLoop { if !$0.isEnded { $0.onOpen(incarnation, hello) } } })
     }
-    nonisolated func linkReceived(_ reply: PeerReply) { mailbox.post(.reply(reply, from: peer)) }
+    nonisolated func linkReceived(_ reply: PeerReply) {
+        var wakes = true
+        if share?.unawaited.acknowledgements == true, case .append(let append) = reply, case .accepted = append.outcome
+        {
+            wakes = false
+        }
+        mailbox.post(.reply(reply, from: peer), wakes: wakes)
+    }
     nonisolated func linkClosed(_ reason: LinkFailure) {
         if reason.isRemoval { mailbox.post(.removed(by: peer)) }
         loop.post(Block { [self] in onLoop { $0.failed(reason.reason) } })

@@ -120,7 +120,10 @@ final class RoleRunner<Rules: RoleRules> {
     private static func report(
         _ rules: inout Rules, _ state: inout NodeState, _ role: NodeRole, _ status: inout NodeStatus, _ withPeers: Bool
     ) -> RoleReport {
-        state.settings.share?.settle(&state, uncommitted: rules.uncommittedBytes)
+        if let share = state.settings.share {
+            share.settle(&state, uncommitted: rules.uncommittedBytes)
+            share.unawaited = rules.unawaited(state)
+        }
         status.update(state, role: role)
         rules.report(into: &status, withPeers: withPeers, state)
         return RoleReport(

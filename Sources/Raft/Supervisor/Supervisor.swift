@@ -36,6 +36,8 @@ actor Supervisor: Activated {
     private var deadline: Instant?
     /// The earliest timer that is set.
     private var armed: Instant?
+    /// On a host: the timer that was the earliest before, and is still set.
+    private var overtaken: Instant?
     private var peersReportedAt: Instant = .zero
     private var stepCount: UInt8 = 0
     private var hasBegun = false
@@ -85,7 +87,8 @@ actor Supervisor: Activated {
                 settings: settings, mailbox: mailbox, applier: applier, deadlines: deadlines, refusal: refusesForwarded,
                 logger: logger, note: log))
         self.handle = handle
-        writer = LogWriter(loop: loop, disk: loops.disk, store: store, mailbox: mailbox, hooks: settings.hooks)
+        writer = LogWriter(
+            loop: loop, disk: loops.disk, store: store, mailbox: mailbox, hooks: settings.hooks, share: settings.share)
         let address: @Sendable (NodeID) -> String? = { handle.address(of: $0) }
         streams = ReplicationManager(
             loop: loop, mailbox: mailbox, transport: transport, reader: reader, settings: settings,
@@ -318,20 +321,14 @@ actor Supervisor: Activated {
 
     private func arm() {
         guard let deadline, armed.map({ deadline < $0 }) ?? true else { return }
+        if settings.share != nil { overtaken = armed }
         armed = deadline
-        let delay = max(deadline - loops.loop.now, .zero)
-        loops.loop.after(
-            delay,
-            AwaitedBlock { [self] in
-                loops.loop.checkActivation()
-                onLoop { $0.timerFired(deadline) }
-            } ifEnded: { [self] in
-                loopEnded()
-            })
+        loops.loop.after(max(deadline - loops.loop.now, .zero), StepTimer(self, due: deadline))
     }
 
-    private func timerFired(_ due: Instant) {
-        if armed == due { armed = nil }
+    func timerFired(_ due: Instant) {
+        if overtaken == due { overtaken = nil }
+        if armed == due { armed = overtaken.take() }
         guard settings.share != nil else { return run() }
         // Under load most deadlines move before they are reached. A step costs much more among many groups than alone.
         if let deadline, loops.loop.now < deadline { arm() } else { loops.loop.post(self) }

@@ -103,6 +103,14 @@ struct FollowerRules: RoleRules {
         earlyPreVotes.answerAll(&state, &effects)
     }
 
+    /// The log writer answers the leader itself, and nothing more can be applied before the leader's next message.
+    func unawaited(_ state: borrowing NodeState) -> Unawaited {
+        Unawaited(
+            writes: state.commitIndex <= state.durableIndex && state.leader != nil && state.isConfigurationCommitted
+                && state.electionTimer.deadline != nil && state.durableHardState == state.hardState
+                && state.traces.isEmpty)
+    }
+
     func deadline(_ state: borrowing NodeState) -> Instant? {
         earliest(end(state) ?? state.electionTimer.deadline, reads.deadline)
     }

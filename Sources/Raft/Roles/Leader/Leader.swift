@@ -117,6 +117,7 @@ extension LeaderRules {
 
     /// Acts once on everything that the messages of this step made possible.
     mutating func endStep(_ state: inout NodeState, _ effects: inout Effects) {
+        if rest != nil { delayHeartbeat(state) }
         if !gathered.isEmpty { appendGathered(&state, &effects) }
         guard let configuration = state.membership.current else { return }
         if let index = Commitment.index(configuration, progress: progress, state) { state.commit(through: index) }

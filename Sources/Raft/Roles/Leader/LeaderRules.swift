@@ -21,6 +21,7 @@ struct LeaderRules: RoleRules {
     var survey = ReachSurvey()
     /// Nil if this leader never rests.
     var rest: Rest?
+    var heartbeatDelay = HeartbeatDelay()
     /// Callers that wait until everything through an index is on disk in so many zones.
     var copies: [(through: LogIndex, zones: Int, call: PendingCompletion)] = []
     private(set) var gathered: [Proposal] = []
@@ -228,6 +229,7 @@ struct LeaderRules: RoleRules {
         }
         beginHeartbeatRound(state)
         if rest != nil { countIdleRound(state) }
+        heartbeatDelay.latest = state.now + timing.heartbeatInterval * HeartbeatDelay.longestDelay
         noteStoredIndexes(&state)
         for at in progress.indices {
             let peer = progress[at]

@@ -17,6 +17,7 @@ extension LeaderRules {
         case .atLeast(let index):
             state.awaitIndex(index, call, &effects)
         case .noOlderThan(let age):
+            keepHeartbeatsRegular(state)
             if let index = state.freshness.index(noOlderThan: age, now: state.now, state.settings) {
                 state.settings.reached(.staleReadServed)
                 effects.add(.serveReads([call], at: index))

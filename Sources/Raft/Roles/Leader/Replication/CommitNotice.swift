@@ -11,6 +11,8 @@ struct CommitNotice: Sendable {
 extension LeaderRules {
     /// Tells peers soon what is committed, if no append does so before. Their watches and their readers wait for that.
     mutating func tellCommitted(_ state: borrowing NodeState, _ effects: inout Effects) {
+        // On a host, an acknowledgement may have waited for this notice; see ``Unawaited``.
+        let planned = state.settings.share == nil ? nil : nextNotice
         nextNotice = nil
         for at in progress.indices {
             guard min(progress[at].matchIndex, state.commitIndex) > progress[at].notice.toldIndex,
@@ -19,7 +21,9 @@ extension LeaderRules {
                 progress[at].notice.tellAt = nil
                 continue
             }
-            let due = progress[at].notice.tellAt ?? state.now + (state.settings.share?.noticeDelay ?? Self.noticeDelay)
+            let due =
+                progress[at].notice.tellAt ?? planned ?? state.now
+                + (state.settings.share?.noticeDelay ?? Self.noticeDelay)
             if due <= state.now {
                 progress[at].notice.tellAt = nil
                 sendHeartbeat(at, state, &effects)

@@ -16,6 +16,7 @@ extension LeaderRules {
         case .timeoutNow:
             state.settings.reached(.timeoutNowIgnored)
         case .readIndex(let request):
+            keepHeartbeatsRegular(state)
             answer(request, path, &state, &effects)
         case .forward:
             break  // Already converted into a proposal by ForwardReceiver.
