@@ -18,6 +18,12 @@ package struct PlainReader {
         return varint()
     }
 
+    package mutating func fixed(_ field: UInt8) -> UInt64 {
+        guard bytes.count - position > 8, take(field << 3 | 1) else { return 0 }
+        defer { position += 8 }
+        return UInt64(littleEndian: bytes.loadUnaligned(fromByteOffset: position, as: UInt64.self))
+    }
+
     /// Reads a byte field without a copy. Copy it once ``isComplete`` is true.
     package mutating func bytes(_ field: UInt8) -> UnsafeBufferPointer<UInt8> {
         let none = UnsafeBufferPointer<UInt8>(start: nil, count: 0)

@@ -120,6 +120,11 @@ public struct EntryBatch: Sendable {
     public var bytes: ArraySlice<UInt8> {
         storage[Int(offsets[records.lowerBound])..<Int(offsets[records.upperBound])]
     }
+    /// Appends the encoded records. For a small batch that is much faster than through a slice.
+    package func append(to bytes: inout [UInt8]) {
+        let range = Int(offsets[records.lowerBound])..<Int(offsets[records.upperBound])
+        storage.withUnsafeBufferPointer { bytes.append(contentsOf: UnsafeBufferPointer(rebasing: $0[range])) }
+    }
     public var byteCount: Int { Int(offsets[records.upperBound] - offsets[records.lowerBound]) }
     public var lastIndex: LogIndex { firstIndex.advanced(by: count - 1) }
     public var first: LogID { id(at: 0) }

@@ -8,23 +8,46 @@ internal import RaftTransport
 /// Encodes and decodes the messages of Protos/host.proto.
 enum HostCodec {
     private static let maximumTextBytes = 1024
+    private static let maximumPlainCount = 4096
 
     static func encode(_ messages: [HostMessage], _ compressor: RequestCompressor = .init()) -> [UInt8] {
-        var (batch, head) = (WireWriter(capacity: messages.count * 128), WireWriter())
-        for message in messages {
+        var batch: [UInt8] = []
+        batch.reserveCapacity(messages.count * 128)
+        for message in messages where !encodePlain(message, into: &batch) {
             let (kind, id, body) = parts(of: message, compressor)
-            // By hand, because the packer would copy each body once more.
-            head.bytes.removeAll(keepingCapacity: true)
-            head.put(1, UInt64(kind.rawValue))
-            head.put(2, id)
-            head.put(varint: 3 << 3 | 2)
-            head.put(varint: UInt64(body.count))
-            batch.put(varint: 1 << 3 | 2)
-            batch.put(varint: UInt64(head.bytes.count + body.count))
-            batch.bytes += head.bytes
-            batch.bytes += body
+            begin(kind, id, bodyBytes: body.count, in: &batch)
+            batch += body
         }
-        return batch.bytes
+        return batch
+    }
+
+    /// Writes a message up to its body. By hand, because the packer would copy each body once more.
+    private static func begin(_ kind: Raft__Host__V1__Kind, _ id: UInt64, bodyBytes: Int, in batch: inout [UInt8]) {
+        var head = PlainWriter()
+        head.put(1, UInt64(kind.rawValue))
+        head.put(2, id)
+        head.begin(3, byteCount: bodyBytes)
+        batch.append(1 << 3 | 2)
+        Varint.write(UInt64(head.count + bodyBytes), to: &batch)
+        head.append(to: &batch)
+    }
+
+    /// Returns false, and writes nothing, unless it is a message of an ordinary write.
+    private static func encodePlain(_ message: HostMessage, into batch: inout [UInt8]) -> Bool {
+        switch message {
+        case .request(let link, .append(let append)):
+            let count = append.byteCount
+            guard !append.isLongWay, let head = PlainAppend.head(of: append, entryBytes: count) else { return false }
+            begin(RAFT__HOST__V1__KIND__REQUEST, link, bodyBytes: head.count + count, in: &batch)
+            head.append(to: &batch)
+            for entries in append.entries { entries.append(to: &batch) }
+        case .reply(let link, .append(let reply)):
+            guard let body = PlainAppend.encode(reply) else { return false }
+            begin(RAFT__HOST__V1__KIND__REPLY, link, bodyBytes: body.count, in: &batch)
+            body.append(to: &batch)
+        default: return false
+        }
+        return true
     }
 
     private static func parts(of message: HostMessage, _ compressor: RequestCompressor) -> (
@@ -129,6 +152,34 @@ enum HostCodec {
     // MARK: Decoding
 
     static func decode(_ bytes: [UInt8], heardHello: ([UInt8]) -> Void = { _ in }) throws(RPCStatus) -> [HostMessage] {
+        if let messages = bytes.withUnsafeBytes({ decodePlain($0, heardHello) }) { return messages }
+        return try unpack(bytes, heardHello)
+    }
+
+    /// Nil unless the batch is intact, and written as ``encode(_:_:)`` does.
+    private static func decodePlain(_ bytes: UnsafeRawBufferPointer, _ heardHello: ([UInt8]) -> Void) -> [HostMessage]?
+    {
+        var (batch, messages) = (PlainReader(bytes), [HostMessage]())
+        messages.reserveCapacity(min(bytes.count / 32, 512))
+        while !batch.isComplete {
+            var fields = PlainReader(UnsafeRawBufferPointer(batch.bytes(1)))
+            let (number, id, body) = (fields.number(1), fields.number(2), fields.bytes(3))
+            guard fields.isComplete, body.baseAddress != nil, messages.count < maximumPlainCount else { return nil }
+            let kind = Raft__Host__V1__Kind(UInt32(clamping: number))
+            if kind == RAFT__HOST__V1__KIND__REQUEST, let append = PlainAppend.request(UnsafeRawBufferPointer(body)) {
+                messages.append(.request(link: id, .append(append)))
+            } else if kind == RAFT__HOST__V1__KIND__REPLY, let reply = PlainAppend.reply(UnsafeRawBufferPointer(body)) {
+                messages.append(.reply(link: id, .append(reply)))
+            } else {
+                if kind == RAFT__HOST__V1__KIND__OPENED { heardHello(Array(body)) }
+                guard let message = try? decode(kind, id, Array(body)) else { return nil }
+                messages.append(message)
+            }
+        }
+        return messages
+    }
+
+    static func unpack(_ bytes: [UInt8], _ heardHello: ([UInt8]) -> Void) throws(RPCStatus) -> [HostMessage] {
         // A batch has at most a few thousand messages.
         try ProtobufCodec.decode(bytes, budget: bytes.count + (1 << 20), unpack: raft__host__v1__batch__unpack) {
             batch throws(RPCStatus) in

@@ -70,7 +70,7 @@ struct SharedRecord: Sendable {
         switch content {
         case .operation(.append(let batch)), .copy(let batch):
             if case .copy = content { begin(.copy) } else { begin(.append) }
-            bytes.append(contentsOf: batch.bytes)
+            batch.append(to: &bytes)
         case .operation(.hardState(let state)):
             begin(.hardState)
             bytes.put(state)

@@ -96,6 +96,11 @@ extension PeerCodec {
     private static let forwardTag: UInt8 = 6 << 3 | 2
 
     static func decodeReply(_ bytes: [UInt8]) throws(RPCStatus) -> PeerReply {
+        if let append = bytes.withUnsafeBytes(PlainAppend.reply) { return .append(append) }
+        return try unpackReply(bytes)
+    }
+
+    static func unpackReply(_ bytes: [UInt8]) throws(RPCStatus) -> PeerReply {
         // The budget grows with the message: a command's output can be long. It is unpacked only once.
         let budget = bytes.first == forwardTag ? budget + bytes.count : budget
         return try ProtobufCodec.decode(bytes, budget: budget, unpack: raft__peer__v1__peer_reply__unpack) {

@@ -195,6 +195,11 @@ enum PeerCodec {
     }
 
     static func decodeRequest(_ bytes: [UInt8]) throws(RPCStatus) -> PeerRequest {
+        if let append = bytes.withUnsafeBytes(PlainAppend.request) { return .append(append) }
+        return try unpackRequest(bytes)
+    }
+
+    static func unpackRequest(_ bytes: [UInt8]) throws(RPCStatus) -> PeerRequest {
         let split = try splitEntries(bytes)
         // The budget grows with the message: a snapshot's manifest names every member, so it can be long. It is
         // unpacked only once.
@@ -284,26 +289,25 @@ enum PeerCodec {
         return request
     }
 
+    /// - Parameter entries: The only copy of them: these bytes go to the log and to disk unchanged.
+    static func batches(_ entries: [UInt8], after previous: LogID, in term: Term) throws(RPCStatus) -> [EntryBatch] {
+        guard !entries.isEmpty else { return [] }
+        let batch: EntryBatch
+        do throws(MalformedRecords) { batch = try EntryBatch(parsing: entries) } catch {
+            throw refuse("append: \(error)")
+        }
+        guard batch.firstIndex == previous.index.next, batch.first.term >= previous.term, batch.last.term <= term else {
+            throw refuse("append of term \(term) with entries \(batch.first) to \(batch.last) after \(previous)")
+        }
+        return [batch]
+    }
+
     private static func decodeAppend(
         _ body: Raft__Peer__V1__AppendRequest, entries: ArraySlice<UInt8>
     ) throws(RPCStatus) -> AppendRequest {
         let term = Term(body.term)
         let previous = logID(body.previous_term, body.previous_index)
-        var batches: [EntryBatch] = []
-        if !entries.isEmpty {
-            let batch: EntryBatch
-            do throws(MalformedRecords) {
-                // The only copy of the entries: these bytes go to the log and to disk unchanged.
-                batch = try EntryBatch(parsing: Array(entries))
-            } catch {
-                throw refuse("append: \(error)")
-            }
-            guard batch.first.index == previous.index.next, batch.first.term >= previous.term, batch.last.term <= term
-            else {
-                throw refuse("append of term \(term) with entries \(batch.first) to \(batch.last) after \(previous)")
-            }
-            batches = [batch]
-        }
+        let batches = try batches(Array(entries), after: previous, in: term)
         var request = AppendRequest(
             term: term, leader: try node(body.leader), stream: StreamID(rawValue: body.stream),
             sequence: body.sequence, previous: previous, leaderCommit: LogIndex(body.leader_commit), entries: batches)
