@@ -23,6 +23,12 @@ struct HostCodecTests {
         var heartbeat = HeartbeatRequest(
             term: 3, leader: 1, stream: StreamID(rawValue: 4), round: 5, commit: 6, leaderCommit: 7)
         heartbeat.rests = true
+        var builder = EntryBatch.Builder(first: 1, term: 3)
+        builder.append(.command, [7])
+        let append = AppendRequest(
+            term: 3, leader: 1, stream: heartbeat.stream, sequence: 2, previous: .zero, leaderCommit: 0,
+            entries: builder.finish().map { [$0] } ?? [])
+        let reply = AppendReply(term: 3, stream: append.stream, sequence: 2, outcome: .accepted(through: 1))
         let requests: [GroupRequest] = [
             .inquire, .confirm, .found(founding), .campaign, .join(replacing: nil),
             .join(replacing: report.incarnation),
@@ -31,6 +37,7 @@ struct HostCodecTests {
         ]
         return requests.map { .ask(id: 1, group: "g", $0) } + [
             .beat(beat), .open(link: 2, hello), .opened(link: 3, hello), .request(link: 4, .heartbeat(heartbeat)),
+            .request(link: 300, .append(append)), .reply(link: .max, .append(reply)),
             .close(link: 5, LinkEnd("why", .groupDeleted)), .credit(6), .answer(id: 7, .success(report)),
             .answer(id: 8, .failure(RaftError(.notLeader, "no", outcome: .unknown))),
         ]
@@ -39,6 +46,7 @@ struct HostCodecTests {
     @Test("Every kind arrives as it was sent")
     func roundTrip() throws {
         let samples = try Self.samples()
+        #expect(try HostCodec.unpack(HostCodec.encode(samples)) { _ in }.map { "\($0)" } == samples.map { "\($0)" })
         #expect(try HostCodec.decode(HostCodec.encode(samples)).map { "\($0)" } == samples.map { "\($0)" })
     }
 

@@ -123,7 +123,9 @@ extension LeaderRules {
         if let index = Commitment.index(configuration, progress: progress, state) { state.commit(through: index) }
         state.orderApply(&effects) { proposals.take(through: $0) }
         releaseReads(configuration, &state, &effects)
-        advanceMembership(&state, &effects)
+        if !state.membership.isComplete || !membershipWork.isEmpty || !state.isVoter {
+            advanceMembership(&state, &effects)
+        }
         continuePushes(state, &effects)
         settleCopies(configuration, state, &effects)
         nextAppend = nil

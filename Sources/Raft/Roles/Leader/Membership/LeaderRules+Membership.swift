@@ -176,7 +176,6 @@ extension LeaderRules {
 
     /// Takes the next step of a change once the previous one is committed. Called once per step.
     mutating func advanceMembership(_ state: inout NodeState, _ effects: inout Effects) {
-        if state.membership.isComplete, membershipWork.isEmpty, state.isVoter { return }
         if state.isConfigurationCommitted, state.commitIndex >= openingIndex {
             step(&state, &effects)
         } else if let requestedVoters = membershipWork.requestedVoters,
