@@ -56,7 +56,7 @@ enum Effect: Sendable {
     /// Records on disk which cluster history this node's log belongs to.
     case keepHistoryID(UInt64)
     case append(NodeID, StreamID, OutgoingAppend)
-    case heartbeat(NodeID, StreamID, HeartbeatRequest)
+    indirect case heartbeat(NodeID, StreamID, HeartbeatRequest)
     case timeoutNow(NodeID, StreamID, TimeoutNowRequest)
     /// Passes a distant leader's entries on to a member of its zone.
     indirect case relay(AppendRequest, to: NodeID)

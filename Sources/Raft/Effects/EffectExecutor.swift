@@ -35,20 +35,27 @@ final class EffectExecutor: Sendable {
     /// need an address or a check of a peer, and that must use this configuration.
     func announce(_ configuration: ClusterConfiguration?, _ id: LogID) { handle.announce(configuration, id) }
 
-    /// Performs the effects of a step in order. Must be called on the loop.
+    /// Performs the effects of a step in order, and removes them. Must be called on the loop.
     ///
     /// There is one exception to the order: the disk write starts before the state machine gets committed entries. The
     /// leader waits for a follower's write, but never for what it applies.
-    func perform(_ effects: [Effect]) {
+    func perform(_ effects: inout [Effect]) {
         guard !effects.isEmpty else { return }
         var hasWritten = false
         var orders: [CommittedRun] = []
         var steps: [TracedStep] = []
         func apply() {
+            guard !orders.isEmpty else { return }
             for order in orders { applier.apply(order) }
             orders = []
         }
-        for effect in effects {
+        func beginWrite() {
+            if hasWritten { writer.onLoop(()) { writer, _ in writer.begin() } }
+            hasWritten = false
+        }
+        // Taken from the end, because a copy would count references to all their parts.
+        effects.reverse()
+        while let effect = effects.popLast() {
             switch effect {
             case .write(let operations, let id, let replies):
                 writer.onLoop((operations, id, replies)) { $0.add($1.0, id: $1.1, replies: $1.2) }
@@ -66,7 +73,7 @@ final class EffectExecutor: Sendable {
                 apply()
                 do { try handle.rememberJoining() } catch {
                     writer.onLoop { $0.fail(error) }
-                    return  // The following effects depend on it.
+                    return effects.removeAll()  // The following effects depend on it.
                 }
             case .keepHistoryID(let id):
                 do { try handle.keepHistoryID(id) } catch {
@@ -92,7 +99,12 @@ final class EffectExecutor: Sendable {
             case .forward(let leader, let proposal):
                 forwards.onLoop { $0.forward(proposal, to: leader) }
             case .apply(let order):
-                orders.append(order)
+                if effects.isEmpty, orders.isEmpty {
+                    beginWrite()
+                    applier.apply(order)
+                } else {
+                    orders.append(order)
+                }
             case .buildSnapshot(let id):
                 apply()
                 applier.build(id)
@@ -136,7 +148,7 @@ final class EffectExecutor: Sendable {
                 steps += more
             }
         }
-        if hasWritten { writer.onLoop(()) { writer, _ in writer.begin() } }
+        beginWrite()
         apply()
         guard !steps.isEmpty, let tracer else { return }
         let now = loop.now

@@ -47,13 +47,13 @@ final class RoleRunner<Rules: RoleRules> {
             transition = rules.handle(message, &state, &effects)
             if !noteTaken(transition, &state) { state.inbox.prepend(message) }
         }
-        var next = 0
-        while transition == .stay, next < messages.count {
-            transition = rules.handle(messages[next], &state, &effects)
-            if noteTaken(transition, &state) { next += 1 }
+        // Taken from the end, because a copy would count references to all their parts.
+        messages.reverse()
+        while transition == .stay, let message = messages.popLast() {
+            transition = rules.handle(message, &state, &effects)
+            if !noteTaken(transition, &state) { state.inbox.append(message) }
         }
-        if next < messages.count { state.inbox.append(contentsOf: messages[next...]) }
-        messages.empty()
+        while let message = messages.popLast() { state.inbox.append(message) }
         return finish(&rules, &state, &effects, transition, before)
     }
 
@@ -151,17 +151,17 @@ final class RoleRunner<Rules: RoleRules> {
             announcedID = state.membership.currentID
             executor.announce(state.membership.current, state.membership.currentID)
         }
-        perform { executor.perform($0) }
+        perform { executor.perform(&$0) }
     }
 
     /// Passes the effects that the last step decided to `body`, if there are any.
     @inline(__always)
-    func perform(_ body: ([Effect]) -> Void) {
+    func perform(_ body: (inout [Effect]) -> Void) {
         guard !effects.list.isEmpty else { return }
         var decided: [Effect] = []
         swap(&decided, &emptied)
         effects.takeAll(into: &decided)
-        body(decided)
+        body(&decided)
         decided.empty()
         emptied = decided
     }

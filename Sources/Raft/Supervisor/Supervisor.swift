@@ -213,7 +213,8 @@ actor Supervisor: Activated {
         if state.hardState != state.durableHardState {
             var effects = Effects()
             _ = state.persist(state.hardState, &effects)
-            executor.perform(effects.takeAll())
+            var decided = effects.takeAll()
+            executor.perform(&decided)
         }
         if let initialConfiguration, state.isPristine {
             state.inbox.append(.initialize(initialConfiguration, PendingCompletion { _ in }))

@@ -419,8 +419,8 @@ public struct ForwardReply: Hashable, Sendable {
 /// A request from one member to another.
 public enum PeerRequest: Hashable, Sendable {
     case vote(VoteRequest)
-    case append(AppendRequest)
-    case heartbeat(HeartbeatRequest)
+    indirect case append(AppendRequest)
+    indirect case heartbeat(HeartbeatRequest)
     case timeoutNow(TimeoutNowRequest)
     indirect case snapshot(SnapshotRequest)
     case readIndex(ReadIndexRequest)
@@ -457,7 +457,7 @@ public enum PeerRequest: Hashable, Sendable {
 public enum PeerReply: Hashable, Sendable {
     case vote(VoteReply)
     case append(AppendReply)
-    case heartbeat(HeartbeatReply)
+    indirect case heartbeat(HeartbeatReply)
     case snapshot(SnapshotReply)
     case readIndex(ReadIndexReply)
     case forward(ForwardReply)

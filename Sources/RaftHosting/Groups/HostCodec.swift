@@ -37,7 +37,7 @@ enum HostCodec {
         switch message {
         case .request(let link, .append(let append)):
             let count = append.byteCount
-            guard !append.isLongWay, let head = PlainAppend.head(of: append, entryBytes: count) else { return false }
+            guard let head = PlainAppend.head(of: append, entryBytes: count) else { return false }
             begin(RAFT__HOST__V1__KIND__REQUEST, link, bodyBytes: head.count + count, in: &batch)
             head.append(to: &batch)
             for entries in append.entries { entries.append(to: &batch) }

@@ -12,7 +12,9 @@ package enum PlainAppend {
 
     /// Writes a `PeerRequest` up to the bytes of its entries, which must follow.
     package static func head(of append: AppendRequest, entryBytes: Int) -> PlainWriter? {
-        guard append.passOn.isEmpty, append.traced.isEmpty, append.carrier == nil else { return nil }
+        guard append.passOn.isEmpty, append.traced.isEmpty, append.carrier == nil,
+            !append.isLongWay || entryBytes < CompressionGauge.leastBytes
+        else { return nil }
         var head = PlainWriter()
         head.put(message: bodyField) { body in
             body.put(1, append.term.rawValue)

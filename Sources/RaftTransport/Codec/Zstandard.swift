@@ -50,7 +50,7 @@ struct Zstandard: Sendable {
 
 /// Decides which messages of one link are worth compressing: values that are compressed already, or random, are not.
 struct CompressionGauge: Sendable {
-    private static let leastBytes = 512
+    static let leastBytes = 512
     /// Large messages end a pause early. A failed attempt costs little beside sending this much.
     private static let longestPauseBytes = 4 << 20
     /// How many messages to send as they are after one that could not be compressed.
