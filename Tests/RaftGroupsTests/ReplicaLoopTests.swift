@@ -32,6 +32,17 @@ struct ReplicaLoopTests {
         #expect(names == ["a", "b", "c", "other"])
     }
 
+    @Test("Work from another thread arrives once, and in order")
+    func arrivals() async {
+        let other = ThreadLoop(name: "other")
+        defer { other.stop() }
+        let sent = (0..<1000).map(String.init)
+        let names = await order { first, _, note in
+            other.post(Block { for name in sent + ["end"] { first.post(Block { note(name) }) } })
+        }
+        #expect(names == sent)
+    }
+
     @Test("A replica that always has more work lets the others run")
     func turns() async throws {
         let names = await order { first, second, note in

@@ -6,9 +6,10 @@ package final class GridLoop: Loop {
     private static let step = Duration.milliseconds(10)
 
     private let base: any Loop
+    let arrivals: Arrivals
     private let timers = Locked<[Int64: [any Activated]]>([:])
 
-    package init(_ base: any Loop) { self.base = base }
+    package init(_ base: any Loop) { (self.base, arrivals) = (base, Arrivals(on: base)) }
 
     package var now: Instant { base.now }
     package func post(_ unit: any Activated) { base.post(unit) }
@@ -18,8 +19,9 @@ package final class GridLoop: Loop {
         let now = base.now
         let slot = Int64((now + delay).attoseconds / Self.step.attoseconds) + 1
         let isFirst = timers.withLock { timers in
-            timers[slot, default: []].append(unit)
-            return timers[slot]?.count == 1
+            guard timers[slot]?.append(unit) == nil else { return false }
+            timers[slot] = [unit]
+            return true
         }
         guard isFirst else { return }
         base.after(

@@ -17,7 +17,11 @@ final class ReplicaLoop: Loop, Activated, @unchecked Sendable {
     init(_ base: GridLoop, _ share: HostShare) { (self.base, self.share) = (base, share) }
 
     func post(_ unit: any Activated) {
-        guard base.isIsolatingCurrentContext() == true else { return base.post(Block { [self] in post(unit) }) }
+        if base.isIsolatingCurrentContext() == true { add(unit) } else { base.arrivals.post(unit, to: self) }
+    }
+
+    /// Like ``post(_:)``, on the host's loop.
+    func add(_ unit: any Activated) {
         waiting.append(unit)
         guard !isPosted else { return }
         isPosted = true
@@ -37,7 +41,10 @@ final class ReplicaLoop: Loop, Activated, @unchecked Sendable {
     }
 
     /// Drops the work that waits, which refers to this loop. Call it after the host's loop has ended.
-    func abandon() { waiting = [] }
+    func abandon() {
+        waiting = []
+        base.arrivals.loopEnded()
+    }
 
     var now: Instant { base.now }
     func after(_ delay: Duration, _ unit: any Activated) { base.after(delay, unit) }
