@@ -43,6 +43,17 @@ struct ReplicaLoopTests {
         #expect(names == sent)
     }
 
+    @Test("A message runs its replica at once, unless earlier work of that replica waits")
+    func atOnce() async {
+        let names = await order { first, second, note in
+            second.post(Block { note("earlier") })
+            second.run(isAcknowledgement: false) { second.post(Block { note("later") }) }
+            first.run(isAcknowledgement: false) { first.post(Block { note("at once") }) }
+            first.post(Block { note("end") })
+        }
+        #expect(names == ["at once", "earlier", "later"])
+    }
+
     @Test("A replica that always has more work lets the others run")
     func turns() async throws {
         let names = await order { first, second, note in

@@ -82,10 +82,13 @@ struct LogTail: Sendable {
     func entries(from first: LogIndex, through limit: LogIndex, maximumBytes: Int) -> [EntryBatch]? {
         let limit = min(limit, last.index)
         guard first <= limit else { return [] }
-        guard !batches.isEmpty, batches[0].firstIndex <= first else { return nil }
+        guard !batches.isEmpty else { return nil }
         // Usually this is one of the newest batches, so the search goes back from the end in growing steps.
         var (low, high, step) = (batches.count - 1, batches.count - 1, 1)
-        while batches[low].firstIndex > first { (low, high, step) = (max(0, low - step), low - 1, step * 2) }
+        while batches[low].firstIndex > first {
+            guard low > 0 else { return nil }
+            (low, high, step) = (max(0, low - step), low - 1, step * 2)
+        }
         while low < high {
             let middle = (low + high + 1) / 2
             if batches[middle].firstIndex <= first { low = middle } else { high = middle - 1 }
@@ -108,6 +111,20 @@ struct LogTail: Sendable {
             bytes += part.byteCount
         }
         return result
+    }
+
+    func add(to set: inout WorkingSet) {
+        set.add(storageOf: terms.starts)
+        set.add(storageOf: batches)
+        sizes.add(to: &set)
+    }
+
+    func noteNewest(in set: inout WorkingSet) {
+        guard let (bytes, offsets) = batches.last?.addresses else { return }
+        let slot = batches.withContiguousStorageIfAvailable {
+            Int(bitPattern: $0.baseAddress?.advanced(by: $0.count - 1))
+        }
+        set.newest = (bytes, offsets, slot ?? 0)
     }
 
     /// The memory that the batches take. For batches of one small entry, most of it is not their bytes.

@@ -86,7 +86,7 @@ actor LogWriter: Activated {
         replies = []
         newest = nil
         job = next
-        if let queue { next.join(queue) } else { disk.post(next) }
+        if let queue { next.join(queue, share) } else { disk.post(next) }
     }
 
     /// Delays the collected writes by one pass of the loop. Writes that arrive until then join them.
@@ -192,13 +192,14 @@ final class LogWriteJob: Activated, @unchecked Sendable {
     // @unchecked: `replies` belongs to the node's loop. `result` and `shortage` are written on the disk loop before it
     // calls `done`, which posts to the node's loop, and are read there afterwards.
     private let store: any LogStore
-    private let operations: [LogOperation]
+    private var operations: [LogOperation]
     /// Nil if there was nothing to write, and the job only checks whether there is room.
     let id: WriteID?
     var replies: [AddressedReply]
     private(set) var shortage: RaftError?
     private(set) var result: Result<Void, RaftError>?
     private let done: @Sendable () -> Void
+    private var share: HostShare?
 
     init(
         store: any LogStore, operations: [LogOperation], id: WriteID?, replies: [AddressedReply],
@@ -211,8 +212,11 @@ final class LogWriteJob: Activated, @unchecked Sendable {
         self.done = done
     }
 
-    func join(_ queue: any QueueingLogStore) {
-        queue.write(operations) { [self] outcome in
+    func join(_ queue: any QueueingLogStore, _ share: HostShare?) {
+        self.share = share
+        // The operations are released now, while they are in the processor's cache.
+        queue.write(exchange(&operations, with: [])) { [self] outcome in
+            self.share?.prefetch(isForStep: false)
             if case .success(let found) = outcome { shortage = found }
             result = outcome.map { _ in }
             done()

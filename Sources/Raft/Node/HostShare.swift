@@ -58,6 +58,9 @@ package final class HostShare: @unchecked Sendable {
     private var uncommittedBytes = 0
     /// Empty until the node has been busy.
     var workingSet = WorkingSet()
+    private var newestIndex = LogIndex.zero
+    /// The host's own objects for this node, which belong to its working set.
+    package var companions: () -> [AnyObject] = { [] }
     /// As of the last step. Log and transport must report on the node's loop, and never during a step.
     var unawaited = Unawaited()
 
@@ -72,6 +75,10 @@ package final class HostShare: @unchecked Sendable {
 
     /// Counts what a node holds after a step, and tells it what it may hold.
     func settle(_ state: inout NodeState, uncommitted: Int) {
+        if newestIndex != state.log.last.index {
+            newestIndex = state.log.last.index
+            state.log.noteNewest(in: &workingSet)
+        }
         state.allowedUncommittedBytes = budget.uncommitted.change(&uncommittedBytes, to: uncommitted)
         let allowed = budget.tails.change(&tailBytes, to: state.log.footprint)
         state.shrinkTail(to: state.isResting ? 0 : allowed)
@@ -79,7 +86,11 @@ package final class HostShare: @unchecked Sendable {
     }
 
     /// Begins to load the node into the processor's cache.
-    package func prefetch() { workingSet.prefetch() }
+    ///
+    /// - Parameter isForStep: false if it only takes a message.
+    package func prefetch(isForStep: Bool) { workingSet.prefetch(isForStep: isForStep) }
+
+    package var awaitsAcknowledgements: Bool { !unawaited.acknowledgements }
 
     /// Gives everything back, once the node has ended.
     package func release() {

@@ -84,8 +84,9 @@ actor ReplicationManager {
         guard !slots.isEmpty else { return }
         set.add(self)
         set.add(storageOf: slots)
-        for stream in slots.compactMap(\.slot.stream) { set.add(stream) }
     }
+
+    var openStreams: [ReplicationStream] { slots.compactMap(\.slot.stream) }
 
     private func stream(_ peer: NodeID, _ id: StreamID) -> ReplicationStream? {
         // By position, because a slot is costly to copy.

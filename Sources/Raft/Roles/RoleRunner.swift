@@ -136,10 +136,7 @@ final class RoleRunner<Rules: RoleRules> {
         set.add(self)
         set.add(storageOf: effects.list)
         set.add(storageOf: emptied)
-        withState { state in
-            set.add(storageOf: state.log.terms.starts)
-            state.membership.add(to: &set)
-        }
+        withState { $0.add(to: &set) }
     }
 
     /// Gives up the node's state. Nil if this runner does not hold it.

@@ -118,7 +118,11 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
     nonisolated func abandon() { _ = mailbox.close() }
 
     nonisolated func add(to set: inout WorkingSet) {
-        set.add(self)
+        set.add(self, gate, failedCommand)
+        onLoop {
+            set.add(storageOf: $0.runs)
+            set.add(storageOf: $0.incoming)
+        }
         mailbox.add(to: &set)
     }
 

@@ -122,10 +122,7 @@ final class NodeHandle: PeerReceiver, KnowsMembers, Sendable {
         }
     }
 
-    func add(to set: inout WorkingSet) {
-        set.add(self, published)
-        mailbox.add(to: &set)
-    }
+    func add(to set: inout WorkingSet) { set.add(self, published) }
 
     // MARK: Watching
 

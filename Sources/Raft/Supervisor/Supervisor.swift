@@ -39,6 +39,8 @@ actor Supervisor: Activated {
     /// On a host: the timer that was the earliest before, and is still set.
     private var overtaken: Instant?
     private var peersReportedAt: Instant = .zero
+    /// The leader that `forwards` was last told of.
+    private var followed: NodeID?
     private var stepCount: UInt8 = 0
     private var hasBegun = false
     /// Whether a caller is waiting for a node that has not been started.
@@ -281,13 +283,16 @@ actor Supervisor: Activated {
         arm()
         stepCount &+= 1
         // Not in the few steps of a group that stays idle, and then rarely, because objects seldom move.
-        if stepCount == 64, let share = settings.share { share.workingSet = workingSet(role) }
+        if stepCount == 32, let share = settings.share { share.workingSet = workingSet(role, share) }
     }
 
-    private func workingSet(_ role: any RoleActor) -> WorkingSet {
+    private func workingSet(_ role: any RoleActor, _ share: HostShare) -> WorkingSet {
         var set = WorkingSet()
-        set.add(self, executor, writer, forwards)
+        for object in share.companions() + streams.onLoop({ $0.openStreams }) + [writer] { set.add(object) }
+        handle.mailbox.add(to: &set)
         set.add(storageOf: messages)
+        set.endEntrance()
+        set.add(self, executor)
         handle.add(to: &set)
         role.add(to: &set)
         if loops.apply === loops.loop { applier.add(to: &set) }
@@ -342,7 +347,9 @@ actor Supervisor: Activated {
         let published = handle.update { status in role.report(into: &status, withPeers: withPeers) }
         deadline = published.deadline
         if let members = published.members { transport.remember([members]) }
-        if let leader = published.leader { forwards.onLoop(leader) { $0.follow($1) } }
+        guard let leader = published.leader, leader != followed else { return }
+        followed = leader
+        forwards.onLoop(leader) { $0.follow($1) }
     }
 
     /// Publishes the status before a role begins, because its streams and vote requests look up addresses in the

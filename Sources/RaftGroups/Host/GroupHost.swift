@@ -273,6 +273,8 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
         let (snapshots, store) = (log.snapshots(of: replica.incarnation), ReplicaStore(log, replica.incarnation))
         let loop = ReplicaLoop(grid, share)
         replica.loop = loop
+        if !replica.port.isStopped { replica.port.replica = loop }
+        share.companions = { [port = replica.port] in port.parts + [store] }
         let own = NodeLoops(
             loop: loop, disk: loops.disk, apply: Machine.execution == .inline ? loop : loops.apply(),
             reads: loops.reads(), builds: loops.builds(), release: { share.release() })

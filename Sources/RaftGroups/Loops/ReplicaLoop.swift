@@ -11,7 +11,10 @@ final class ReplicaLoop: Loop, Activated, @unchecked Sendable {
 
     private let base: GridLoop
     private let share: HostShare
+    /// Usually only one unit waits, which then needs no memory beside this object.
+    private var first: (any Activated)?
     @exclusivity(unchecked) private var waiting = Deque<any Activated>()
+    private var count = 0
     private var isPosted = false
 
     init(_ base: GridLoop, _ share: HostShare) { (self.base, self.share) = (base, share) }
@@ -22,27 +25,43 @@ final class ReplicaLoop: Loop, Activated, @unchecked Sendable {
 
     /// Like ``post(_:)``, on the host's loop.
     func add(_ unit: any Activated) {
-        waiting.append(unit)
+        if count == 0 { first = unit } else { waiting.append(unit) }
+        count += 1
         guard !isPosted else { return }
         isPosted = true
         base.post(self)
     }
 
+    /// Lets `deliver` give the replica a message, and runs the replica at once, so that it is loaded into the cache only once.
+    /// Call it on the host's loop, outside any replica's work.
+    func run(isAcknowledgement: Bool, after deliver: () -> Void) {
+        guard !isPosted else { return deliver() }
+        share.prefetch(isForStep: !isAcknowledgement || share.awaitsAcknowledgements)
+        isPosted = true
+        deliver()
+        runWaiting()
+    }
+
     func activate() {
-        share.prefetch()
+        share.prefetch(isForStep: true)
+        runWaiting()
+    }
+
+    private func runWaiting() {
         for _ in 0..<Self.maximumPassCount {
-            for _ in 0..<waiting.count {
-                let unit = waiting.popFirst()
+            for _ in 0..<count {
+                let unit = first.take() ?? waiting.popFirst()
+                count -= 1
                 unit?.activate()
             }
         }
-        isPosted = !waiting.isEmpty
+        isPosted = count > 0
         if isPosted { base.post(self) }
     }
 
     /// Drops the work that waits, which refers to this loop. Call it after the host's loop has ended.
     func abandon() {
-        waiting = []
+        (first, waiting, count) = (nil, [], 0)
         base.arrivals.loopEnded()
     }
 

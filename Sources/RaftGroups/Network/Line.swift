@@ -111,9 +111,10 @@ final class Line: HostListener, Activated, @unchecked Sendable {
     func received(_ messages: [HostMessage], isBulk: Bool) {
         guard !isEnded, !isForeign else { return }
         (heardAt, isSilent) = (loop.now, false)
-        for message in messages where !isEnded && !isIgnored {
+        for (position, message) in messages.enumerated() where !isEnded && !isIgnored {
             guard case .credit(let count) = message else {
-                board.received(message, on: self)
+                deliver(
+                    message, nextLink: position + 1 < messages.count ? messages[position + 1].replication?.link : nil)
                 continue
             }
             unconfirmedBytes -= min(max(count, 0), unconfirmedBytes)
@@ -122,9 +123,28 @@ final class Line: HostListener, Activated, @unchecked Sendable {
         if isBulk, !isDialled { send(.credit(messages.reduce(0) { $0 + $1.byteCount })) }
     }
 
+    /// Messages that follow each other on one link share a step, and so may the last one with those of the next batch.
+    private func deliver(_ message: HostMessage, nextLink: UInt64?) {
+        guard let nextLink, let (id, isAcknowledgement) = message.replication, id != nextLink,
+            let replica = links[id]?.replica
+        else { return board.received(message, on: self) }
+        replica.run(isAcknowledgement: isAcknowledgement) { board.received(message, on: self) }
+    }
+
     func ended(_ reason: String, isBroken: Bool) {
         guard !isEnded else { return }
         (isEnded, connection, light, bulk, busy) = (true, nil, [], [], [])
         board.ended(self, reason, isBroken: isBroken)
+    }
+}
+
+extension HostMessage {
+    /// Nil unless it is an append, a heartbeat, or the reply to one.
+    fileprivate var replication: (link: UInt64, isAcknowledgement: Bool)? {
+        switch self {
+        case .request(let link, .append), .request(let link, .heartbeat), .reply(let link, .heartbeat): (link, false)
+        case .reply(let link, .append): (link, true)
+        default: nil
+        }
     }
 }

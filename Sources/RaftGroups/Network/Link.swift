@@ -22,7 +22,9 @@ final class Link: PeerLink, ReplyPath, @unchecked Sendable {
     var observer: (any PeerLinkObserver)?
     /// Of the end that replies: what the other end has said.
     let hello: Hello?
-    var isOpen = false
+    var isOpen = false { didSet { replica = port.replica } }
+    /// That of the port, which is not in the processor's cache when a message arrives.
+    private(set) var replica: ReplicaLoop?
     var isEnded = false
     /// Of a snapshot's link: when it began, or last made progress.
     var advancedAt = Instant.zero

@@ -8,6 +8,8 @@ final class Port: Transport, @unchecked Sendable {
     /// Nil before the node has started, and after it has stopped.
     private(set) var receiver: (any PeerReceiver)?
     private(set) var isStopped = false
+    /// Nil before the node is made, and after it has stopped.
+    var replica: ReplicaLoop?
     private var links: [Link] = []
     /// How many records about peers are not yet durable, and the messages that wait for them.
     private(set) var holdCount = 0
@@ -19,6 +21,8 @@ final class Port: Transport, @unchecked Sendable {
     }
 
     var linkCount: Int { links.count }
+    /// See ``HostShare/companions``.
+    var parts: [AnyObject] { replica.map { [self, $0] + links.suffix(8) } ?? [] }
     func add(_ link: Link) { links.append(link) }
 
     func forget(_ link: Link) {
@@ -42,7 +46,7 @@ final class Port: Transport, @unchecked Sendable {
     func close(_ end: LinkEnd) {
         isStopped = true
         for link in links { link.end(end, tellsOtherEnd: true) }
-        (receiver, held) = (nil, [])
+        (receiver, replica, held) = (nil, nil, [])
     }
 
     // MARK: Transport

@@ -99,6 +99,8 @@ struct LeaderRules: RoleRules {
     func add(to set: inout WorkingSet) {
         set.add(storageOf: progress)
         set.add(storageOf: gathered)
+        proposals.add(to: &set)
+        for at in progress.indices { set.add(storageOf: progress[at].inflight) }
     }
 
     func deadline(_ state: borrowing NodeState) -> Instant? {
