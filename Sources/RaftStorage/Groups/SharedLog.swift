@@ -33,6 +33,8 @@ package final class SharedLog: Activated, @unchecked Sendable {
     private struct Queue {
         var writes: [Write] = []
         var isPosted = false
+        /// Whether the owner's loop is about to wake the disk loop.
+        var isDue = false
         /// Whether a write is not yet durable.
         var isBusy = false
         var passCount = 0
@@ -153,9 +155,21 @@ package final class SharedLog: Activated, @unchecked Sendable {
     /// - Parameter completion: called on the owner's loop.
     func add(_ records: [SharedRecord], waitsForRoom: Bool, completion: @escaping Completion) {
         let write = Write(records: records[...], waitsForRoom: waitsForRoom, completion: completion)
-        let wasPosted = queue.withLock { queue in
+        let wasDue = queue.withLock { queue in
             queue.writes.append(write)
             queue.isBusy = true
+            defer { queue.isDue = true }
+            return queue.isDue
+        }
+        // The host's own records must not be overtaken by its end.
+        if waitsForRoom { return wakeDisk() }
+        // After the replicas that are ready to run, so that their writes share the sync.
+        if !wasDue { loop.post(Block { [self] in wakeDisk() }) }
+    }
+
+    private func wakeDisk() {
+        let wasPosted = queue.withLock { queue in
+            queue.isDue = false
             defer { queue.isPosted = true }
             return queue.isPosted
         }
@@ -181,12 +195,7 @@ package final class SharedLog: Activated, @unchecked Sendable {
         if unsynced.isEmpty {
             queue.withLock { ($0.isBusy, $0.passCount) = (!$0.writes.isEmpty || !waiting.isEmpty, $0.passCount + 1) }
         }
-        guard wantsMore || !waiting.isEmpty else { return }
-        let wasPosted = queue.withLock { queue in
-            defer { queue.isPosted = true }
-            return queue.isPosted
-        }
-        if !wasPosted { disk.post(self) }
+        if wantsMore || !waiting.isEmpty { wakeDisk() }
     }
 
     private func pass() {
