@@ -54,7 +54,7 @@ actor Supervisor: Activated {
     private var isEnding = false
     private var hasEnded = false
     /// Whether everything is closed, and what to call when it is.
-    private let atEnd = Locked<(isClosed: Bool, waiting: [@Sendable () -> Void])>((false, []))
+    let atEnd = Locked<(isClosed: Bool, waiting: [@Sendable () -> Void])>((false, []))
 
     init(
         settings: Configuration, loops: NodeLoops, store: any LogStore, transport: any Transport,
@@ -472,33 +472,11 @@ actor Supervisor: Activated {
             })
     }
 
-    /// Calls `body` once everything is closed. Returns false, without calling it, if that is already the case.
-    nonisolated func onEnd(_ body: @escaping @Sendable () -> Void) -> Bool {
-        atEnd.withLock { atEnd in
-            guard !atEnd.isClosed else { return false }
-            atEnd.waiting.append(body)
-            return true
-        }
-    }
-
-    nonisolated func succeedAtEnd(_ call: PendingCompletion) {
-        if !onEnd({ call.succeed() }) { call.succeed() }
-    }
-
     private func closed(_ failure: RaftError?) {
         if let failure { handle.publishStop(failure) }
         // Release the loops first. A caller may give them to another node at once, which must then see that they have
         // ended.
         loops.release()
         answerAtEnd()
-    }
-
-    nonisolated func answerAtEnd() {
-        let waiting = atEnd.withLock { atEnd in
-            atEnd.isClosed = true
-            defer { atEnd.waiting = [] }
-            return atEnd.waiting
-        }
-        for body in waiting { body() }
     }
 }
