@@ -8,7 +8,7 @@ public struct HostConfiguration: Sendable {
     public var leaderZones: Set<String> = []
     /// Whether leadership moves until the hosts lead about as many groups each. A host can be drained in any case.
     public var balancesLeaders = true
-    /// Whether a group without calls ends its heartbeats.
+    /// Whether a group without calls ends its heartbeats, and a busy one sends fewer.
     public var restsIdleGroups = true
     /// The size of the log above which its oldest part is freed. The log grows to twice what the groups still need if that is
     /// more.

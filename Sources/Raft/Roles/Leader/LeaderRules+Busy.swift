@@ -41,7 +41,7 @@ extension LeaderRules {
             heartbeatDelay.mark = nil
             let timing = state.timing
             let silence = timing.heartbeatInterval * HeartbeatDelay.longestSilence
-            if silence * 4 <= timing.electionTimeout.lowerBound, state.membership.leaseWindow == nil,
+            if silence * 3 <= timing.electionTimeout.lowerBound, state.membership.leaseWindow == nil,
                 hasOnlyWrites(state)
             {
                 nextHeartbeat = max(nextHeartbeat, min(appendedAt + silence, heartbeatDelay.latest))

@@ -14,6 +14,8 @@ struct BusyGroupTests {
         init(configure: (inout Configuration) -> Void = { _ in }) throws {
             bench = try Bench {
                 $0.share = HostShare(MemoryBudget(byteCount: 1 << 20), rests: true, noticeDelay: .ms(25))
+                // Six heartbeat intervals, as on a host.
+                $0.electionTimeout = .ms(600)...(.ms(1000))
                 configure(&$0)
             }
             node = try #require(bench.node)
