@@ -39,6 +39,9 @@
 // Leaders do not notice: what the first incarnation has acknowledged still counts.
 inline loseDisk() {
     printf("node %d loses its disk\n", LOSES_DISK);
+#ifdef READS
+    lostTerm = node[LOSES_DISK].currentTerm;
+#endif
     stepDown(LOSES_DISK);
     truncate(LOSES_DISK, 0);
 #ifndef TRUNCATES_AND_VOTES

@@ -2,7 +2,8 @@
 
 mtype = {
     OneLeaderPerTerm, CommittedEntriesStay, WritesOnEnoughDisks, WritesInTwoZones, VotersKeepPlaces,
-    ElectableWithAllUp, ElectableAfterFailure, ElectableAfterZoneLoss, ElectableWithAllWrites, WitnessKnowsOnlyCommits
+    ElectableWithAllUp, ElectableAfterFailure, ElectableAfterZoneLoss, ElectableWithAllWrites, WitnessKnowsOnlyCommits,
+    ReadsSeeCommits
 };
 mtype violated;
 

@@ -11,6 +11,7 @@
 #include "Witness.pml"
 #include "Repairs.pml"
 #include "Properties.pml"
+#include "Reads.pml"
 
 // A leader appends nothing more once the end of its own vote is committed.
 #define CAN_APPEND(l) (node[l].leads && node[l].lastIndex < ENTRIES && (VOTES_IN(CURRENT(l), l) || !IS_SETTLED(l)))
@@ -239,6 +240,14 @@ end:
 #ifdef LOSES_DISK
         :: d_step { me == LOSES_DISK && !isDiskLost -> loseDisk() }
 #endif
+#ifdef READS
+        :: d_step { CAN_ASK(me) -> ask(me, node[me].currentTerm, INCARNATION(me)) }
+#ifdef LOSES_DISK
+        // The first incarnation may only have been cut off. It then still runs, with either release.
+        :: d_step { me == LOSES_DISK && isDiskLost && askedTerm == 0 -> ask(me, lostTerm, 1) }
+        :: d_step { me == LOSES_DISK && isDiskLost && askedTerm == 0 -> ask(me, lostTerm, 0) }
+#endif
+#endif
 #ifdef REJOINS
         :: d_step { CAN_APPEND(me) && IS_SETTLED(me) && HAS_REJOIN_STEP(me) -> takeRejoinStep(me); appendChange(me) }
 #elif defined(LOSES_DISK)
@@ -261,7 +270,11 @@ proctype observer() {
 end:
     do
     :: d_step {
+#ifdef READS
+        checkRead();
+#else
         checkElections();
+#endif
         if
         :: violated != 0 -> describe(); printf("violated: "); printm(violated); printf("\n"); assert(false)
         :: else

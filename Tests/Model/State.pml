@@ -89,6 +89,9 @@ byte silent[NODES];  // For each leader: the nodes that have not answered it for
 byte recovering;  // Nodes that were silent and have not caught up since.
 byte mayHaveOneCopy;  // The operator has asked for one copy, whether or not that was committed.
 byte isDiskLost;
+#ifdef READS
+byte lostTerm;  // The term on the lost disk.
+#endif
 byte isCommitUnderWay;  // The witness has stored a part of the entries that its acknowledgement would commit.
 
 // The peer, voter set or electorate of the step that is being taken.
