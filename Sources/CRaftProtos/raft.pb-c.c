@@ -2206,7 +2206,7 @@ const ProtobufCMessageDescriptor raft__peer__v1__timeout_now_request__descriptor
   (ProtobufCMessageInit) raft__peer__v1__timeout_now_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__peer__v1__read_index_request__field_descriptors[4] =
+static const ProtobufCFieldDescriptor raft__peer__v1__read_index_request__field_descriptors[5] =
 {
   {
     "term",
@@ -2256,17 +2256,31 @@ static const ProtobufCFieldDescriptor raft__peer__v1__read_index_request__field_
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "incarnation",
+    170,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_FIXED64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__ReadIndexRequest, incarnation),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__peer__v1__read_index_request__field_indices_by_name[] = {
   1,   /* field[1] = asker */
   2,   /* field[2] = id */
+  4,   /* field[4] = incarnation */
   3,   /* field[3] = may_use_lease */
   0,   /* field[0] = term */
 };
-static const ProtobufCIntRange raft__peer__v1__read_index_request__number_ranges[1 + 1] =
+static const ProtobufCIntRange raft__peer__v1__read_index_request__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 0, 4 }
+  { 170, 4 },
+  { 0, 5 }
 };
 const ProtobufCMessageDescriptor raft__peer__v1__read_index_request__descriptor =
 {
@@ -2276,10 +2290,10 @@ const ProtobufCMessageDescriptor raft__peer__v1__read_index_request__descriptor 
   "Raft__Peer__V1__ReadIndexRequest",
   "raft.peer.v1",
   sizeof(Raft__Peer__V1__ReadIndexRequest),
-  4,
+  5,
   raft__peer__v1__read_index_request__field_descriptors,
   raft__peer__v1__read_index_request__field_indices_by_name,
-  1,  raft__peer__v1__read_index_request__number_ranges,
+  2,  raft__peer__v1__read_index_request__number_ranges,
   (ProtobufCMessageInit) raft__peer__v1__read_index_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };

@@ -377,10 +377,14 @@ struct  Raft__Peer__V1__ReadIndexRequest
   uint64_t asker;
   uint64_t id;
   protobuf_c_boolean may_use_lease;
+  /*
+   * The asker's incarnation. Without it, as from release 0.3.0, the leader answers only after a round of heartbeats.
+   */
+  uint64_t incarnation;
 };
 #define RAFT__PEER__V1__READ_INDEX_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__peer__v1__read_index_request__descriptor) \
-    , 0, 0, 0, 0 }
+    , 0, 0, 0, 0, 0 }
 
 
 struct  Raft__Peer__V1__ReadIndexReply

@@ -5,7 +5,8 @@ public enum ReadConsistency: Sendable, Hashable {
     /// Sees every write that any node had acknowledged before the read began (ReadIndex, dissertation §6.4).
     ///
     /// This costs one round of heartbeats, which all waiting reads share. A follower or a learner must also ask the
-    /// leader, and wait until it has applied the entry that the leader names. No clock is involved.
+    /// leader, and wait until it has applied the entry that the leader names. A follower that forms a quorum with the
+    /// leader, as with three voters, needs no heartbeats. No clock is involved.
     ///
     /// Fails with ``RaftError/Code/notLeader`` if no leader is known, or if the leader changes or does not answer while
     /// the read waits.

@@ -14,14 +14,16 @@ struct RemoteReads: Sendable {
         /// When the question was first asked. The reply covers every write acknowledged before this moment.
         let askedAt: Instant
         var repeatAt: Instant
+        /// No read may join later: the question confirms the leader only for reads that began before it.
         let readers: [Reader]
     }
     private static let maximumCount = 32
     private var waiting: [Reader] = []
     /// The unanswered questions, in order. To a distant leader a question may follow before the last one is answered.
     private var questions: [Question] = []
-    /// The shortest time in which the leader has answered.
+    /// The shortest time in which the leader of `askedTerm` has answered.
     private var shortestAnswer: Duration?
+    private var askedTerm: Term = 0
     /// When the next question may follow, if reads wait for that.
     private var nextAt: Instant?
 
@@ -44,13 +46,13 @@ struct RemoteReads: Sendable {
     mutating func endStep(_ state: inout NodeState, _ effects: inout Effects) {
         if let question = questions.first, question.term != state.currentTerm || question.leader != state.leader {
             state.settings.reached(.followerReadAborted)
-            shortestAnswer = nil
             return fail("the leader changed", state, &effects)
         }
         nextAt = nil
         // The question reveals the term, so the term must be durable first.
         guard !waiting.isEmpty, state.isTermDurable, mayAsk(state.now) else { return }
         guard let leader = state.leader else { return fail("no leader is known", state, &effects) }
+        if askedTerm != state.currentTerm { (askedTerm, shortestAnswer) = (state.currentTerm, nil) }
         let asked = Question(
             id: state.random.next(), term: state.currentTerm, leader: leader, askedAt: state.now,
             repeatAt: state.now + patience(state), readers: waiting)
@@ -78,8 +80,9 @@ struct RemoteReads: Sendable {
 
     private func ask(_ question: Question, _ state: borrowing NodeState, _ effects: inout Effects) {
         let mayUseLease = question.readers.allSatisfy { $0.consistency == .lease }
-        let request = ReadIndexRequest(
+        var request = ReadIndexRequest(
             term: question.term, asker: state.me, id: question.id, mayUseLease: mayUseLease)
+        request.incarnation = state.incarnation
         effects.add(.askReadIndex(question.leader, request))
     }
 
@@ -96,6 +99,12 @@ struct RemoteReads: Sendable {
         questions.remove(at: at)
         let time = state.now - asked.askedAt
         shortestAnswer = min(shortestAnswer ?? time, time)
+        // The leader would report this commit only after this node's acknowledgement has reached it. An entry of its
+        // term shows that the two logs agree up to there (Raft §5.3).
+        if index > state.commitIndex, state.log.term(at: index) == asked.term {
+            state.commit(through: index)
+            state.orderApply(&effects)
+        }
         state.freshness.note(at: asked.askedAt, index: index)
         state.settings.reached(.followerReadServed)
         effects.add(.serveReads(asked.readers.map(\.call), at: index))

@@ -176,6 +176,7 @@ package enum Mark: UInt8, CaseIterable, Sendable {
     case followerReadServed
     case followerReadAborted
     case followerReadsShared
+    case readConfirmedByAsker
     case staleReadServed
     case staleReadRefused
     case indexReadServed

@@ -269,7 +269,7 @@ public struct TimeoutNowRequest: Hashable, Sendable {
 
 /// Asks the leader for the index from which a linearizable read can be served (ReadIndex for followers, dissertation
 /// §6.4). Any member can ask the leader that it follows. The leader replies only after a quorum has confirmed it since
-/// the request arrived.
+/// the reads began. The request itself is the asker's confirmation.
 public struct ReadIndexRequest: Hashable, Sendable {
     public var term: Term
     public var asker: NodeID
@@ -277,6 +277,8 @@ public struct ReadIndexRequest: Hashable, Sendable {
     public var id: UInt64
     /// Whether the leader's lease is sufficient, because all waiting reads rely on clocks anyway.
     public var mayUseLease: Bool
+    /// The asker's incarnation. Without it, the request confirms nothing.
+    package var incarnation: Incarnation?
     public init(term: Term, asker: NodeID, id: UInt64, mayUseLease: Bool = false) {
         self.term = term
         self.asker = asker

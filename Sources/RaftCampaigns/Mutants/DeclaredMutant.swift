@@ -389,6 +389,31 @@ package struct DeclaredMutant: Sendable, Hashable {
             "A follower takes the leader's word for its newest mark, not for the one that it speaks of",
             from: "CockroachDB, follower reads", in: "Raft/Reads/Freshness"),
         .init(
+            "48.3", "asker-before-own-commit",
+            "A leader answers a voter at once before an entry of its term is committed",
+            from: "the model of reads", in: "Raft/Roles/Leader/Reads/LeaderRules+Reads",
+            scenario: "61-read-waits-for-the-term"),
+        .init(
+            "48.4", "asker-without-quorum",
+            "A leader and any one voter confirm a read",
+            from: "the model of reads", in: "Raft/Roles/Leader/Reads/LeaderRules+Reads",
+            scenario: "63-read-of-two-among-five"),
+        .init(
+            "48.5", "learner-confirms-read",
+            "A learner's request for a read index counts like a voter's",
+            from: "the model of reads", in: "Raft/Roles/Leader/Reads/LeaderRules+Reads",
+            scenario: "63-read-at-a-learner"),
+        .init(
+            "48.6", "asker-confirms-other-reads",
+            "A request for a read index confirms all waiting reads",
+            from: "the model of reads", in: "Raft/Roles/Leader/Reads/LeaderRules+Reads",
+            scenario: "63-read-in-one-round-trip"),
+        .init(
+            "48.7", "read-index-commits-any-entry",
+            "A follower commits through a read index whatever entry it holds there",
+            from: "the model of reads", in: "Raft/Reads/RemoteReads",
+            scenario: "63-read-over-a-divergent-log"),
+        .init(
             "49", "vote-in-one-copy", "A vote is written to one of its two copies",
             from: "Alagappan and others, 2018", in: "RaftStorage/Directory/VoteFile", profile: .disk),
         .init(

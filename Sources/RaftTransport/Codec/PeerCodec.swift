@@ -115,6 +115,7 @@ enum PeerCodec {
             body.asker = question.asker.rawValue
             body.id = question.id
             body.may_use_lease = question.mayUseLease ? 1 : 0
+            body.incarnation = question.incarnation?.rawValue ?? 0
             return envelope(body, as: RAFT__PEER__V1__PEER_REQUEST__BODY_READ_INDEX)
         case .forward(let forward): return encode(forward)
         }
@@ -254,10 +255,11 @@ enum PeerCodec {
                         lastLog: logID(body.last_log_term, body.last_log_index)))
             case RAFT__PEER__V1__PEER_REQUEST__BODY_READ_INDEX:
                 guard let body = envelope.pointee.read_index?.pointee else { throw refuse("no body") }
-                return .readIndex(
-                    ReadIndexRequest(
-                        term: Term(body.term), asker: try node(body.asker), id: body.id,
-                        mayUseLease: body.may_use_lease != 0))
+                var question = ReadIndexRequest(
+                    term: Term(body.term), asker: try node(body.asker), id: body.id,
+                    mayUseLease: body.may_use_lease != 0)
+                if body.incarnation != 0 { question.incarnation = Incarnation(rawValue: body.incarnation) }
+                return .readIndex(question)
             case RAFT__PEER__V1__PEER_REQUEST__BODY_SNAPSHOT:
                 guard let body = envelope.pointee.snapshot?.pointee else { throw refuse("no body") }
                 let piece = try expanded(split.entries, to: envelope.pointee.expanded_bytes)

@@ -69,6 +69,32 @@ struct RemoteReadsTests {
         #expect(silent.step([.tick]).acts.contains(.fail(1, .tooStale)))
     }
 
+    @Test(
+        "The answer commits its entry only if the log holds it with the leader's term",
+        arguments: [([1, 2, 2], 2), ([1, 1, 1], 0), ([1], 0)] as [([Term], LogIndex)])
+    func commits(log: [Term], expected: LogIndex) throws {
+        let desk = Desk(FollowerRules(), term: 2, log: log, leader: 2, lastContact: .seconds(100))
+        desk.begin()
+        desk.step([.read(PendingCall())])
+        desk.step([answer(try #require(question(desk)).id, 2)])
+        let commitIndex = desk.state.commitIndex
+        #expect(commitIndex == expected)
+    }
+
+    @Test("Requests to a distant leader overlap, also if the leader before it was near")
+    func newDistance() throws {
+        let desk = follower()
+        desk.step([.read(PendingCall())])
+        desk.step([answer(try #require(question(desk)).id, 2)])
+        let heartbeat = HeartbeatRequest(term: 3, leader: 3, stream: StreamID(9), round: 1, commit: 0, leaderCommit: 0)
+        desk.step([desk.request(.heartbeat(heartbeat))])
+        desk.step([.durable(desk.lastWrite!), .read(PendingCall())])
+        desk.now += .ms(60)
+        desk.step([answer(try #require(question(desk)).id, 3, from: 3, term: 3), .read(PendingCall())])
+        desk.now += .ms(10)
+        #expect(desk.step([.read(PendingCall())]).acts == [.askReadIndex(3, mayUseLease: false)])
+    }
+
     @Test("Waiting reads fail when the node leaves its role")
     func ends() {
         let desk = follower()

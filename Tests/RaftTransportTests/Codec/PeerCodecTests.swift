@@ -32,6 +32,10 @@ struct PeerCodecTests {
                     HeartbeatRequest(
                         term: Term(value), leader: NodeID(value), stream: StreamID(rawValue: value), round: value,
                         commit: LogIndex(value), leaderCommit: LogIndex(value))))
+            var question = ReadIndexRequest(term: Term(value), asker: NodeID(value), id: value)
+            requests.append(.readIndex(question))
+            question.incarnation = Incarnation(rawValue: value)
+            requests.append(.readIndex(question))
             requests.append(
                 .timeoutNow(
                     TimeoutNowRequest(

@@ -68,7 +68,7 @@ extension FollowerRules {
             return .stay
         case .reply(.readIndex(let reply), let from):
             reads.note(reply, from: from, &state, &effects)
-            return .stay
+            return afterConfiguration(.stay, state)
         case .tick:
             reads.tick(state, &effects)
             return tick(&state, &effects)

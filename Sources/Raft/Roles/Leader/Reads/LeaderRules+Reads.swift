@@ -1,5 +1,5 @@
-// Serves linearizable reads without writing to the log: by a round of heartbeats, or by the lease that earlier rounds
-// have renewed.
+// Serves linearizable reads without writing to the log: by a round of heartbeats, by the lease that earlier rounds
+// have renewed, or at once for a voter that forms a quorum with this leader.
 
 extension LeaderRules {
     /// A round of heartbeats that will show followers how recent their state is, once a quorum has confirmed it.
@@ -37,7 +37,25 @@ extension LeaderRules {
         guard request.term == state.currentTerm, state.membership.current?.contains(request.asker) == true,
             reads.count < state.settings.maximumWaitingCalls
         else { return state.refuse(request, path, &effects) }
-        reads.add(.peer(path, request.id), mayUseLease: request.mayUseLease)
+        guard isConfirmed(by: request, state) else {
+            return reads.add(.peer(path, request.id), mayUseLease: request.mayUseLease)
+        }
+        state.settings.reached(.readConfirmedByAsker)
+        serve([.peer(path, request.id)], at: state.commitIndex, &state, &effects)
+    }
+
+    /// Whether a request of this term needs no round of heartbeats (`Tests/Model/Reads.pml`).
+    ///
+    /// The asker was in this term after its reads began, and this node still is. If the two are a quorum, no later leader
+    /// was elected before those reads. The request may be of any age, so it proves nothing for other reads.
+    private func isConfirmed(by request: ReadIndexRequest, _ state: borrowing NodeState) -> Bool {
+        guard state.commitIndex >= openingIndex else { return false }
+        // A replaced incarnation may still run, and does not know how its successor has voted.
+        guard mayConfirmReads, let configuration = state.membership.current, let incarnation = request.incarnation,
+            configuration.member(request.asker)?.incarnation == incarnation
+        else { return false }
+        let me = state.me
+        return VoterQuorum(configuration).isReached { $0 == me || $0 == request.asker }
     }
 
     private mutating func enqueue(
