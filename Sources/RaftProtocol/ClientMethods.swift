@@ -95,6 +95,14 @@ package enum ClientMethods {
         return writer.bytes
     }
 
+    /// Whether every member with data serves a read of this method from its own state.
+    package static func readsAtAnyMember(_ method: Method) -> Bool {
+        switch method.id {
+        case get.id, range.id, query.id, txn.id, ask.id, awaitChange.id: method.purpose == .client
+        default: false
+        }
+    }
+
     /// The roles that may call methods that change nothing.
     private static let readers: Set<Role> = [.client, .clientRead]
 

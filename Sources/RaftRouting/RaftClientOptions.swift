@@ -18,7 +18,7 @@ public struct RaftClientOptions: Sendable {
     public var usesSessions = false
     /// Whether to send reads to all endpoints in turn instead of to the nearest node or the leader. For a
     /// linearizable read, the node asks the leader for the read index. That reduces the leader's work, and costs
-    /// one more round trip.
+    /// one more round trip with more than three voters.
     public var spreadsReads = false
     /// Whether all writes go to the nearest node, which forwards them to the leader. Otherwise only those do that
     /// are made without a connection to the leader. The leader checks the client's own identity. Costs one more

@@ -7,7 +7,7 @@ public import RaftTransport
 ///
 /// A call that any node can serve goes to the nearest one that answers. The client measures the round trips on its open
 /// connections. Writes and linearizable reads go to the leader. While the client is not connected to it, they go to the
-/// nearest node, which forwards a write and asks the leader about a read.
+/// nearest node, which forwards a write and asks the leader about a read. Reads also go there if the leader is far away.
 ///
 /// The client repeats a call if that is safe. Reads are always safe to repeat. A write is repeated only if it certainly
 /// had no effect, or with `Options.usesSessions`, which lets the cluster apply it only once. A write whose result is

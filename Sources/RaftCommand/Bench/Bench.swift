@@ -16,8 +16,9 @@ struct Bench: AsyncParsableCommand {
             fixed times, whether or not earlier calls have been answered, and latency is measured from the time at which the \
             call was due. So if the cluster stalls for a second, every call of that second counts as late.
 
-            Reads are linearizable and go to the leader, unless changed with --spread-reads, --lease, --no-older-than, \
-            --at-least or --local. To measure a single node, use a context file with only that node in "endpoints".
+            Reads are linearizable and go to the leader, or to a much nearer node, unless changed with \
+            --spread-reads, --lease, --no-older-than, --at-least or --local. To measure a single node, use a \
+            context file with only that node in "endpoints".
 
             By default, all clients share one connection to each node and one thread, which costs the least processor time \
             per call. If that thread becomes the bottleneck, use --connections to share more connections, on up to one \

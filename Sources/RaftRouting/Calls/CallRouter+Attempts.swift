@@ -148,6 +148,9 @@ extension CallRouter {
         let canForward = ClientMethods.canForward(method)
         let usesNearest = !needsLeader || options.forwardsWrites && canForward
         let (usual, isSurveyDue) = directory.withLock { directory in
+            if isRead, let near = directory.nearReads.endpoint(now: now), ClientMethods.readsAtAnyMember(method) {
+                return (Optional(near), directory.isSurveyDue(now: now))
+            }
             // Without a leader, the nearest node serves reads, but a write needs a decision whether it is forwarded.
             let leader = directory.leader ?? (isRead && !canForward ? directory.nearest : nil)
             return (usesNearest ? directory.nearest : leader, directory.isSurveyDue(now: now))

@@ -14,6 +14,8 @@ enum CallPolicy {
         /// Ask the same node again after a pause.
         case later
         case give(up: RaftClientError)
+
+        var isFinal: Bool { if case .give = self { true } else { false } }
     }
 
     /// - Parameters:

@@ -14,6 +14,8 @@ struct EndpointDirectory: Sendable {
         var link = Link.closed
         /// The shortest recent round trip. Before it is measured, an estimate from the time that connecting took.
         var roundTrip: Duration?
+        /// The shortest round trip ever measured on the open connection. Load does not raise it.
+        var shortestRoundTrip: Duration?
         /// When the last connection broke or became silent; nil once the node answers again.
         var lostAt: Duration?
         /// The number of attempts to connect that have failed in a row.
@@ -42,6 +44,7 @@ struct EndpointDirectory: Sendable {
     private var blindCount = 0
     private var nextSurvey: Duration?
     var reports = WriteReports()
+    var nearReads = NearReads()
 
     /// How often the state of the connections is noted while calls are made.
     private static let surveyInterval = Duration.milliseconds(250)
@@ -107,6 +110,7 @@ struct EndpointDirectory: Sendable {
         guard leader != endpoint else { return }
         leader = endpoint
         reports.noteNewLeader()
+        nearReads = NearReads()
         entries.removeSubrange(endpointCount...)
         if !entries.contains(where: { $0.endpoint == endpoint }) { entries.append(Entry(endpoint: endpoint)) }
         if let nearest, !entries.contains(where: { $0.endpoint == nearest }) { self.nearest = nil }
@@ -134,12 +138,15 @@ struct EndpointDirectory: Sendable {
                 case .open(let roundTrip):
                     entry.lostAt = nil
                     entry.roundTrip = roundTrip ?? entry.roundTrip
+                    if let roundTrip { entry.shortestRoundTrip = min(entry.shortestRoundTrip ?? roundTrip, roundTrip) }
                 case .silent: entry.lostAt = entry.lostAt ?? now
-                case .closed: break
+                case .closed: entry.shortestRoundTrip = nil
                 }
             }
         }
         chooseNearest()
+        let (near, far) = (entries.first { $0.endpoint == nearest }, entries.first { $0.endpoint == leader })
+        nearReads.choose(nearest, at: near?.shortestRoundTrip, leaderAt: far?.shortestRoundTrip)
         let nodes = entries.enumerated().sorted { rank($0) < rank($1) }.map { _, entry in
             Route.Node(entry.endpoint, state(of: entry))
         }

@@ -125,7 +125,12 @@ package final class NodeFinder {
         if route.servers == .anyNode, status.detail?.kind == .notLeader {
             client.directory.withLock { $0.hasNoData(endpoint) }
         }
-        switch CallPolicy.judge(status, isRead: isRead, isExactlyOnce: isExactlyOnce, endpoint: endpoint) {
+        let decision = CallPolicy.judge(status, isRead: isRead, isExactlyOnce: isExactlyOnce, endpoint: endpoint)
+        if isRead, servers != .anyNode, !decision.isFinal, status.code != .cancelled {
+            let now = client.clock.now
+            client.directory.withLock { $0.nearReads.failed(at: endpoint, now: now) }
+        }
+        switch decision {
         case .give(up: let error): throw error
         case .follow(let address):
             let now = client.clock.now
