@@ -15,7 +15,8 @@ static void fill_table(void) {
         for (int k = 1; k < 8; k++) table[k][n] = (table[k - 1][n] >> 8) ^ table[0][table[k - 1][n] & 0xff];
 }
 
-uint32_t raft_crc32c_portable(uint32_t crc, const void *bytes, size_t length) {
+// Not inlined, so that `raft_crc32c` saves no registers.
+__attribute__((noinline)) uint32_t raft_crc32c_portable(uint32_t crc, const void *bytes, size_t length) {
     const uint8_t *p = bytes;
     uint32_t c = ~crc;
     while (length >= 8) {
@@ -70,7 +71,23 @@ static inline __attribute__((target("sse4.2"), always_inline)) uint64_t crc32c_t
     return moved(behind, moved(behind, c) ^ d) ^ e;
 }
 
-__attribute__((target("sse4.2"))) static uint32_t crc32c_instruction(uint32_t crc, const void *bytes, size_t length) {
+__attribute__((target("sse4.2"))) static uint32_t crc32c_short(uint32_t crc, const uint8_t *p, size_t length) {
+    uint64_t c = (uint32_t)~crc, words[2];
+#pragma clang loop unroll(disable)
+    for (; length >= 16; p += 16, length -= 16) {
+        memcpy(words, p, 16);
+        c = _mm_crc32_u64(_mm_crc32_u64(c, words[0]), words[1]);
+    }
+    if (!length) return ~(uint32_t)c;
+    for (uint32_t word; length >= 4; p += 4, length -= 4) {
+        memcpy(&word, p, 4);
+        c = _mm_crc32_u32((uint32_t)c, word);
+    }
+    while (length--) c = _mm_crc32_u8((uint32_t)c, *p++);
+    return ~(uint32_t)c;
+}
+
+__attribute__((target("sse4.2"))) static uint32_t crc32c_long(uint32_t crc, const void *bytes, size_t length) {
     const uint8_t *p = bytes;
     uint64_t c = (uint32_t)~crc;
     for (; length >= 3 * long_part; p += 3 * long_part, length -= 3 * long_part)
@@ -79,20 +96,12 @@ __attribute__((target("sse4.2"))) static uint32_t crc32c_instruction(uint32_t cr
         c = crc32c_three(c, p, short_part, behind_short);
     for (; length >= 3 * least_part; p += 3 * least_part, length -= 3 * least_part)
         c = crc32c_three(c, p, least_part, behind_least);
-    while (length >= 8) {
-        uint64_t word;
-        memcpy(&word, p, 8);
-        c = _mm_crc32_u64(c, word);
-        p += 8;
-        length -= 8;
-    }
-    while (length--) c = _mm_crc32_u8((uint32_t)c, *p++);
-    return ~(uint32_t)c;
+    return crc32c_short(~(uint32_t)c, p, length);
 }
 
 uint32_t raft_crc32c(uint32_t crc, const void *bytes, size_t length) {
-    if (__builtin_cpu_supports("sse4.2")) return crc32c_instruction(crc, bytes, length);
-    return raft_crc32c_portable(crc, bytes, length);
+    if (!__builtin_cpu_supports("sse4.2")) return raft_crc32c_portable(crc, bytes, length);
+    return length < 3 * least_part ? crc32c_short(crc, bytes, length) : crc32c_long(crc, bytes, length);
 }
 
 #elif defined(__aarch64__) && defined(__ARM_FEATURE_CRC32)

@@ -58,6 +58,11 @@ INLINE uint64_t number_at(const void *bytes) {
     return number;
 }
 
+/// The value of a row of the free list: a count, and so many pages in descending order.
+INLINE const uint8_t *free_list_of(const raft_pages *p, const node_t *node) {
+    return node->flags & node_overflows ? (const void *)page_at(p, number_at(value_of(node)))->offsets : value_of(node);
+}
+
 /// The number of pages of a large value, which its first page says.
 INLINE uint64_t span_of(const page_t *page) { return page->lower | (uint64_t)page->upper << 16; }
 
@@ -71,10 +76,32 @@ INLINE bool damaged(raft_pages *p, uint64_t n) {
 }
 
 INLINE int compare(const node_t *node, const void *key, size_t size) {
-    size_t common = node->key_size < size ? node->key_size : size;
-    int order = common ? memcmp(node->key, key, common) : 0;
+    size_t common = node->key_size < size ? node->key_size : size, at = 0;
+    // Most keys differ early, and then this is faster than a call.
+    for (; at < 16 && at + 8 <= common; at += 8) {
+        uint64_t own = number_at(node->key + at), other = number_at((const char *)key + at);
+        if (own != other) return __builtin_bswap64(own) < __builtin_bswap64(other) ? -1 : 1;
+    }
+    int order = at < common ? memcmp(node->key + at, (const char *)key + at, common - at) : 0;
     return order ? order : (node->key_size > size) - (node->key_size < size);
 }
+
+INLINE uint64_t bit_of(uint64_t n) { return 1ull << n % 64; }
+INLINE uint64_t *verified_summary(const raft_pages *p) { return p->verified + p->capacity / 64 + 1; }
+INLINE bool is_verified(const raft_pages *p, uint64_t n) { return p->verified[n / 64] & bit_of(n); }
+
+/// Asks for the header of a page and the offsets of its nodes.
+INLINE void prefetch_head(const raft_pages *p, uint64_t n) {
+    for (unsigned at = 0; at < 192; at += 64) __builtin_prefetch((const char *)page_at(p, n) + at);
+}
+
+/// Asks for the end of a page at once. The processor cannot guess the order in which it is read.
+INLINE void prefetch_from(const raft_pages *p, uint64_t n, size_t offset) {
+    for (size_t at = offset & ~255u, end = p->page_bytes; at < end; at += 256)
+        for (unsigned line = 0; line < 256; line += 64) __builtin_prefetch((const char *)page_at(p, n) + at + line);
+}
+
+INLINE void prefetch_nodes(const raft_pages *p, uint64_t n) { prefetch_from(p, n, page_at(p, n)->upper); }
 
 /// Leaves out the unused middle of a page of a tree. False if the page has no such layout.
 INLINE bool checksum_of(const raft_pages *p, uint64_t n, uint32_t kind, uint32_t *checksum) {
@@ -91,3 +118,5 @@ INLINE bool checksum_of(const raft_pages *p, uint64_t n, uint32_t kind, uint32_t
 
 /// Compares a page with its seal.
 bool raft_pages_verify(raft_pages *p, uint64_t n);
+/// Empties `verified`, and optionally verifies its pages once more.
+bool raft_pages_forget(raft_pages *p, bool verifies);

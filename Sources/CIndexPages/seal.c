@@ -70,12 +70,53 @@ INLINE bool is_plain_leaf(const page_t *page, uint64_t end) {
     return !(uint32_t)(others >> 16) && filled == end - page->upper;
 }
 
+/// Seals a page of a tree whose nodes have `filled` bytes. They must fill its end without a gap, so that none is missing.
+static bool complete(walk_t walk, uint64_t n, uint64_t filled, uint64_t rows) {
+    raft_pages *p = walk.pages;
+    const page_t *page = page_at(p, n);
+    if (filled != p->page_bytes - page->upper || (walk.adopts && walk.has_sorted_bytes && !is_sorted(p, page)))
+        return damaged(p, n);
+    return record(p, n, seal_tree, rows);
+}
+
 static bool seal_new_page(walk_t walk, uint64_t n, unsigned depth);
 
 INLINE bool seal_page(walk_t walk, uint64_t n, unsigned depth) {
     if (!exists(walk.pages, n)) return damaged(walk.pages, n);
     if (state_of(walk.pages, n) == (seal_tree | seal_used)) return !walk.adopts || damaged(walk.pages, n);
     return seal_new_page(walk, n, depth);
+}
+
+/// Seals a group of new pages, each while the next one is loaded, and adds up their rows.
+static bool seal_group(walk_t walk, const uint64_t *group, unsigned count, unsigned depth, uint64_t *rows) {
+    for (unsigned i = 0; i < count; i++) {
+        if (i + 1 < count) prefetch_nodes(walk.pages, group[i + 1]);
+        if (!seal_page(walk, group[i], depth)) return false;
+        *rows += walk.pages->seals[group[i]].rows;
+    }
+    return true;
+}
+
+static bool seal_branch(walk_t walk, uint64_t n, unsigned depth) {
+    enum { group_size = 16 };
+    raft_pages *p = walk.pages;
+    const page_t *page = page_at(p, n);
+    const uint64_t end = p->page_bytes;
+    uint64_t group[group_size], old_rows = 0, new_rows = 0, filled = 0;
+    for (unsigned i = 0, count = count_of(page); i < count;) {
+        unsigned waiting = 0;
+        for (; i < count && waiting < group_size; i++) {
+            if (page->offsets[i] > end - sizeof(node_t)) return damaged(p, n);
+            const node_t *node = node_at(page, i);
+            uint64_t child = child_of(node);
+            filled += (sizeof(node_t) + node->key_size + 1) & ~1ull;
+            if (!exists(p, child)) return damaged(p, child);
+            if (state_of(p, child) == (seal_tree | seal_used) && !walk.adopts) old_rows += p->seals[child].rows;
+            else prefetch_head(p, group[waiting++] = child);
+        }
+        if (!seal_group(walk, group, waiting, depth + 1, &new_rows)) return false;
+    }
+    return complete(walk, n, filled, old_rows + new_rows);
 }
 
 static bool seal_new_page(walk_t walk, uint64_t n, unsigned depth) {
@@ -86,18 +127,15 @@ static bool seal_new_page(walk_t walk, uint64_t n, unsigned depth) {
         (kind != page_branch && kind != page_leaf) || !count || sizeof(page_t) + 2 * count > upper || upper > end ||
         page->lower & 1)
         return damaged(p, n);
-    if (kind == page_leaf && !walk.adopts && is_plain_leaf(page, end)) return record(p, n, seal_tree, count);
-    uint64_t rows = kind == page_leaf ? count : 0, filled = 0;
+    if (kind == page_branch) return seal_branch(walk, n, depth);
+    if (!walk.adopts && is_plain_leaf(page, end)) return record(p, n, seal_tree, count);
+    uint64_t filled = 0;
     for (unsigned i = 0; i < count; i++) {
         uint64_t offset = page->offsets[i];
         if (offset + sizeof(node_t) > end) return damaged(p, n);
         const node_t *node = (const void *)((const char *)page + offset);
         uint64_t size = sizeof(node_t) + node->key_size;
-        if (kind == page_branch) {
-            uint64_t child = child_of(node);
-            if (!seal_page(walk, child, depth + 1)) return false;
-            rows += p->seals[child].rows;
-        } else if (!node->flags) {
+        if (!node->flags) {
             size += size_of(node);
         } else if (node->flags == node_overflows) {
             size += sizeof(uint64_t);
@@ -112,9 +150,7 @@ static bool seal_new_page(walk_t walk, uint64_t n, unsigned depth) {
         }
         filled += (size + 1) & ~1ull;
     }
-    // The nodes fill the end of the page without a gap, so none is missing.
-    if (filled != end - upper || (walk.adopts && walk.has_sorted_bytes && !is_sorted(p, page))) return damaged(p, n);
-    return record(p, n, seal_tree, rows);
+    return complete(walk, n, filled, count);
 }
 
 static bool seal_tree_of(walk_t walk, const tree_t *tree, unsigned depth) {
@@ -147,8 +183,7 @@ static bool seal_roots(raft_pages *p, bool adopts) {
 
 /// Calls `body` with each page that a row of the free list names.
 static bool for_each_free(raft_pages *p, const node_t *node, bool body(raft_pages *, uint64_t)) {
-    const uint8_t *list = value_of(node);
-    if (node->flags & node_overflows) list = (const uint8_t *)page_at(p, number_at(list))->offsets;
+    const uint8_t *list = free_list_of(p, node);
     if (size_of(node) < 8 || number_at(list) >= size_of(node) / 8) return damaged(p, meta_of(p)->free.root);
     for (uint64_t i = number_at(list); i > 0; i--)
         if (!body(p, number_at(list + 8 * i))) return false;
@@ -160,8 +195,7 @@ static bool release(raft_pages *p, uint64_t n) {
     // The transaction may free pages that it has written itself.
     if (!(state_of(p, n) & seal_used)) return true;
     // LMDB has copied from this page. If no path has led through it, damage in it would now have a valid seal.
-    uint64_t *recent = &p->recent[n % raft_recent_pages];
-    if (*recent == n) *recent = 0;
+    if (is_verified(p, n)) p->verified[n / 64] &= ~bit_of(n);
     else if (!raft_pages_verify(p, n)) return false;
     set_state(p, n, state_of(p, n) & seal_kinds);
     return true;
@@ -173,9 +207,7 @@ static bool seal_commit(raft_pages *p) {
     uint64_t root = meta_of(p)->free.root;
     const node_t *freed = root == NO_PAGE ? NULL : edge(p, root, true);
     if (!freed || number_at(freed->key) != p->transaction) return damaged(p, p->transaction & 1);
-    if (!for_each_free(p, freed, release)) return false;
-    for (unsigned i = 0; i < raft_recent_pages; i++)
-        if (p->recent[i] && !raft_pages_verify(p, p->recent[i])) return false;
+    if (!for_each_free(p, freed, release) || !raft_pages_forget(p, true)) return false;
     raft_pages_confirm(p);
     return true;
 }
@@ -219,6 +251,7 @@ bool raft_pages_resume(raft_pages *p) {
 bool raft_pages_commit(raft_pages *p) {
     uint64_t before = p->transaction;
     p->is_writing = false;
+    p->ahead_count = 0;
     if (read_metas(p) && (p->transaction == before + 1 ? seal_commit(p) : raft_pages_resume(p))) return true;
     // No transaction may begin with this version.
     memset(p->metas, 0xFF, sizeof p->metas);

@@ -11,12 +11,35 @@ bool raft_pages_verify(raft_pages *p, uint64_t n) {
     return checksum == p->seals[n].checksum || damaged(p, n);
 }
 
+/// A write copies nearly every page that it reads to the next free one. A wrong guess costs only time.
+static void prefetch_copy(raft_pages *p, uint64_t n) {
+    for (uint64_t root = meta_of(p)->free.root; !p->free_count;) {
+        if (root == NO_PAGE || !(page_at(p, root)->flags & page_leaf) || p->free_row >= count_of(page_at(p, root))) return;
+        p->free_list = free_list_of(p, node_at(page_at(p, root), p->free_row++));
+        p->free_count = number_at(p->free_list);
+    }
+    uint64_t copy = number_at(p->free_list + 8 * p->free_count--);
+    prefetch_head(p, copy);
+    prefetch_from(p, copy, page_at(p, n)->upper);
+}
+
 INLINE bool check(raft_pages *p, uint64_t n) {
     if (!p->is_writing) return raft_pages_verify(p, n);
-    uint64_t *recent = &p->recent[n % raft_recent_pages];
-    if (*recent == n && n) return true;
-    if ((*recent && !raft_pages_verify(p, *recent)) || !raft_pages_verify(p, n)) return false;
-    *recent = n;
+    if (!exists(p, n)) return damaged(p, n);
+    if (is_verified(p, n)) return true;
+    prefetch_copy(p, n);
+    if (!raft_pages_verify(p, n)) return false;
+    p->verified[n / 64] |= bit_of(n);
+    verified_summary(p)[n / 4096] |= bit_of(n / 64);
+    return true;
+}
+
+bool raft_pages_forget(raft_pages *p, bool verifies) {
+    uint64_t *summary = verified_summary(p);
+    for (uint64_t i = 0; i <= p->capacity / 4096; i++)
+        for (; summary[i]; summary[i] &= summary[i] - 1)
+            for (uint64_t at = 64 * i + __builtin_ctzll(summary[i]), *word = &p->verified[at]; *word; *word &= *word - 1)
+                if (verifies && !raft_pages_verify(p, 64 * at + __builtin_ctzll(*word))) return false;
     return true;
 }
 
@@ -94,12 +117,13 @@ bool raft_pages_name_table(raft_pages *p, unsigned table, const char *name) {
 }
 
 bool raft_pages_begin(raft_pages *p, bool writes) {
-    p->opened = p->overflowing = 0;
+    p->opened = p->overflowing = p->ahead_count = 0;
     p->is_writing = writes;
     for (unsigned n = 0; n < 2; n++)
         if (memcmp(page_at(p, n), p->metas[n], raft_meta_bytes)) return damaged(p, n);
     if (!writes) return true;
-    memset(p->recent, 0, sizeof p->recent);
+    raft_pages_forget(p, false);
+    p->free_count = p->free_row = 0;
     // With a wrong list of free pages, LMDB would overwrite pages that are in use.
     return check_tree(p, meta_of(p)->free.root, 0);
 }
@@ -115,7 +139,43 @@ bool raft_pages_open_table(raft_pages *p, unsigned table) {
     return true;
 }
 
+bool raft_pages_look_ahead(raft_pages *p, unsigned table, raft_bytes *keys, unsigned count) {
+    if (!raft_pages_open_table(p, table)) return false;
+    p->ahead_table = table;
+    p->ahead_count = p->ahead_next = 0;
+    uint64_t next[raft_ahead_keys];
+    for (unsigned i = 0; i < count; i++) next[i] = p->roots[table];
+    if (p->roots[table] == NO_PAGE) memset(keys, 0, count * sizeof *keys);
+    // All keys go down one level at a time.
+    for (unsigned depth = 0; count && next[0] != NO_PAGE; depth++) {
+        for (unsigned i = 0; i < count; i++) {
+            if (i + 1 < count && exists(p, next[i + 1]) && !is_verified(p, next[i + 1])) prefetch_nodes(p, next[i + 1]);
+            if (depth > maximum_depth || !check(p, next[i])) return damaged(p, next[i]);
+            const page_t *page = page_at(p, next[i]);
+            if (page->flags & page_branch) {
+                next[i] = child_of(node_at(page, search(page, 1, keys[i].start, keys[i].size, false) - 1));
+                prefetch_head(p, next[i]);
+                __builtin_prefetch(&p->seals[next[i]]);
+                continue;
+            }
+            const node_t *node = find(page, keys[i].start, keys[i].size);
+            next[i] = NO_PAGE;
+            keys[i] = (raft_bytes){0};
+            if (!node || node->flags) continue;
+            keys[i] = (raft_bytes){value_of(node), size_of(node)};
+            p->ahead[p->ahead_count++] = node;
+        }
+    }
+    return true;
+}
+
 bool raft_pages_check_path(raft_pages *p, unsigned table, const void *key, size_t size, raft_reach reach) {
+    bool may_be_known = p->ahead_next < p->ahead_count && table == p->ahead_table && reach <= raft_reach_bound;
+    if (may_be_known && compare(p->ahead[p->ahead_next], key, size) == 0) {
+        // A command may read its key before it writes it.
+        p->ahead_next += reach == raft_reach_bound;
+        return true;
+    }
     if (!raft_pages_open_table(p, table)) return false;
     if (p->roots[table] == NO_PAGE) return true;
     const page_t *leaf = descend(p, p->roots[table], key, size, reach);

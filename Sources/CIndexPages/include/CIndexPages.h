@@ -15,7 +15,7 @@ typedef struct {
     uint64_t rows;
 } raft_seal;
 
-enum { raft_meta_bytes = 152, raft_maximum_tables = 32, raft_recent_pages = 64 };
+enum { raft_meta_bytes = 152, raft_maximum_tables = 32, raft_ahead_keys = 16 };
 
 /// One committed version of the file. A copy stays valid during a read transaction of that version.
 typedef struct {
@@ -29,10 +29,20 @@ typedef struct {
     uint8_t rows[raft_maximum_tables];
     uint64_t roots[raft_maximum_tables];
     uint32_t opened, overflowing;
-    /// A write verifies a page at its first use, and again when it leaves this cache unchanged.
     bool is_writing;
-    uint64_t recent[raft_recent_pages];
+    /// The pages that a write has verified, each at its first use: a bit for each page, and then one for each word of these
+    /// that is in use. The commit verifies those again that the write has only read.
+    uint64_t *verified;
+    /// The rows that `raft_pages_look_ahead` has found, and the next one that the write should ask for.
+    const void *ahead[raft_ahead_keys];
+    unsigned ahead_table, ahead_count, ahead_next;
+    /// The free pages that LMDB probably takes next: the rest of one row of their list, and the row after it.
+    const uint8_t *free_list;
+    uint64_t free_count, free_row;
 } raft_pages;
+
+/// The size of `verified`.
+static inline uint64_t raft_pages_verified_words(uint64_t capacity) { return capacity / 64 + capacity / 4096 + 2; }
 
 // Sealing
 
@@ -73,6 +83,15 @@ bool raft_pages_check_value(raft_pages *pages, const void *value, size_t size);
 bool raft_pages_check_list(
     raft_pages *pages, unsigned table, const void *key, size_t size, const void *member, size_t member_size);
 bool raft_pages_check_all(raft_pages *pages);
+
+typedef struct {
+    const void *start;
+    size_t size;
+} raft_bytes;
+
+/// Verifies the paths to at most `raft_ahead_keys` keys that a write will use next, so that their cache misses overlap.
+/// Replaces each key with its value as of the last commit, or with no bytes.
+bool raft_pages_look_ahead(raft_pages *pages, unsigned table, raft_bytes *keys, unsigned count);
 
 /// Counts the rows before a key, or all rows if it is null. Reads only the path to the key.
 bool raft_pages_rank(raft_pages *pages, unsigned table, const void *key, size_t size, uint64_t *rank);

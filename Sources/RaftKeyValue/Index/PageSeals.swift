@@ -36,6 +36,7 @@ final class PageSeals {
 
     deinit {
         unmap()
+        pages.state.pointee.verified?.deallocate()
         if file >= 0 { close(file) }
     }
 
@@ -65,6 +66,10 @@ final class PageSeals {
     func use(_ map: Bytes) {
         pages.state.pointee.map = map.baseAddress?.assumingMemoryBound(to: UInt8.self)
         pages.state.pointee.capacity = UInt64(map.count / Self.pageBytes)
+        let wordCount = Int(raft_pages_verified_words(pages.state.pointee.capacity))
+        pages.state.pointee.verified?.deallocate()
+        pages.state.pointee.verified = .allocate(capacity: wordCount)
+        pages.state.pointee.verified.initialize(repeating: 0, count: wordCount)
     }
 
     /// Matches the seals with the index in a mapping of its own, so that LMDB opens no damaged file. Call ``use(_:)`` next.
