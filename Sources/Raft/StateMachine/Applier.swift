@@ -140,6 +140,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
         var taken: [ApplierMessage] = []
         swap(&taken, &incoming)
         mailbox.takeAll(into: &taken)
+        if taken.count > 1, Machine.sessions == .kept { taken.joinRuns(maximumBytes: maximumBytes) }
         let before = lastApplied
         for message in taken {
             WakeupBatch.end()

@@ -93,3 +93,29 @@ enum ApplierMessage: Sendable {
     case retryRun
     case close(@Sendable (RaftError?) -> Void)
 }
+
+extension [ApplierMessage] {
+    /// Joins short runs that follow each other, because a state machine with files of its own pays a transaction for each.
+    /// Long runs would gain little, and their first callers would wait.
+    mutating func joinRuns(maximumBytes: Int, maximumCount: Int = 512) {
+        var last = 0
+        for next in indices.dropFirst() {
+            if case .apply(var run) = self[last], case .apply(let later) = self[next], later.first == run.through.next,
+                later.through.distance(above: run.first) < maximumCount, let more = later.entries,
+                run.entries?.reduce(more.reduce(0, { $0 + $1.byteCount }), { $0 + $1.byteCount }) ?? .max < maximumBytes
+            {
+                // Leaves `run` as the only owner of its arrays.
+                self[last] = .continueApplying
+                run.through = later.through
+                run.entries? += more
+                run.calls += later.calls
+                run.traced += later.traced
+                self[last] = .apply(run)
+            } else {
+                last += 1
+                swapAt(last, next)
+            }
+        }
+        if !isEmpty { removeSubrange((last + 1)...) }
+    }
+}

@@ -105,6 +105,27 @@ struct ApplierTests {
         #expect(read.answerCount == 1 && seen.withLock { $0 } == ["a", "b", "c"])
     }
 
+    @Test("Waiting runs are joined with their callers, but not across a gap, another message or a limit")
+    func joinedRuns() {
+        func run(_ index: LogIndex, _ text: String? = "a") -> ApplierMessage {
+            let entries = text.map { [words([$0], from: index)] }
+            return .apply(
+                CommittedRun(first: index, through: index, entries: entries, calls: [(index, call(Caller()))]))
+        }
+        var messages = [run(1), run(2), run(3), run(4), .digestState, run(5), run(6, nil), run(7), run(9), run(10)]
+        messages.append(run(11, String(repeating: "a", count: 1000)))
+        messages.joinRuns(maximumBytes: 1000, maximumCount: 3)
+        let joined = messages.map { message -> [LogIndex] in
+            guard case .apply(let run) = message else { return [] }
+            let indices = run.calls.map(\.index)
+            #expect(run.first == indices.first && run.through == indices.last)
+            #expect(run.entries?.map(\.firstIndex) ?? [6] == indices)
+            for (_, call) in run.calls { call.fail(RaftError(.stopped, "the test has ended")) }
+            return indices
+        }
+        #expect(joined == [[1, 2, 3], [4], [], [5], [6], [7], [9, 10], [11]])
+    }
+
     @Test("Entries that are no longer in memory are read in parts and in order, and later ones wait for them")
     func fromDisk() throws {
         let stage = Stage()
