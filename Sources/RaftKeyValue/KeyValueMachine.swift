@@ -295,13 +295,22 @@ public final class KeyValueMachine: StateMachine {
             outputs.removeSubrange(start...)
             // Until the commit, no compaction frees a file and no result leaves the memory.
             var end = sizes.workBytes.map { writer.head.historyBytes + min($0, Self.maximumBatchBytes) } ?? .max
+            var lookAhead = LookAhead(batch, writer.head)
             // Not a for loop: the commands of a batch are decoded one by one.
             // swift-format-ignore: ReplaceForEachWithForLoop
-            try batch.forEachCommand { command, id in
+            try batch.decoded(as: LoggedCommand.self).forEachCommand { command, id in
                 guard writer.historyEnd <= end else { throw RunPostponed.tooLong(upTo: id.index) }
+                try lookAhead.advance(writer)
                 var run = CommandRun(writer, at: id)
                 if !refusals.isEmpty { run.knownRefusal = refusals[run.revision] }
-                outputs.append(try run.apply(StoreCommand(command)))
+                switch command {
+                case .put(let bytes, let key, let value):
+                    outputs.append(
+                        try bytes.withUnsafeBytes {
+                            try run.applyPut(Bytes(rebasing: $0[key]), Bytes(rebasing: $0[value]))
+                        })
+                case .other(let command): outputs.append(try run.apply(command))
+                }
                 end -= run.resultBytes
             }
             try writer.keep(changes(outputs))

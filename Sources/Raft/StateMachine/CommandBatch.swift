@@ -36,6 +36,24 @@ public struct CommandBatch<Command: ReplicatedCommand>: Sendable {
         }
     }
 
+    /// The same run, for another type that decodes the same bytes.
+    package func decoded<Other>(as: Other.Type) -> CommandBatch<Other> {
+        CommandBatch<Other>(entries, applying: applying, failure: failure, version: applicationVersion)
+    }
+
+    /// Calls `body` with the bytes of each command, in order.
+    package func forEachEncodedCommand(_ body: (UnsafeRawBufferPointer) -> Void) {
+        var next = 0
+        for batch in entries {
+            batch.storage.withUnsafeBytes { bytes in
+                for position in 0..<batch.count {
+                    guard let (_, payload) = batch.command(at: position, applying, &next) else { continue }
+                    body(UnsafeRawBufferPointer(rebasing: bytes[payload]))
+                }
+            }
+        }
+    }
+
     /// Calls `body` for each command, in order.
     ///
     /// - Throws: Any error of `body` or of ``ReplicatedCommand/init(decoding:)``.

@@ -100,6 +100,13 @@ final class ChangeBuffer {
         changes.append(position) { KeyChange.encode(position, key, set, into: &$0) }
     }
 
+    /// The same for a key that is set.
+    func append(_ position: ChangePosition, _ key: Bytes, set stored: StoredValue) -> Range<Int> {
+        changes.append(position) {
+            KeyChange.encode(position, key, (stored.value, stored.created, stored.version, stored.lease), into: &$0)
+        }
+    }
+
     /// Adds a decoded change.
     func append(_ change: KeyChange) {
         let set = change.entry.map { (value: $0.value, created: $0.created, version: $0.version, lease: $0.lease ?? 0) }
@@ -107,7 +114,7 @@ final class ChangeBuffer {
     }
 
     /// Adds the state that the change at `position` replaces.
-    func append(_ position: ChangePosition, _ key: [UInt8], replaced stored: StoredValue) {
+    func append(_ position: ChangePosition, _ key: Bytes, replaced stored: StoredValue) {
         let head = stored.head
         previous.append(position) { bytes in
             PreviousEntry.encode(

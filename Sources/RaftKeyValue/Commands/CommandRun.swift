@@ -51,12 +51,29 @@ struct CommandRun {
     var changes: ChangeBuffer { writer.changes }
 
     mutating func apply(_ command: StoreCommand) throws -> KeyValueOutput {
+        try countingHistory { try $0.dispatch(command) }
+    }
+
+    /// The same for a put, without copies of its key and value unless it may be refused.
+    mutating func applyPut(_ key: Bytes, _ value: Bytes) throws -> KeyValueOutput {
+        guard !writer.head.isEnforced, knownRefusal == nil, !isFull,
+            (1...KeyValueLimits.maximumKeyBytes).contains(key.count)
+        else { return try apply(.put(key: Array(key), value: Array(value))) }
+        return try countingHistory {
+            .done(revision: $0.revision, previous: try $0.put(key, value, lease: nil)?.revision)
+        }
+    }
+
+    @inline(__always)
+    private mutating func countingHistory(_ body: (inout CommandRun) throws -> KeyValueOutput) rethrows
+        -> KeyValueOutput
+    {
         let head = writer.head
-        guard head.historyLimit > 0 else { return try dispatch(command) }
+        guard head.historyLimit > 0 else { return try body(&self) }
         head.window.advance(to: revision, limit: head.historyLimit, compacted: &head.compacted)
         let start = writer.historyEnd
         defer { head.window.byteCount += writer.historyEnd - start }
-        return try dispatch(command)
+        return try body(&self)
     }
 
     @inline(__always)
@@ -152,6 +169,10 @@ struct CommandRun {
 
     @discardableResult
     private mutating func put(_ key: [UInt8], _ value: [UInt8], lease: UInt64? = nil) throws -> KeyHead? {
+        try key.withUnsafeBytes { key in try value.withUnsafeBytes { try put(key, $0, lease: lease) } }
+    }
+
+    private mutating func put(_ key: Bytes, _ value: Bytes, lease: UInt64?) throws -> KeyHead? {
         let position = nextPosition()
         let (before, now) = try writer.put(key, value, at: position) { [revision] before in
             KeyHead(
@@ -159,8 +180,8 @@ struct CommandRun {
                 lease: lease ?? 0)
         }
         if (before?.lease ?? 0) != now.lease {
-            if let before, before.lease != 0 { try writer.detach(key, from: before.lease) }
-            if let lease { try writer.attach(key, to: lease) }
+            if let before, before.lease != 0 { try writer.detach(Array(key), from: before.lease) }
+            if let lease { try writer.attach(Array(key), to: lease) }
         }
         if try changes.spill(to: writer) { undo = nil }
         return before

@@ -18,19 +18,47 @@ extension KeyValueCommand: ReplicatedCommand {
     /// - Throws: `RaftError.Code.corrupt` if the bytes are not a command, or contain anything that this version does
     ///   not know.
     public init(decoding bytes: ArraySlice<UInt8>) throws {
-        self = try bytes.withUnsafeBytes { Self.put($0) } ?? Self(StoreCommand(decoding: bytes, isInner: false))
+        self.init(try StoreCommand(decoding: bytes, isInner: false))
+    }
+}
+
+/// A command as the store takes it from the log.
+enum LoggedCommand: ReplicatedCommand {
+    /// A put that is encoded exactly as protobuf-c does it. The ranges count from the first of the bytes.
+    case put(ArraySlice<UInt8>, key: Range<Int>, value: Range<Int>)
+    indirect case other(StoreCommand)
+
+    init(decoding bytes: ArraySlice<UInt8>) throws {
+        let put = bytes.withUnsafeBytes { raw -> (key: Range<Int>, value: Range<Int>)? in
+            var fields = PlainReader(raw)
+            guard fields.number(1) == StoreCommand.Kind.put.rawValue else { return nil }
+            let (key, value) = (Bytes(fields.bytes(2)), fields.bytes(3))
+            guard fields.isComplete, let start = key.baseAddress.map({ $0 - raw.baseAddress! }) else { return nil }
+            return (start..<start + key.count, raw.count - value.count..<raw.count)
+        }
+        self =
+            if let put { .put(bytes, key: put.key, value: put.value) } else {
+                .other(try StoreCommand(decoding: bytes, isInner: false))
+            }
     }
 
-    /// Decodes a put that is encoded exactly as protobuf-c does it. Returns nil for anything else.
-    private static func put(_ bytes: UnsafeRawBufferPointer) -> KeyValueCommand? {
-        var fields = PlainReader(bytes)
-        guard fields.number(1) == StoreCommand.Kind.put.rawValue else { return nil }
-        let (key, value) = (fields.bytes(2), fields.bytes(3))
-        return fields.isComplete ? .put(key: Array(key), value: Array(value)) : nil
+    func encode(into bytes: inout [UInt8]) {
+        switch self {
+        case .put(let encoded, _, _): bytes += encoded
+        case .other(let command): command.encode(into: &bytes)
+        }
     }
 }
 
 extension StoreCommand {
+    /// The key that an encoded command probably replaces, if that is quick to find. Empty otherwise.
+    static func likelyKey(in bytes: Bytes, isInner: Bool = false) -> Bytes {
+        var fields = PlainReader(bytes)
+        let (kind, key) = (fields.number(1), fields.bytes(2))
+        return kind == Kind.request.rawValue && !isInner
+            ? likelyKey(in: Bytes(fields.bytes(3)), isInner: true) : Bytes(key)
+    }
+
     /// The kinds in Protos/storage.proto.
     fileprivate enum Kind: UInt64 {
         case put = 1

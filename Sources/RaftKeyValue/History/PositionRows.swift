@@ -12,8 +12,11 @@ struct PositionRows {
 
     private var table: Table { transaction.table(database) }
 
-    private static func key(_ position: ChangePosition) -> [UInt8] {
-        withUnsafeBytes(of: (position.revision.bigEndian, position.ordinal.bigEndian)) { Array($0.prefix(12)) }
+    private static func withKey<Result>(_ position: ChangePosition, _ body: (Bytes) throws -> Result) rethrows -> Result
+    {
+        try withUnsafeBytes(of: (position.revision.bigEndian, position.ordinal.bigEndian)) {
+            try body(Bytes(rebasing: $0.prefix(12)))
+        }
     }
 
     /// Adds the rows of a buffer after all existing ones.
@@ -25,11 +28,12 @@ struct PositionRows {
             let location = Location(
                 file: start.file, offset: UInt32(start.offset + row.start), count: UInt32(bytes.count),
                 checksum: bytes.withUnsafeBytes { $0.checksum() })
-            var value: [UInt8] = []
-            value.reserveCapacity(Location.size + 8)
-            location.withBytes { value += $0 }
-            value.put(row.lastRevision)
-            try table.put(Self.key(row.position), value, isLast: true)
+            try Self.withKey(row.position) { key in
+                try table.put(key, isLast: true) { value in
+                    location.withBytes { for byte in $0 { value.put(byte) } }
+                    value.put(row.lastRevision)
+                }
+            }
         }
     }
 
@@ -54,7 +58,7 @@ struct PositionRows {
     func forEach(from position: ChangePosition, _ body: (Bytes) throws -> Bool) throws -> Bool {
         try table.withCursor { cursor in
             // Find the last row that begins at or before the position, or else the first row.
-            let key = Self.key(position)
+            let key = Self.withKey(position) { Array($0) }
             var next = try cursor.seek(key)
             if next?.key.elementsEqual(key) != true {
                 next = try cursor.move(next == nil ? MDB_LAST : MDB_PREV) ?? cursor.move(MDB_FIRST)

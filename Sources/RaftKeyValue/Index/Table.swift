@@ -38,13 +38,37 @@ struct Table {
     func get(_ key: [UInt8]) throws -> Bytes? { try key.withUnsafeBytes { try get($0) } }
 
     /// - Parameter isLast: whether the key is after all others, which saves the search.
+    func put(_ key: Bytes, _ value: Bytes, isLast: Bool = false) throws {
+        var (name, data) = (MDB_val(key), MDB_val(mv_size: value.count + Self.checksumBytes, mv_data: nil))
+        let flags = UInt32(MDB_RESERVE | (isLast ? MDB_APPEND : 0))
+        try verifyPath(to: key, isLast ? .last : .key)
+        try check(pages.following { mdb_put(transaction, database, &name, &data, flags) }, "write a key")
+        Self.fill(data, key, value)
+    }
+
     func put(_ key: [UInt8], _ value: [UInt8], isLast: Bool = false) throws {
-        try key.withUnsafeBytes { key in
-            var (name, data) = (MDB_val(key), MDB_val(mv_size: value.count + Self.checksumBytes, mv_data: nil))
-            let flags = UInt32(MDB_RESERVE | (isLast ? MDB_APPEND : 0))
-            try verifyPath(to: key, isLast ? .last : .key)
-            try check(pages.following { mdb_put(transaction, database, &name, &data, flags) }, "write a key")
-            value.withUnsafeBytes { Self.fill(data, key, $0) }
+        try key.withUnsafeBytes { key in try value.withUnsafeBytes { try put(key, $0, isLast: isLast) } }
+    }
+
+    /// Writes a row whose value is a few numbers, without an allocation.
+    @inline(__always)
+    func put(_ key: Bytes, isLast: Bool = false, _ encode: (inout Numbers) -> Void) throws {
+        try withUnsafeTemporaryAllocation(byteCount: 128, alignment: 8) { room in
+            var numbers = Numbers(room: room)
+            encode(&numbers)
+            try put(key, Bytes(rebasing: room.prefix(numbers.byteCount)), isLast: isLast)
+        }
+    }
+
+    struct Numbers {
+        fileprivate let room: UnsafeMutableRawBufferPointer
+        fileprivate var byteCount = 0
+
+        /// Appends a number, little-endian.
+        @inline(__always)
+        mutating func put<Number: FixedWidthInteger & BitwiseCopyable>(_ number: Number) {
+            room.storeBytes(of: number.littleEndian, toByteOffset: byteCount, as: Number.self)
+            byteCount += MemoryLayout<Number>.size
         }
     }
 

@@ -8,6 +8,9 @@ struct Cleaner {
     /// What the files were last chosen for.
     private var reviewed: (compacted: UInt64, slackBytes: Int)?
 
+    /// How much of the current file was asked for from the disk.
+    private var prefetchedEnd = 0
+
     private static let prefetchedBytes = 1 << 20
 
     /// Forgets its progress, after an aborted transaction or to look at all files again.
@@ -68,18 +71,22 @@ struct Cleaner {
         }
         if current == nil, Self.isWasteful(old, slackBytes), let file = old.min(by: { liveShare($0) < liveShare($1) }) {
             files.complete(file)
-            current = (file, 0)
+            (current, prefetchedEnd) = ((file, 0), 0)
         }
         files.hasCompletedFile = false
         reviewed = (compacted, slackBytes)
     }
 
     /// - Returns: the offset of the next record.
-    private func move(from file: RecordFiles.File, at start: Int, maximumBytes: Int, _ writer: StateWriter) throws
+    private mutating func move(from file: RecordFiles.File, at start: Int, maximumBytes: Int, _ writer: StateWriter)
+        throws
         -> Int
     {
         let source = writer.transaction.source
-        source.mappings[file.number]?.prefetch(start, count: maximumBytes + Self.prefetchedBytes)
+        if start + maximumBytes + Self.prefetchedBytes / 2 > prefetchedEnd {
+            source.mappings[file.number]?.prefetch(start, count: maximumBytes + Self.prefetchedBytes)
+            prefetchedEnd = start + maximumBytes + Self.prefetchedBytes
+        }
         var place = Location(file: file.number, offset: 0, count: UInt32(file.contents.byteCount), checksum: 0)
         let bytes = try source.bytes(at: place)
         var offset = start

@@ -17,13 +17,15 @@ final class FileMapping: @unchecked Sendable {
         guard let start = mmap(nil, byteCount, PROT_READ, MAP_SHARED, descriptor, 0), start != MAP_FAILED else {
             throw CleanShutdownMarker.failure("map", path)
         }
-        // With read-ahead, one read of a state that exceeds the memory would evict a hundred pages.
-        madvise(start, byteCount, MADV_RANDOM)
         self.start = start
         self.byteCount = byteCount
         self.earlier = earlier
         region = FaultRegion(start, byteCount: byteCount, path: path, isInspection: isInspection)
+        advise(readsAhead: false)
     }
+
+    /// With read-ahead, one read of a state that exceeds the memory would evict a hundred pages.
+    func advise(readsAhead: Bool) { madvise(start, byteCount, readsAhead ? MADV_NORMAL : MADV_RANDOM) }
 
     deinit {
         region = nil

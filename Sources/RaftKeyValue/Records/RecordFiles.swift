@@ -70,12 +70,13 @@ final class RecordFiles {
     private let writeBack: RecordWriteBack?
     /// A file gets no more records once it has this size.
     private let fileBytes: Int
-    @exclusivity(unchecked) private(set) var all: [UInt32: File] = [:]
+    @exclusivity(unchecked) private(set) var all = FileTable<File>()
     /// The files that get new records, by kind.
     @exclusivity(unchecked) private var active: [File?] = Kind.allCases.map { _ in nil }
     private var changed: [File] = []
     private var removed: [File] = []
     private var nextNumber: UInt32 = 1
+    private var readsAhead = false
     /// Whether a file was completed since this was last reset.
     var hasCompletedFile = true
 
@@ -158,6 +159,13 @@ final class RecordFiles {
         file.note(isReplaced: true, at: Int(location.offset))
     }
 
+    /// The memory that replacing a record touches. It may only be prefetched, not read.
+    func memory(of location: Location) -> (record: Bytes, hint: Bytes) {
+        let (offset, none) = (Int(location.offset), Bytes(start: nil, count: 0))
+        let hint = all[location.file]?.replaced.withUnsafeBytes { Bytes(rebasing: $0.dropFirst(offset >> 8).prefix(1)) }
+        return (source.mappings[location.file]?.bytes(offset, count: Int(location.count)) ?? none, hint ?? none)
+    }
+
     /// Undoes ``release(_:)``, in the same transaction.
     func retain(_ location: Location) throws {
         guard let file = all[location.file] else { throw source.alarm.raise("\(location) does not exist") }
@@ -167,10 +175,9 @@ final class RecordFiles {
 
     /// Writes the buffer early if the location is in it.
     func makeReadable(_ location: Location) throws {
-        for case let file? in active where file.number == location.file {
-            guard Int(location.offset) >= file.contents.byteCount + buffer[file.kind].writtenCount else { return }
-            return try write(to: file)
-        }
+        guard let file = all[location.file], file.descriptor != nil else { return }
+        let offset = Int(location.offset) - file.contents.byteCount
+        if offset >= 0, offset >= buffer[file.kind].writtenCount { try write(to: file) }
     }
 
     /// Appends the buffer of a kind to its file. The caller empties it before it adds anything.
@@ -202,7 +209,10 @@ final class RecordFiles {
     }
 
     private func activeFile(_ kind: Kind) throws -> File {
-        if let file = active[Int(kind.rawValue)] { return file }
+        try active[Int(kind.rawValue)] ?? addFile(kind)
+    }
+
+    private func addFile(_ kind: Kind) throws -> File {
         while all[nextNumber] != nil { nextNumber &+= 1 }
         let file = File(number: nextNumber, kind: kind)
         nextNumber &+= 1
@@ -216,7 +226,17 @@ final class RecordFiles {
         noteChange(file)
         source.mappings[file.number] = try FileMapping(descriptor, path: path, byteCount: 2 * fileBytes)
         active[Int(kind.rawValue)] = file
+        adviseReadAhead()
         return file
+    }
+
+    /// Some machines drop pages that were not used for seconds. A state that is too small for the ``Prefetcher`` gets them
+    /// back in large pieces.
+    private func adviseReadAhead() {
+        let isSmall = all.values.reduce(0) { $0 + $1.contents.liveBytes } < Prefetcher.leastStateBytes
+        guard isSmall || readsAhead else { return }
+        readsAhead = isSmall
+        for mapping in source.mappings.values { mapping.advise(readsAhead: isSmall) }
     }
 
     private func write(to file: File) throws {
@@ -255,14 +275,15 @@ final class RecordFiles {
     /// Writes into the index what the transaction has changed.
     func store(_ transaction: Transaction) throws {
         let table = transaction.table(transaction.databases.files)
-        var value: [UInt8] = []
         for file in changed {
-            value.removeAll(keepingCapacity: true)
-            value.append(file.kind.rawValue)
-            value.put(UInt64(file.contents.byteCount))
-            value.put(UInt64(truncatingIfNeeded: file.contents.liveBytes))
-            value.put(file.contents.lastRevision)
-            try table.put(file.number.bigEndianBytes, value)
+            try withUnsafeBytes(of: file.number.bigEndian) { key in
+                try table.put(key) { value in
+                    value.put(file.kind.rawValue)
+                    value.put(UInt64(file.contents.byteCount))
+                    value.put(UInt64(truncatingIfNeeded: file.contents.liveBytes))
+                    value.put(file.contents.lastRevision)
+                }
+            }
         }
         for file in removed { try table.delete(file.number.bigEndianBytes) }
     }
@@ -296,7 +317,7 @@ final class RecordFiles {
         unlink(path(of: file))
         writeBack?.remove(path(of: file))
         // The kernel frees the file with its last mapping, which takes milliseconds.
-        let mapping = Locked(source.mappings.removeValue(forKey: file.number))
+        let mapping = Locked(source.mappings[file.number].take())
         background?.after(.milliseconds(1), Block { mapping.withLock { $0 = nil } })
     }
 

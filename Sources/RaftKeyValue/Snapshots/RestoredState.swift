@@ -38,7 +38,11 @@ struct RestoredState {
         case .change(let change):
             writer.head.lastChange = max(writer.head.lastChange, change.revision)
             if remembered != nil, let entry = change.entry {
-                try writer.put(entry.key, entry.value, at: change.position) { _ in KeyHead(entry) }
+                try entry.key.withUnsafeBytes { key in
+                    try entry.value.withUnsafeBytes {
+                        _ = try writer.put(key, $0, at: change.position) { _ in KeyHead(entry) }
+                    }
+                }
             } else if remembered != nil, try writer.reader.get(change.key, { _ in true }) != nil {
                 try writer.delete(change.key, at: change.position)
             } else {

@@ -70,8 +70,9 @@ final class StateHead {
             UInt64(sum.byteCount), UInt64(historyBytes), UInt64(quota ?? 0), lastChange, offset, clientCompaction,
             UInt64(sum.indexBytes), UInt64(historyLimit), window.start, UInt64(window.byteCount),
         ]
-        let bytes = numbers.map(\.littleEndian).withUnsafeBytes { Array($0) }
-        try transaction.table(transaction.databases.meta).put(Self.key, bytes)
+        try Self.key.withUnsafeBytes { key in
+            try transaction.table(transaction.databases.meta).put(key) { for number in numbers { $0.put(number) } }
+        }
     }
 
     /// What members compare. Released versions compute the same number for every state that they can have.

@@ -29,14 +29,14 @@ final class StateWriter {
     /// - Returns: the previous metadata, nil if the key was absent, and the new metadata.
     @discardableResult
     func put(
-        _ key: [UInt8], _ value: [UInt8], at position: ChangePosition, _ makeHead: (_ before: KeyHead?) -> KeyHead
+        _ key: Bytes, _ value: Bytes, at position: ChangePosition, _ makeHead: (_ before: KeyHead?) -> KeyHead
     ) throws -> (before: KeyHead?, now: KeyHead) {
         try withPlace(of: key) { name, place, cursor in
             let old = try cursor.find(place).map(Location.init)
             let before = try old.map { try keepPrevious(key, $0, position) }
             let now = makeHead(before)
-            let range = changes.append(position, key, (value, now.created, now.version, now.lease))
-            let checksum = value.withUnsafeBytes { StoredValue(head: now, value: $0).checksum }
+            let range = changes.append(position, key, set: StoredValue(head: now, value: value))
+            let checksum = StoredValue(head: now, value: value).checksum
             try set(name, at: place, cursor, from: old, to: files.adopt(range, in: .changes, checksum: checksum))
             return (before, now)
         }
@@ -76,7 +76,7 @@ final class StateWriter {
                 throw transaction.source.alarm.raise("a key to delete is absent")
             }
             if let position {
-                _ = try keepPrevious(key, old, position)
+                _ = try keepPrevious(name, old, position)
                 changes.append(position, key, nil)
             }
             head.sum -= StateSum(key: name, at: old)
@@ -107,17 +107,20 @@ final class StateWriter {
     /// Calls `body` with a key, its place in its database, and a cursor on that database.
     @inline(__always)
     private func withPlace<Result>(
-        of key: [UInt8], _ body: (_ name: Bytes, _ place: Bytes, Table.Cursor) throws -> Result
+        of key: Bytes, _ body: (_ name: Bytes, _ place: Bytes, Table.Cursor) throws -> Result
     ) throws -> Result {
-        guard LongKeys.isLong(key) else { return try key.withUnsafeBytes { try body($0, $0, cursor) } }
-        return try transaction.longKeys.makePlace(for: key).withUnsafeBytes { place in
-            try transaction.table(transaction.databases.longValues).withCursor { cursor in
-                try key.withUnsafeBytes { try body($0, place, cursor) }
-            }
+        guard key.count > LongKeys.prefixBytes else { return try body(key, key, cursor) }
+        return try transaction.longKeys.makePlace(for: Array(key)).withUnsafeBytes { place in
+            try transaction.table(transaction.databases.longValues).withCursor { try body(key, place, $0) }
         }
     }
 
-    private func keepPrevious(_ key: [UInt8], _ location: Location, _ position: ChangePosition) throws -> KeyHead {
+    private func withPlace(of key: [UInt8], _ body: (_ name: Bytes, _ place: Bytes, Table.Cursor) throws -> Void) throws
+    {
+        try key.withUnsafeBytes { try withPlace(of: $0, body) }
+    }
+
+    private func keepPrevious(_ key: Bytes, _ location: Location, _ position: ChangePosition) throws -> KeyHead {
         let stored = try transaction.source.value(at: location)
         changes.append(position, key, replaced: stored)
         return stored.head

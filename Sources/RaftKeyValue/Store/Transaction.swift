@@ -14,23 +14,20 @@ struct Transaction {
         let alarm: DamageAlarm
         var outlines: Outlines
         // Exclusivity is unchecked: a source belongs to one thread at a time.
-        @exclusivity(unchecked) var mappings: [UInt32: FileMapping] = [:]
+        @exclusivity(unchecked) var mappings: FileTable<FileMapping>
         /// Set during a write, whose newest records may not be in their files yet.
         unowned(unsafe) var writing: RecordFiles?
 
-        init(_ databases: Databases, _ pages: PageGuard, _ outlines: Outlines? = nil) {
+        init(_ databases: Databases, _ pages: PageGuard, like other: Source? = nil) {
             self.databases = databases
             self.pages = pages
-            self.outlines = outlines ?? (HistoryOutline(.puts), HistoryOutline(.replacements))
+            mappings = other?.mappings ?? FileTable()
+            outlines = other?.outlines ?? (HistoryOutline(.puts), HistoryOutline(.replacements))
             alarm = pages.alarm
         }
 
         /// A source for another thread. It keeps the current files readable, even after they are deleted.
-        func copy() -> Source {
-            let copy = Source(databases, pages.copy(), outlines)
-            copy.mappings = mappings
-            return copy
-        }
+        func copy() -> Source { Source(databases, pages.copy(), like: self) }
 
         /// Returns the bytes at a location, without verifying them. They stay valid until the next write begins.
         func bytes(at location: Location) throws -> Bytes {

@@ -85,6 +85,17 @@ extension KeyChange {
         _ position: ChangePosition, _ key: [UInt8],
         _ set: (value: [UInt8], created: UInt64, version: UInt64, lease: UInt64)?, into bytes: inout [UInt8]
     ) {
+        key.withUnsafeBytes { key in
+            guard let set else { return encode(position, key, nil, into: &bytes) }
+            set.value.withUnsafeBytes { encode(position, key, ($0, set.created, set.version, set.lease), into: &bytes) }
+        }
+    }
+
+    package static func encode(
+        _ position: ChangePosition, _ key: UnsafeRawBufferPointer,
+        _ set: (value: UnsafeRawBufferPointer, created: UInt64, version: UInt64, lease: UInt64)?,
+        into bytes: inout [UInt8]
+    ) {
         // Append everything at once, for speed: this runs for every put on every node.
         let byteCount = 17 + key.count + (set.map { 28 + $0.value.count } ?? 0)
         withUnsafeTemporaryAllocation(byteCount: byteCount, alignment: 1) { room in
@@ -93,11 +104,9 @@ extension KeyChange {
                 next.storeBytes(of: number.littleEndian, as: Number.self)
                 next += MemoryLayout<Number>.size
             }
-            func put(counted bytes: [UInt8]) {
+            func put(counted bytes: UnsafeRawBufferPointer) {
                 put(UInt32(bytes.count))
-                bytes.withUnsafeBytes { bytes in
-                    if let start = bytes.baseAddress { next.copyMemory(from: start, byteCount: bytes.count) }
-                }
+                if let start = bytes.baseAddress { next.copyMemory(from: start, byteCount: bytes.count) }
                 next += bytes.count
             }
             put(position.revision)

@@ -24,16 +24,15 @@ package struct PreviousEntry: Hashable, Sendable {
 
     /// Appends the encoded entry to `bytes`.
     package func encode(into bytes: inout [UInt8]) {
-        entry.value.withUnsafeBytes { value in
-            Self.encode(
-                position, entry.key, (entry.revision, entry.created, entry.version, entry.lease ?? 0), value,
-                into: &bytes)
+        let head = (entry.revision, entry.created, entry.version, entry.lease ?? 0)
+        entry.key.withUnsafeBytes { key in
+            entry.value.withUnsafeBytes { Self.encode(position, key, head, $0, into: &bytes) }
         }
     }
 
     /// Encodes an entry from its parts, without copying the value twice.
     package static func encode(
-        _ position: ChangePosition, _ key: [UInt8],
+        _ position: ChangePosition, _ key: UnsafeRawBufferPointer,
         _ head: (revision: UInt64, created: UInt64, version: UInt64, lease: UInt64), _ value: UnsafeRawBufferPointer,
         into bytes: inout [UInt8]
     ) {
