@@ -19,14 +19,6 @@ struct FailoverCommand: AsyncParsableCommand {
 
             All times include what the clients need to find the new leader.
 
-            Goals; a missed one is printed, but does not change the exit code:
-
-            leader killed  At most 250 ms in the median, and two election timeouts
-                           at worst.
-            leader silent  At most 1.5 election timeouts in the median.
-            cold start     At most 300 ms in the median, with --election-timeout 150.
-            idle           At most 0.5 % of a processor and 25 MiB for each node.
-
             The exit code is 1 if an acknowledged write was lost or a refused one was applied.
             """)
 

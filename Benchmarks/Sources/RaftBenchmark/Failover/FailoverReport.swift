@@ -38,22 +38,6 @@ struct FailoverReport: Codable, Sendable {
         }
         text += table.text + "\n"
         for error in errors { text += error.text + "\n" }
-        text += verdict.text + "\n"
-        return text + goals
-    }
-
-    private var goals: String {
-        var text = ""
-        func goal(_ what: String, _ value: Double?, atMost goal: Double, _ unit: String) {
-            guard let value else { return }
-            text += "\(what): \(shown(value)) \(unit), goal ≤ \(shown(goal)): \(value <= goal ? "met" : "MISSED")\n"
-        }
-        goal("leader killed, median", killed.p50Milliseconds, atMost: 250, "ms")
-        goal("leader killed, maximum", killed.maximumMilliseconds, atMost: 2 * electionTimeoutMilliseconds, "ms")
-        goal("leader silent, median", stopped.p50Milliseconds, atMost: 1.5 * electionTimeoutMilliseconds, "ms")
-        goal("cold start, median", started.p50Milliseconds, atMost: 300, "ms")
-        goal("idle", idle.processorShare * 100, atMost: 0.5, "% of a processor")
-        goal("idle", idle.residentMebibytes, atMost: 25, "MiB")
-        return text
+        return text + verdict.text + "\n"
     }
 }

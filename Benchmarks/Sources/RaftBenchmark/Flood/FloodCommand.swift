@@ -15,7 +15,7 @@ struct FloodCommand: AsyncParsableCommand {
             127.0.0.2 and up. The attackers also use processor time of this machine.
 
             The exit code is 1 if an acknowledged write was lost, a refused one was applied, the leader changed, or a \
-            bad certificate was accepted. A missed goal is printed, but does not change the exit code.
+            bad certificate was accepted.
             """)
 
     @OptionGroup var cluster: ClusterOptions

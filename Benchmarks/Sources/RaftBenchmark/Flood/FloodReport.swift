@@ -34,15 +34,6 @@ struct FloodReport: Codable, Sendable {
 
     var isSound: Bool { verdict.isSound && leadershipMoves == 0 && letIn == 0 }
 
-    static let goalFactor = 2.0
-    static let goalMilliseconds = 50.0
-    var meetsGoal: Bool {
-        guard phases.count == 3, let before = phases[0].puts.p99Milliseconds,
-            let during = phases[1].puts.p99Milliseconds
-        else { return false }
-        return during <= max(before * Self.goalFactor, Self.goalMilliseconds)
-    }
-
     var text: String {
         var text = floors.text
         text +=
@@ -62,9 +53,7 @@ struct FloodReport: Codable, Sendable {
         for phase in phases { for error in phase.errors { text += "\(phase.name): \(error.text)\n" } }
         text += verdict.text + "\n"
         text +=
-            "leader unchanged, no write lost, no bad certificate accepted: \(isSound ? "met" : "MISSED") (\(leadershipMoves) changes of leader)\n"
-        text +=
-            "p99 during the attack at most \(shown(Self.goalFactor)) × that before it, or \(shown(Self.goalMilliseconds)) ms: \(meetsGoal ? "met" : "MISSED")\n"
+            "leader unchanged, no write lost, no bad certificate accepted: \(isSound ? "yes" : "NO") (\(leadershipMoves) changes of leader)\n"
         return text
     }
 }

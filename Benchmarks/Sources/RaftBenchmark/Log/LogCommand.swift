@@ -14,9 +14,6 @@ struct LogCommand: AsyncParsableCommand {
 
             Then a log of --mebibytes is opened. Baseline, alternately: its files are read once, and only the checksum \
             of every byte is computed. Both read from the page cache.
-
-            Goals: at least 90 % of the baseline's batches per second, and 70 % of its speed of reading. A missed goal \
-            is printed, but does not change the exit code.
             """)
 
     @Option(

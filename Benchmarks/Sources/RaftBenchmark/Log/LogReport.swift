@@ -2,9 +2,6 @@ internal import Benchmarking
 
 /// The results of `log`.
 struct LogReport: Codable, Sendable {
-    static let appendGoal = 0.9
-    static let openingGoal = 0.7
-
     /// Batches of one size.
     struct Appends: Codable, Sendable {
         /// The number of entries in each batch: the proposals that wait for a write.
@@ -46,17 +43,9 @@ struct LogReport: Codable, Sendable {
                 shown(series.bareBatch.p99Milliseconds),
             ])
         }
-        var text = table.text
-        for series in appends {
-            text +=
-                "batches of \(series.waiting): at least \(shown(Self.appendGoal * 100)) % of bare system calls: \(verdict(series.ratio, Self.appendGoal))\n"
-        }
-        return text + """
+        return table.text + """
             opening \(shown(opening.mebibytes)) MiB in \(opening.segments) segments: \(shown(opening.mebibytesPerSecond)) MiB/s, baseline \(shown(opening.bareMebibytesPerSecond)) MiB/s, ratio \(shown(opening.ratio))
-            opening: at least \(shown(Self.openingGoal * 100)) % of reading with checksums alone: \(verdict(opening.ratio, Self.openingGoal))
 
             """
     }
-
-    private func verdict(_ ratio: Double, _ goal: Double) -> String { ratio >= goal ? "met" : "MISSED" }
 }

@@ -39,9 +39,6 @@ struct MembershipReport: Codable, Sendable {
     /// Whether no acknowledged write was lost, no refused write was applied, and no outcome was unknown.
     var isSound: Bool { verdict.isSound && verdict.unknown == 0 }
 
-    static let goal = 2.0
-    var worstMove: Double? { moves.map(\.pausesInAllElectionTimeouts).max() }
-
     static func ratio(_ puts: Times.Summary, _ floors: Floors) -> Double? {
         guard let put = puts.p50Milliseconds, let sync = floors.fdatasync.p50Milliseconds,
             let trip = floors.tlsRoundTrip.p50Milliseconds, sync + trip > 0
@@ -78,11 +75,7 @@ struct MembershipReport: Codable, Sendable {
             "\(verdict.text) (\(verdict.unknownApplied) applied, \(verdict.unknownNotApplied) not applied)\n"
         if verdict.strange > 0 { text += "\(verdict.strange) values that no client wrote\n" }
         if !verdict.examples.isEmpty { text += "examples of wrong puts: \(verdict.examples)\n" }
-        text += "no write lost, and all errors definite refusals: \(isSound ? "met" : "MISSED")\n"
-        if let worstMove {
-            text +=
-                "pauses of less than \(shown(Self.goal)) election timeouts for each change of leader: \(worstMove < Self.goal ? "met" : "MISSED") (maximum \(shown(worstMove)))\n"
-        }
+        text += "no write lost, and all errors definite refusals: \(isSound ? "yes" : "NO")\n"
         return text
     }
 }

@@ -10,8 +10,7 @@ struct NeighboursCommand: AsyncParsableCommand {
             and finishes its last round. The rows are: \(Nuisance.all.map(\.name).joined(separator: ", ")).
 
             The exit code is 1 if there was an election, a call of either client failed or hung, or a node's anonymous \
-            memory was more than 64 MiB above --max-memory. A missed goal for a time is printed, but does not change the \
-            exit code.
+            memory was more than 64 MiB above --max-memory.
             """)
 
     @OptionGroup var cluster: ClusterOptions

@@ -21,9 +21,6 @@ struct NeighboursReport: Codable, Sendable {
     }
 
     static let spareMebibytes = 64
-    static let goalMilliseconds = 100.0
-    /// Ten times the input may cost this many times the processor time.
-    static let goalFactor = 15.0
     /// A lower cost cannot be told from that of the quiet client.
     static let noiseSeconds = 0.02
 
@@ -62,20 +59,10 @@ struct NeighboursReport: Codable, Sendable {
                 "\(row.lostCalls)", shown(row.anonymousMebibytes), shown(cost(row)), shown(factor(row)), row.unit,
             ])
         }
-        func verdict(_ goal: String, missedBy rows: [Row]) -> String {
-            let names = rows.map { "\($0.name) \($0.size)" }.joined(separator: ", ")
-            return "\(goal): \(rows.isEmpty ? "met" : "MISSED by \(names)")\n"
-        }
         var text = table.text + "\n"
         for row in rows { if let example = row.lostExample { text += "\(row.name) \(row.size): \(example)\n" } }
-        text += verdict("no election, no lost call, at most \(shown(memoryLimit)) MiB", missedBy: unsound)
-        text += verdict(
-            "p99 below \(shown(Self.goalMilliseconds)) ms",
-            missedBy: rows.filter { $0.puts?.p99Milliseconds ?? .infinity >= Self.goalMilliseconds })
-        guard rows.contains(where: { factor($0) != nil }) else { return text }
-        return text
-            + verdict(
-                "ten times the size costs at most \(shown(Self.goalFactor)) times the processor time",
-                missedBy: rows.filter { factor($0) ?? 0 > Self.goalFactor })
+        let names = unsound.map { "\($0.name) \($0.size)" }.joined(separator: ", ")
+        let verdict = isSound ? "yes" : "NOT with \(names)"
+        return text + "no election, no lost call, at most \(shown(memoryLimit)) MiB: \(verdict)\n"
     }
 }

@@ -16,17 +16,6 @@ struct ServiceCommand: AsyncParsableCommand {
             the cheapest read that it can make.
 
             CPU is the processor time of members and clients together. All results are medians of --passes.
-
-            Goals; a missed one is printed, but does not change the exit code:
-
-            put, 64 and 1024 clients  Five times etcd's throughput, at most a third
-                                      of its p99, and at most 28 µs of processor
-                                      time per call.
-            put, 1 client             At most 1.3 times one fdatasync and two TLS
-                                      round trips in the median.
-            get, 1024 clients         Eight times etcd's throughput.
-            with --etcd-protocol      Three times etcd's puts, four times its
-                                      reads, and at most half of its p99.
             """)
 
     @OptionGroup var cluster: ClusterOptions

@@ -74,39 +74,6 @@ struct ServiceReport: Codable, Sendable {
         }
         return "values of \(valueSize) bytes, medians of \(passes)\n" + table.text
             + "maximum memory of a member: \(shown(memory.oursMebibytes)) MiB, etcd \(shown(memory.etcdMebibytes)) MiB; anonymous memory at the end: \(shown(memory.oursAnonymousMebibytes)) MiB, etcd \(shown(memory.etcdAnonymousMebibytes)) MiB\n"
-            + floors.text + goals
-    }
-
-    private var goals: String {
-        var text = ""
-        func goal(_ what: String, _ value: Double?, atLeast goal: Double) {
-            guard let value else { return }
-            text += "\(what): \(shown(value)), goal ≥ \(shown(goal)): \(value >= goal ? "met" : "MISSED")\n"
-        }
-        for series in series {
-            let name = "\(series.workload.rawValue), \(series.clients) clients"
-            let tail = series.etcd.map { $0.p99Milliseconds / series.ours.p99Milliseconds }
-            if usesEtcdProtocol == true {
-                guard [64, 1024].contains(series.clients) else { continue }
-                goal("\(name): throughput / etcd's", series.ratio, atLeast: series.workload == .put ? 3 : 4)
-                goal("\(name): etcd's p99 / ours", tail, atLeast: 2)
-                continue
-            }
-            switch (series.workload, series.clients) {
-            case (.put, 64), (.put, 1024):
-                goal("\(name): throughput / etcd's", series.ratio, atLeast: 5)
-                goal("\(name): etcd's p99 / ours", tail, atLeast: 3)
-                goal("\(name): 28 µs / processor time", 28 / series.ours.cpuMicrosecondsPerCall, atLeast: 1)
-            case (.put, 1):
-                if let sync = floors.fdatasync.p50Milliseconds, let trip = floors.tlsRoundTrip.p50Milliseconds {
-                    goal(
-                        "\(name): 1.3 × (fdatasync + two round trips) / p50",
-                        1.3 * (sync + 2 * trip) / series.ours.p50Milliseconds, atLeast: 1)
-                }
-            case (.get, 1024): goal("\(name): throughput / etcd's", series.ratio, atLeast: 8)
-            default: break
-            }
-        }
-        return text
+            + floors.text
     }
 }

@@ -20,7 +20,7 @@ struct SnapshotMoveCommand: AsyncParsableCommand {
             node on the snapshot's connections, including TLS and frames.
 
             The exit code is 1 if a put failed other than by a definite refusal, or if a node did not receive its \
-            state as a snapshot. A missed goal is printed, but does not change the exit code.
+            state as a snapshot.
             """)
 
     @OptionGroup var cluster: ClusterOptions

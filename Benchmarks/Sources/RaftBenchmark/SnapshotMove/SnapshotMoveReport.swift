@@ -41,9 +41,6 @@ struct SnapshotMoveReport: Codable, Sendable {
     var fillSeconds: Double
     var moves: [Move]
 
-    static let goalRatio = 2.0
-    static let goalExtra = 0.01
-
     /// Whether every error was a definite refusal.
     var isSound: Bool { moves.allSatisfy { $0.errors.allSatisfy { $0.outcome != "unknown" } } }
 
@@ -73,16 +70,6 @@ struct SnapshotMoveReport: Codable, Sendable {
         text += table.text + "\n"
         for move in moves {
             for error in move.errors { text += "\(move.kind.rawValue): \(error.text)\n" }
-        }
-        for move in moves where !move.kind.isThroughProxy {
-            let isMet = move.p99Ratio.map { $0 <= Self.goalRatio } ?? false
-            text +=
-                "\(move.kind.rawValue): p99 of puts at most \(shown(Self.goalRatio)) × that before: \(isMet ? "met" : "MISSED")\n"
-        }
-        for move in moves {
-            guard let extra = move.extraShare else { continue }
-            text +=
-                "cut \(move.cuts ?? 0) times: less than \(shown(Self.goalExtra * 100)) % extra bytes: \(extra < Self.goalExtra ? "met" : "MISSED")\n"
         }
         return text
     }

@@ -18,9 +18,6 @@ struct StallsCommand: AsyncParsableCommand {
 
             Before and after each of them is a quiet period, with which its throughput is compared. All results are \
             medians of --passes, except the maximum, which is the longest latency of all passes.
-
-            Goal: at least 0.95 of the quiet throughput with a slow or dead follower. A missed goal is printed, but \
-            does not change the exit code.
             """)
 
     @OptionGroup var cluster: ClusterOptions

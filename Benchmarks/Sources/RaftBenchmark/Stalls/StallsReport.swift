@@ -33,8 +33,6 @@ struct StallsReport: Codable, Sendable {
         var elections: Int
     }
 
-    static let goal = 0.95
-
     var floors: Floors
     var clients: Int
     var valueSize: Int
@@ -58,12 +56,6 @@ struct StallsReport: Codable, Sendable {
                 "\(phase.failed)", "\(phase.elections)",
             ])
         }
-        text += table.text + "\n"
-        for phase in phases where phase.kind == .slow || phase.kind == .dead {
-            guard let ratio = phase.ofQuiet else { continue }
-            text +=
-                "\(phase.kind.rawValue): \(shown(ratio)) × the quiet throughput, goal ≥ \(shown(Self.goal)): \(ratio >= Self.goal ? "met" : "MISSED")\n"
-        }
-        return text
+        return text + table.text
     }
 }

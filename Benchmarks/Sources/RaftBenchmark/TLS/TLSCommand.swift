@@ -15,9 +15,6 @@ struct TLSCommand: AsyncParsableCommand {
 
             In the transport, small messages share records and system calls. In the bare stream they do not, so the \
             transport may be faster there. The processor time is that of this process, which has both ends.
-
-            Goal: at least 70 % of the bare stream's speed for messages of 16 KiB and more, as replication sends them. \
-            A missed goal is printed, but does not change the exit code.
             """)
 
     @Option(help: ArgumentHelp("The sizes of the messages, one series each.", valueName: "list"))

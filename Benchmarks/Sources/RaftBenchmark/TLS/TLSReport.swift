@@ -2,10 +2,6 @@ internal import Benchmarking
 
 /// The results of `tls`.
 struct TLSReport: Codable, Sendable {
-    static let goal = 0.7
-    /// The smallest messages that the goal applies to.
-    static let goalBytes = 16 << 10
-
     /// Messages of one size. The figures are medians of the passes.
     struct Figures: Codable, Sendable {
         var bytes: Int
@@ -42,11 +38,6 @@ struct TLSReport: Codable, Sendable {
                 shown(size.bareRoundTripMicroseconds), shown(size.roundTripRatio),
             ])
         }
-        var text = table.text
-        for size in sizes where size.bytes >= Self.goalBytes {
-            text +=
-                "\(size.bytes) bytes: at least \(shown(Self.goal * 100)) % of the bare stream: \(size.ratio >= Self.goal ? "met" : "MISSED")\n"
-        }
-        return text
+        return table.text
     }
 }

@@ -18,9 +18,6 @@ struct WatchCommand: AsyncParsableCommand {
             Then the same load runs with --stalled additional watches, which watch all keys but read no events. The \
             two loads alternate, --passes times each, and the results are medians. The command also measures the \
             anonymous memory of the watched node: what each watch adds to it, and what remains at the end.
-
-            Goal: with stalled watches, the p99 of the other deliveries is at most 1.25 times as high as without. A \
-            missed goal is printed, but does not change the exit code.
             """)
 
     @OptionGroup var cluster: ClusterOptions

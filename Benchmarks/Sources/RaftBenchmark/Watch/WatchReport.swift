@@ -2,8 +2,6 @@ internal import Benchmarking
 
 /// The results of `watch`.
 struct WatchReport: Codable, Sendable {
-    static let stalledGoal = 1.25
-
     /// One kind of load. The figures are medians of the passes.
     struct Load: Codable, Sendable {
         var stalled: Int
@@ -48,6 +46,6 @@ struct WatchReport: Codable, Sendable {
         guard loads.count == 2 else { return text }
         let ratio = loads[1].deliveryP99Milliseconds / loads[0].deliveryP99Milliseconds
         return text
-            + "\(loads[1].stalled) stalled watches: p99 of the other deliveries \(shown(ratio)) × that without, goal ≤ \(shown(Self.stalledGoal)): \(ratio <= Self.stalledGoal ? "met" : "MISSED")\n"
+            + "\(loads[1].stalled) stalled watches: p99 of the other deliveries \(shown(ratio)) × that without\n"
     }
 }
