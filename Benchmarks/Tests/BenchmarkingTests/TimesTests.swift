@@ -25,7 +25,7 @@ struct TimesTests {
     @Test("A summary is in milliseconds")
     func summary() {
         let summary = Times([1_234_567, 9_000_000]).summary
-        #expect(summary.count == 2)
+        #expect(summary.count == 2 && summary.minimumMilliseconds == 1.235)
         #expect(summary.p50Milliseconds == 1.235)
         #expect(summary.maximumMilliseconds == 9)
     }
@@ -37,6 +37,12 @@ struct TimesTests {
         #expect(shown(99.94) == "99.9" && shown(99.96) == "100")
         #expect(shown(-1.5) == "-1.50" && shown(-0.001) == "0.00")
         #expect(shown(nil) == "-" && shown(.nan) == "-")
+    }
+
+    @Test("Runs are shown as their median and their range")
+    func runs() {
+        #expect(shown(runs: [900, 100, 200]) == "200 (100-900)")
+        #expect(shown(runs: [100]) == "100" && shown(runs: []) == "-")
     }
 
     @Test("Columns of a table are as wide as their widest cell")

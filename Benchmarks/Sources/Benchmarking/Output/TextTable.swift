@@ -30,3 +30,12 @@ public func shown(_ value: Double?) -> String {
     let fraction = String(scaled % scale)
     return "\(sign)\(scaled / scale)." + String(repeating: "0", count: digits - fraction.count) + fraction
 }
+
+/// Formats a median with the range of its runs: "12.0 (11.5-14.1)".
+public func shown(_ median: Double?, in range: ClosedRange<Double>?) -> String {
+    guard let range, range.lowerBound < range.upperBound else { return shown(median) }
+    return "\(shown(median)) (\(shown(range.lowerBound))-\(shown(range.upperBound)))"
+}
+
+/// Formats the median and the range of some runs. Returns "-" if there are none.
+public func shown(runs: [Double]) -> String { runs.isEmpty ? "-" : shown(median(runs), in: extremes(runs)) }

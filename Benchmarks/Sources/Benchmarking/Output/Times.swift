@@ -23,6 +23,7 @@ extension Times {
     /// The figures that a report shows.
     public struct Summary: Codable, Hashable, Sendable {
         public var count: Int
+        public var minimumMilliseconds: Double?
         public var p50Milliseconds: Double?
         public var p90Milliseconds: Double?
         public var p99Milliseconds: Double?
@@ -33,13 +34,17 @@ extension Times {
     public var summary: Summary {
         func shown(_ share: Double) -> Double? { percentile(share).map { milliseconds($0) } }
         return Summary(
-            count: count, p50Milliseconds: shown(0.5), p90Milliseconds: shown(0.9), p99Milliseconds: shown(0.99),
+            count: count, minimumMilliseconds: sorted.first.map { milliseconds($0) }, p50Milliseconds: shown(0.5),
+            p90Milliseconds: shown(0.9), p99Milliseconds: shown(0.99),
             p999Milliseconds: shown(0.999), maximumMilliseconds: shown(1))
     }
 }
 
 /// Returns the median. There must be at least one value. Of two values in the middle, it is the larger one.
 public func median(_ values: [Double]) -> Double { values.sorted()[values.count / 2] }
+
+/// Returns the lowest and the highest value. There must be at least one.
+public func extremes(_ values: [Double]) -> ClosedRange<Double> { values.min()!...values.max()! }
 
 /// Converts nanoseconds to milliseconds, rounded to the microsecond, as reports show them.
 public func milliseconds(_ nanoseconds: Int64) -> Double { (Double(nanoseconds) / 1000).rounded() / 1000 }

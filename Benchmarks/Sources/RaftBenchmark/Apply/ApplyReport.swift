@@ -9,6 +9,7 @@ struct ApplyReport: Codable, Sendable {
         /// The number of commands in a pass.
         var commands: Int
         var commandsPerSecond: Double
+        var rateRange: ClosedRange<Double>
         var barePerSecond: Double
         var cpuMicrosecondsPerCommand: Double
 
@@ -24,7 +25,8 @@ struct ApplyReport: Codable, Sendable {
         var table = TextTable(["BATCH", "COMMANDS/S", "BARE LMDB", "RATIO", "µs EACH", "BARE LMDB", "CPU µs EACH"])
         for series in series {
             table.add([
-                "\(series.run)", shown(series.commandsPerSecond), shown(series.barePerSecond), shown(series.ratio),
+                "\(series.run)", shown(series.commandsPerSecond, in: series.rateRange), shown(series.barePerSecond),
+                shown(series.ratio),
                 shown(1e6 / series.commandsPerSecond), shown(1e6 / series.barePerSecond),
                 shown(series.cpuMicrosecondsPerCommand),
             ])

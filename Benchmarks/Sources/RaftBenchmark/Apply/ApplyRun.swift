@@ -52,7 +52,8 @@ final class ApplyRun {
             bareRates.append(Double(count) / bareTime.inSeconds)
         }
         return ApplyReport.Series(
-            run: run, commands: count, commandsPerSecond: median(rates), barePerSecond: median(bareRates),
+            run: run, commands: count, commandsPerSecond: median(rates), rateRange: extremes(rates),
+            barePerSecond: median(bareRates),
             cpuMicrosecondsPerCommand: median(spent))
     }
 

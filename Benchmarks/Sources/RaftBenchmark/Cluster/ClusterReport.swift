@@ -7,6 +7,7 @@ struct ClusterReport: Codable, Sendable {
         var callers: Callers
         /// Medians of the rounds.
         var commandsPerSecond: Double
+        var rateRange: ClosedRange<Double>
         var barePerSecond: Double
         var cpuMicrosecondsPerCommand: Double
         var peers: [PeerFigures]
@@ -25,7 +26,7 @@ struct ClusterReport: Codable, Sendable {
             ["CALLERS", "CLIENTS", "COMMANDS/S"] + peers.flatMap(\.header) + ["BASELINE", "RATIO", "CPU µs/COMMAND"])
         for series in series {
             table.add(
-                [series.callers.rawValue, "\(series.clients)", shown(series.commandsPerSecond)]
+                [series.callers.rawValue, "\(series.clients)", shown(series.commandsPerSecond, in: series.rateRange)]
                     + series.peers.flatMap(\.cells) + [
                         shown(series.barePerSecond), shown(series.ratio), shown(series.cpuMicrosecondsPerCommand),
                     ])

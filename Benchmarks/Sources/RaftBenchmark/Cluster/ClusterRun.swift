@@ -43,7 +43,8 @@ struct ClusterRun {
         }
         let rate = median(rates)
         return ClusterReport.Series(
-            clients: clients, callers: callers, commandsPerSecond: rate, barePerSecond: median(bare),
+            clients: clients, callers: callers, commandsPerSecond: rate, rateRange: extremes(rates),
+            barePerSecond: median(bare),
             cpuMicrosecondsPerCommand: median(cpu),
             peers: zip(peers, theirs).map { PeerFigures($0, rates: $1, ours: rate) })
     }

@@ -8,7 +8,9 @@ struct CodecReport: Codable, Sendable {
         /// The size of the packed message.
         var bytes: Int
         var encodeNanoseconds: Double
+        var encodeRange: ClosedRange<Double>
         var decodeNanoseconds: Double
+        var decodeRange: ClosedRange<Double>
         /// The time that libprotobuf-c takes.
         var packNanoseconds: Double
         var unpackNanoseconds: Double
@@ -36,8 +38,10 @@ struct CodecReport: Codable, Sendable {
         ])
         for message in messages {
             table.add([
-                message.name, "\(message.bytes)", shown(message.encodeNanoseconds), shown(message.packNanoseconds),
-                shown(message.encodeRatio), shown(message.decodeNanoseconds), shown(message.unpackNanoseconds),
+                message.name, "\(message.bytes)", shown(message.encodeNanoseconds, in: message.encodeRange),
+                shown(message.packNanoseconds),
+                shown(message.encodeRatio), shown(message.decodeNanoseconds, in: message.decodeRange),
+                shown(message.unpackNanoseconds),
                 shown(message.decodeRatio), shown(message.mebibytesPerSecond), shown(message.copyNanoseconds),
                 shown(message.sendNanoseconds), shown(message.receiveNanoseconds),
             ])

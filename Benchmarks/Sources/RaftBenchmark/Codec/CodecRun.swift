@@ -78,7 +78,8 @@ struct CodecRun {
 
         func figures(_ name: String, bytes: Int, send: Double?, receive: Double?) -> CodecReport.Message {
             CodecReport.Message(
-                name: name, bytes: bytes, encodeNanoseconds: median(encode), decodeNanoseconds: median(decode),
+                name: name, bytes: bytes, encodeNanoseconds: median(encode), encodeRange: extremes(encode),
+                decodeNanoseconds: median(decode), decodeRange: extremes(decode),
                 packNanoseconds: median(pack), unpackNanoseconds: median(unpack), copyNanoseconds: median(copy),
                 sendNanoseconds: send, receiveNanoseconds: receive)
         }

@@ -12,6 +12,7 @@ struct DurableReport: Codable, Sendable {
         var callers: Callers
         /// Medians of the rounds. The processor time is that of the whole process: three nodes and their callers.
         var callsPerSecond: Double
+        var rateRange: ClosedRange<Double>
         var cpuMicrosecondsPerCall: Double
         /// Syncs of the leader's disk.
         var syncsPerCall: Double
@@ -34,7 +35,10 @@ struct DurableReport: Codable, Sendable {
         for series in series {
             let theirs = series.work == .write ? series.peers.flatMap(\.cells) : peers.flatMap { _ in ["", ""] }
             table.add(
-                [series.work.rawValue, series.callers.rawValue, "\(series.clients)", shown(series.callsPerSecond)]
+                [
+                    series.work.rawValue, series.callers.rawValue, "\(series.clients)",
+                    shown(series.callsPerSecond, in: series.rateRange),
+                ]
                     + theirs + [
                         shown(series.cpuMicrosecondsPerCall), shown(series.syncsPerCall),
                         series.floorRatio.map { shown($0) } ?? "",

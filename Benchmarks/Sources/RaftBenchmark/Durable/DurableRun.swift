@@ -64,6 +64,7 @@ struct DurableRun {
                 let rate = median(found.perSecond)
                 return DurableReport.Series(
                     work: key.work, clients: key.clients, callers: key.callers, callsPerSecond: rate,
+                    rateRange: extremes(found.perSecond),
                     cpuMicrosecondsPerCall: median(found.cpu), syncsPerCall: median(found.syncs),
                     floorRatio: key.clients == 1 && key.work == .write ? least(floor) * rate : nil,
                     peers: key.work == .write

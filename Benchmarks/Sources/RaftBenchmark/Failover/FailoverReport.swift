@@ -29,10 +29,11 @@ struct FailoverReport: Codable, Sendable {
             "idle, each of three nodes: \(shown(idle.processorShare * 100)) % of a processor, \(shown(idle.residentMebibytes)) MiB of memory, \(shown(idle.anonymousMebibytes)) MiB of anonymous memory\n"
         text +=
             "\(shown(rate)) puts per second, election timeout \(shown(electionTimeoutMilliseconds)) ms; time to the next acknowledged put:\n\n"
-        var table = TextTable(["EVENT", "COUNT", "P50 ms", "P90 ms", "MAX ms"])
+        var table = TextTable(["EVENT", "COUNT", "MIN ms", "P50 ms", "P90 ms", "MAX ms"])
         for (name, times) in [("leader killed", killed), ("leader silent", stopped), ("cold start", started)] {
             table.add([
-                name, "\(times.count)", shown(times.p50Milliseconds), shown(times.p90Milliseconds),
+                name, "\(times.count)", shown(times.minimumMilliseconds), shown(times.p50Milliseconds),
+                shown(times.p90Milliseconds),
                 shown(times.maximumMilliseconds),
             ])
         }

@@ -33,7 +33,8 @@ struct BusyGroups {
         }
         let rate = median(ours.map(\.perSecond))
         return GroupsReport.Busy(
-            groups: groups, writesPerSecond: rate, cpuMicrosecondsPerWrite: median(ours.map(\.cpu)),
+            groups: groups, writesPerSecond: rate, rateRange: extremes(ours.map(\.perSecond)),
+            cpuMicrosecondsPerWrite: median(ours.map(\.cpu)), cpuRange: extremes(ours.map(\.cpu)),
             peers: zip(peers, theirs).map { PeerFigures($0, rates: $1, ours: rate) },
             singleNodes: single.isEmpty ? nil : median(single))
     }

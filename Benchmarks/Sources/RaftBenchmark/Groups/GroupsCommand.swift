@@ -25,7 +25,8 @@ struct GroupsCommand: AsyncParsableCommand {
     @Option(help: ArgumentHelp("The number of concurrent callers.", valueName: "n")) var clients = 1024
     @Option(help: ArgumentHelp("The duration of each series; the log is written ten times as long.", valueName: "s"))
     var seconds = 5.0
-    @Option(help: ArgumentHelp("The number of times that each busy series is run.", valueName: "n")) var rounds = 3
+    @Option(help: ArgumentHelp("The number of times that each busy series and loss is run.", valueName: "n"))
+    var rounds = 3
     @OptionGroup var others: PeerOptions
     @OptionGroup var directory: DirectoryOptions
     @Option(name: [.customShort("o"), .customLong("output")], help: "The output format: table or json.")
@@ -53,7 +54,10 @@ struct GroupsCommand: AsyncParsableCommand {
                 report.idle.append(try HostProcesses(in: directory).idle(groups: count, seconds: seconds * 2))
             }
             for hangs in [false, true] where part.contains(.loss) {
-                report.losses.append(try HostProcesses(in: directory, firstLeads: true).loss(hangs: hangs))
+                let times = try (1...rounds).map { _ in
+                    try HostProcesses(in: directory, firstLeads: true).loss(hangs: hangs).seconds
+                }
+                report.losses.append(.init(hangs: hangs, seconds: median(times), range: extremes(times)))
             }
             if part.contains(.log) { report.log = try HostProcesses(in: directory).log(seconds: seconds * 10) }
             return report

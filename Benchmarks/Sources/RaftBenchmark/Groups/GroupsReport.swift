@@ -5,7 +5,9 @@ struct GroupsReport: Codable, Sendable {
     struct Busy: Codable, Sendable {
         var groups: Int
         var writesPerSecond: Double
+        var rateRange: ClosedRange<Double>
         var cpuMicrosecondsPerWrite: Double
+        var cpuRange: ClosedRange<Double>
         var peers: [PeerFigures]
         /// For one group: the rate of `withRaftNode`.
         var singleNodes: Double?
@@ -18,6 +20,7 @@ struct GroupsReport: Codable, Sendable {
     struct Loss: Codable, Sendable {
         var hangs: Bool
         var seconds: Double
+        var range: ClosedRange<Double>?
     }
     struct Log: Codable, Sendable {
         var writes: Int
@@ -37,7 +40,10 @@ struct GroupsReport: Codable, Sendable {
             ])
         for row in busy {
             writes.add(
-                ["\(row.groups)", shown(row.writesPerSecond), shown(row.cpuMicrosecondsPerWrite)]
+                [
+                    "\(row.groups)", shown(row.writesPerSecond, in: row.rateRange),
+                    shown(row.cpuMicrosecondsPerWrite, in: row.cpuRange),
+                ]
                     + row.peers.flatMap(\.cells)
                     + [shown(row.singleNodes), shown(row.singleNodes.map { row.writesPerSecond / $0 })])
         }
@@ -51,7 +57,7 @@ struct GroupsReport: Codable, Sendable {
             ])
         }
         var lines = losses.map {
-            "the host that leads 1,000 groups \($0.hangs ? "hangs" : "is killed"): all take writes after \(shown($0.seconds)) s\n"
+            "the host that leads 1,000 groups \($0.hangs ? "hangs" : "is killed"): all take writes after \(shown($0.seconds, in: $0.range)) s\n"
         }
         if let log {
             lines.append(

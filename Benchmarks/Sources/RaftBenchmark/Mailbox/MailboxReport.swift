@@ -6,6 +6,7 @@ struct MailboxReport: Codable, Sendable {
     struct HandOvers: Codable, Sendable {
         var producers: Int
         var messagesPerSecond: Double
+        var rateRange: ClosedRange<Double>
         /// The number of messages that the consumer found at each wake-up, on average.
         var messagesPerWake: Double
         /// Wake-ups of a unit of work on the loop, without a mailbox.
@@ -37,7 +38,8 @@ struct MailboxReport: Codable, Sendable {
         ])
         for series in handOvers {
             table.add([
-                "\(series.producers)", shown(series.messagesPerSecond), shown(series.barePerSecond),
+                "\(series.producers)", shown(series.messagesPerSecond, in: series.rateRange),
+                shown(series.barePerSecond),
                 shown(series.ratio), shown(series.messagesPerWake), shown(series.barePerWake),
                 shown(1e9 / series.messagesPerSecond), shown(1e9 / series.barePerSecond),
                 shown(series.wakesPerSecond),

@@ -23,7 +23,8 @@ struct MailboxRun {
             bareBursts.append(floor.perWake)
         }
         return MailboxReport.HandOvers(
-            producers: producers, messagesPerSecond: median(rates), messagesPerWake: median(bursts),
+            producers: producers, messagesPerSecond: median(rates), rateRange: extremes(rates),
+            messagesPerWake: median(bursts),
             wakesPerSecond: median(posts), barePerSecond: median(bare), barePerWake: median(bareBursts))
     }
 

@@ -19,10 +19,12 @@ struct NeighboursCommand: AsyncParsableCommand {
     var divisors = "1,10"
     @Option(help: ArgumentHelp("The time after which no further round begins.", valueName: "seconds")) var seconds = 5.0
     @Option(help: ArgumentHelp("The nodes' memory for clients.", valueName: "MiB")) var maxMemory = 512
+    @Option(help: ArgumentHelp("The number of times that each row is run.", valueName: "n")) var passes = 3
 
     func validate() throws {
         guard seconds >= 0, seconds <= 3600 else { throw ValidationError("--seconds \(seconds): 0 to 3600") }
         guard (16...65_536).contains(maxMemory) else { throw ValidationError("--max-memory \(maxMemory): 16 to 65536") }
+        guard (1...100).contains(passes) else { throw ValidationError("--passes \(passes): 1 to 100") }
         _ = try (nuisances(), numbers(divisors, of: "--divisors", through: 100))
     }
 
@@ -35,16 +37,31 @@ struct NeighboursCommand: AsyncParsableCommand {
         } ?? Nuisance.all
     }
 
+    /// Returns the pass with the median p99, but with the faults and the highest memory of all passes.
+    private func row(_ nuisance: Nuisance?, size: Int) async throws -> NeighboursReport.Row {
+        var all: [NeighboursReport.Row] = []
+        for _ in 1...passes {
+            all.append(try await cluster.withCluster { try await NeighboursRun($0, self).row(nuisance, size: size) })
+        }
+        let times = all.map { $0.puts?.p99Milliseconds ?? 0 }
+        var row = zip(times, all).sorted { $0.0 < $1.0 }[passes / 2].1
+        row.p99Range = extremes(times)
+        row.elections = all.map(\.elections).reduce(0, +)
+        row.lostCalls = all.map(\.lostCalls).reduce(0, +)
+        row.lostExample = all.compactMap(\.lostExample).first
+        row.anonymousMebibytes = extremes(all.map(\.anonymousMebibytes)).upperBound
+        return row
+    }
+
     func run() async throws {
         Output.note("puts alone")
-        let alone = try await cluster.withCluster { try await NeighboursRun($0, self).row(nil, size: 0) }
+        let alone = try await row(nil, size: 0)
         var report = NeighboursReport(maximumMemoryMebibytes: maxMemory, alone: alone)
         for nuisance in try nuisances() {
             for divisor in try numbers(divisors, of: "--divisors", through: 100) {
                 let size = nuisance.size / divisor
                 Output.note("\(nuisance.name): \(size) \(nuisance.unit)")
-                report.rows.append(
-                    try await cluster.withCluster { try await NeighboursRun($0, self).row(nuisance, size: size) })
+                report.rows.append(try await row(nuisance, size: size))
             }
         }
         try cluster.print(report, report.text)

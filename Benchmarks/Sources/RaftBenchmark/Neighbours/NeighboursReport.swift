@@ -10,6 +10,7 @@ struct NeighboursReport: Codable, Sendable {
         var seconds = 0.0
         /// The latencies of the quiet client.
         var puts: Times.Summary?
+        var p99Range: ClosedRange<Double>?
         var elections = 0
         /// The calls of both clients that failed or hung, and acknowledged puts that are missing.
         var lostCalls = 0
@@ -55,7 +56,8 @@ struct NeighboursReport: Codable, Sendable {
         for row in [alone] + rows {
             table.add([
                 row.name, "\(row.size)", "\(row.rounds)", shown(row.puts?.p50Milliseconds),
-                shown(row.puts?.p99Milliseconds), shown(row.puts?.maximumMilliseconds), "\(row.elections)",
+                shown(row.puts?.p99Milliseconds, in: row.p99Range), shown(row.puts?.maximumMilliseconds),
+                "\(row.elections)",
                 "\(row.lostCalls)", shown(row.anonymousMebibytes), shown(cost(row)), shown(factor(row)), row.unit,
             ])
         }

@@ -58,10 +58,10 @@ enum ReportSection: String, CaseIterable {
             case .mailbox: ["--passes", times(5, 3, 15)]
             case .apply: ["--passes", times(5, 3, 15)] + data
             case .snapshot: ["--mebibytes", times(0.3, 64, 512)] + data
-            case .cluster: ["--rounds", times(25, 1, 5)]
-            case .durable: ["--rounds", times(50, 1, 5)] + data
+            case .cluster: ["--rounds", times(25, 3, 5)]
+            case .durable: ["--rounds", times(50, 3, 5)] + data
             case .service:
-                ["--passes", times(options.etcd == nil ? 25 : 60, 1, 9)]
+                ["--passes", times(options.etcd == nil ? 25 : 60, 3, 9)]
                     + (options.etcd.map { ["--etcd", $0] } ?? [])
                     + (options.etcdBenchmark.map { ["--etcd-benchmark", $0] } ?? []) + cluster
             case .failover:

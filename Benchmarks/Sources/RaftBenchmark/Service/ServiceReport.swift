@@ -11,6 +11,8 @@ struct ServiceReport: Codable, Sendable {
         var cpuMicrosecondsPerCall: Double
         /// The clients' part of it. Nil in reports of the first release.
         var clientMicrosecondsPerCall: Double?
+        /// Nil for a single pass.
+        var rateRange, p99Range: ClosedRange<Double>?
 
         init(medianOf passes: [Figures]) {
             func median(_ value: (Figures) -> Double) -> Double { Benchmarking.median(passes.map(value)) }
@@ -18,6 +20,7 @@ struct ServiceReport: Codable, Sendable {
                 perSecond: median(\.perSecond), p50Milliseconds: median(\.p50Milliseconds),
                 p99Milliseconds: median(\.p99Milliseconds), cpuMicrosecondsPerCall: median(\.cpuMicrosecondsPerCall),
                 clientMicrosecondsPerCall: median { $0.clientMicrosecondsPerCall ?? 0 })
+            (rateRange, p99Range) = (extremes(passes.map(\.perSecond)), extremes(passes.map(\.p99Milliseconds)))
         }
 
         init(
@@ -65,9 +68,11 @@ struct ServiceReport: Codable, Sendable {
         for series in series {
             let (ours, etcd) = (series.ours, series.etcd)
             table.add([
-                series.workload.rawValue, "\(series.clients)", shown(ours.perSecond), shown(etcd?.perSecond),
+                series.workload.rawValue, "\(series.clients)", shown(ours.perSecond, in: ours.rateRange),
+                shown(etcd?.perSecond, in: etcd?.rateRange),
                 shown(series.ratio), shown(ours.p50Milliseconds), shown(etcd?.p50Milliseconds),
-                shown(ours.p99Milliseconds), shown(etcd?.p99Milliseconds), shown(ours.cpuMicrosecondsPerCall),
+                shown(ours.p99Milliseconds, in: ours.p99Range), shown(etcd?.p99Milliseconds, in: etcd?.p99Range),
+                shown(ours.cpuMicrosecondsPerCall),
                 shown(etcd?.cpuMicrosecondsPerCall), shown(ours.clientMicrosecondsPerCall),
                 shown(etcd?.clientMicrosecondsPerCall),
             ])

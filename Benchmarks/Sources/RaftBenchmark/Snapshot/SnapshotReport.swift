@@ -10,6 +10,7 @@ struct SnapshotReport: Codable, Sendable {
     struct Part: Codable, Sendable {
         var step: Step
         var mebibytesPerSecond: Double
+        var rateRange: ClosedRange<Double>
         var bareMebibytesPerSecond: Double
 
         /// The speed divided by that of the baseline.
@@ -32,7 +33,8 @@ struct SnapshotReport: Codable, Sendable {
                 case .install: "put the same keys and values into bare LMDB"
                 }
             table.add([
-                part.step.rawValue, shown(part.mebibytesPerSecond), shown(part.bareMebibytesPerSecond),
+                part.step.rawValue, shown(part.mebibytesPerSecond, in: part.rateRange),
+                shown(part.bareMebibytesPerSecond),
                 shown(part.ratio), floor,
             ])
         }

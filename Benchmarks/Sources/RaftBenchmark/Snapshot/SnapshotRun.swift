@@ -98,6 +98,7 @@ final class SnapshotRun {
         func part(_ name: SnapshotReport.Step, _ times: [Double], _ bare: [Double]) -> SnapshotReport.Part {
             .init(
                 step: name, mebibytesPerSecond: mebibytes(size) / median(times),
+                rateRange: extremes(times.map { mebibytes(size) / $0 }),
                 bareMebibytesPerSecond: mebibytes(size) / median(bare))
         }
         return SnapshotReport(

@@ -16,9 +16,11 @@ struct StallsReport: Codable, Sendable {
         var kind: Kind
         /// Medians of the periods.
         var putsPerSecond: Double
+        var rateRange: ClosedRange<Double>
         var p50Milliseconds: Double
         var p99Milliseconds: Double
         var p999Milliseconds: Double
+        var p999Range: ClosedRange<Double>
         /// The longest latency in all periods.
         var maximumMilliseconds: Double
         /// The throughput divided by the mean of the quiet periods before and after; the median of all periods.
@@ -50,8 +52,10 @@ struct StallsReport: Codable, Sendable {
         ])
         for phase in phases {
             table.add([
-                phase.kind.rawValue, shown(phase.putsPerSecond), shown(phase.ofQuiet), shown(phase.p50Milliseconds),
-                shown(phase.p99Milliseconds), shown(phase.p999Milliseconds), shown(phase.maximumMilliseconds),
+                phase.kind.rawValue, shown(phase.putsPerSecond, in: phase.rateRange), shown(phase.ofQuiet),
+                shown(phase.p50Milliseconds),
+                shown(phase.p99Milliseconds), shown(phase.p999Milliseconds, in: phase.p999Range),
+                shown(phase.maximumMilliseconds),
                 "\(phase.snapshots)", "\(phase.snapshotsFailed)", "\(phase.segmentsMade)", "\(phase.segmentsRemoved)",
                 "\(phase.failed)", "\(phase.elections)",
             ])

@@ -64,8 +64,10 @@ struct StallsRun: Sendable {
             }
             func sum(_ count: (Turn) -> Int) -> Int { turns.map(count).reduce(0, +) }
             return StallsReport.Phase(
-                kind: kind, putsPerSecond: median(turns.map(\.putsPerSecond)), p50Milliseconds: middle(0.5),
+                kind: kind, putsPerSecond: median(turns.map(\.putsPerSecond)),
+                rateRange: extremes(turns.map(\.putsPerSecond)), p50Milliseconds: middle(0.5),
                 p99Milliseconds: middle(0.99), p999Milliseconds: middle(0.999),
+                p999Range: extremes(turns.map { milliseconds($0.puts.times.percentile(0.999) ?? 0) }),
                 maximumMilliseconds: milliseconds(turns.compactMap(\.puts.times.maximum).max() ?? 0),
                 ofQuiet: ratios.isEmpty ? nil : median(ratios), snapshots: sum(\.snapshots.made),
                 snapshotsFailed: sum(\.snapshots.failed), segmentsMade: sum(\.segmentsMade),

@@ -9,6 +9,7 @@ struct TLSReport: Codable, Sendable {
         var messages: Int
         var messagesPerSecond: Double
         var mebibytesPerSecond: Double
+        var rateRange: ClosedRange<Double>
         var bareMebibytesPerSecond: Double
         var sealingMebibytesPerSecond: Double
         /// The processor time of both ends together.
@@ -32,7 +33,7 @@ struct TLSReport: Codable, Sendable {
         ])
         for size in sizes {
             table.add([
-                "\(size.bytes)", shown(size.messagesPerSecond), shown(size.mebibytesPerSecond),
+                "\(size.bytes)", shown(size.messagesPerSecond), shown(size.mebibytesPerSecond, in: size.rateRange),
                 shown(size.bareMebibytesPerSecond), shown(size.ratio), shown(size.sealingMebibytesPerSecond),
                 shown(size.cpuMicrosecondsPerMessage), shown(size.roundTripMicroseconds),
                 shown(size.bareRoundTripMicroseconds), shown(size.roundTripRatio),

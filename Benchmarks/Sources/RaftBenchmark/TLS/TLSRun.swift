@@ -48,7 +48,8 @@ struct TLSRun {
         let mebibyte = Double(1 << 20)
         return TLSReport.Figures(
             bytes: size, messages: count, messagesPerSecond: median(rates) / Double(size),
-            mebibytesPerSecond: median(rates) / mebibyte, bareMebibytesPerSecond: median(bare) / mebibyte,
+            mebibytesPerSecond: median(rates) / mebibyte, rateRange: extremes(rates.map { $0 / mebibyte }),
+            bareMebibytesPerSecond: median(bare) / mebibyte,
             sealingMebibytesPerSecond: median(sealing) / mebibyte, cpuMicrosecondsPerMessage: median(spent),
             roundTripMicroseconds: median(trips), bareRoundTripMicroseconds: median(bareTrips))
     }

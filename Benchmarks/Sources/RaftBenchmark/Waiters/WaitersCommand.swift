@@ -25,6 +25,7 @@ struct WaitersCommand: AsyncParsableCommand {
         var alone: Double
         var besideWaiters: Double
         var ratio: Double
+        var ratioRange: ClosedRange<Double>
         var heardMilliseconds: Double
     }
 
@@ -45,8 +46,10 @@ struct WaitersCommand: AsyncParsableCommand {
         }
         var table = TextTable(["WRITERS", "WRITES/S", "WITH \(waiters) WAITERS", "RATIO", "HEARD ms"])
         for one in all {
-            table.add(
-                ["\(one.clients)"] + [one.alone, one.besideWaiters, one.ratio, one.heardMilliseconds].map { shown($0) })
+            table.add([
+                "\(one.clients)", shown(one.alone), shown(one.besideWaiters), shown(one.ratio, in: one.ratioRange),
+                shown(one.heardMilliseconds),
+            ])
         }
         try options.print(all, table.text)
     }
@@ -67,7 +70,8 @@ struct WaitersCommand: AsyncParsableCommand {
         }
         return Series(
             clients: count, alone: median(alone), besideWaiters: median(beside),
-            ratio: median(zip(beside, alone).map(/)), heardMilliseconds: median(heard))
+            ratio: median(zip(beside, alone).map(/)), ratioRange: extremes(zip(beside, alone).map(/)),
+            heardMilliseconds: median(heard))
     }
 
     private func rate(of count: Int, _ node: RaftNode<Counts>) async throws -> Double {

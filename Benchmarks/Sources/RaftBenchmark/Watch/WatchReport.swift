@@ -11,6 +11,7 @@ struct WatchReport: Codable, Sendable {
         var putP99Milliseconds: Double
         var deliveryP50Milliseconds: Double
         var deliveryP99Milliseconds: Double
+        var p99Range: ClosedRange<Double>
         var deliveryP999Milliseconds: Double
     }
 
@@ -38,7 +39,7 @@ struct WatchReport: Codable, Sendable {
         for load in loads {
             table.add([
                 "\(load.stalled)", "\(load.deliveries)", shown(load.putP50Milliseconds), shown(load.putP99Milliseconds),
-                shown(load.deliveryP50Milliseconds), shown(load.deliveryP99Milliseconds),
+                shown(load.deliveryP50Milliseconds), shown(load.deliveryP99Milliseconds, in: load.p99Range),
                 shown(load.deliveryP999Milliseconds),
             ])
         }

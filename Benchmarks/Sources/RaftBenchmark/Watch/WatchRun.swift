@@ -152,6 +152,7 @@ struct WatchRun: Sendable {
                 putP50Milliseconds: middle(\.puts.p50Milliseconds), putP99Milliseconds: middle(\.puts.p99Milliseconds),
                 deliveryP50Milliseconds: middle(\.deliveries.p50Milliseconds),
                 deliveryP99Milliseconds: middle(\.deliveries.p99Milliseconds),
+                p99Range: extremes(passes.compactMap(\.deliveries.p99Milliseconds)),
                 deliveryP999Milliseconds: middle(\.deliveries.p999Milliseconds))
         }
     }
