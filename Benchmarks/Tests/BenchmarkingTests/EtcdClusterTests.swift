@@ -7,6 +7,7 @@ struct EtcdClusterTests {
     private let text = """
         Summary:
           Total:\t7.4616 secs.
+          Slowest:\t0.5000 secs.
           Requests/sec:\t8041.2381
 
         Latency distribution:
@@ -22,6 +23,7 @@ struct EtcdClusterTests {
         #expect(figures.perSecond == 8041.2381)
         #expect(abs(figures.p50Milliseconds - 7.3) < 1e-9)
         #expect(abs(figures.p99Milliseconds - 21.1) < 1e-9)
+        #expect(shown(figures.p999Milliseconds) == "40.2" && figures.maximumMilliseconds == 500)
     }
 
     @Test("A run in which a call failed has no figures", arguments: ["\nError distribution:\n  [1]\tno leader", nil])

@@ -11,6 +11,9 @@ public struct EtcdLoadGenerator: Sendable {
         public var perSecond: Double
         public var p50Milliseconds: Double
         public var p99Milliseconds: Double
+        /// Nil after too few calls.
+        public var p999Milliseconds: Double?
+        public var maximumMilliseconds: Double?
     }
 
     /// Runs etcd's load generator, which calls the leader.
@@ -40,6 +43,9 @@ public struct EtcdLoadGenerator: Sendable {
         guard let rate = number(behind: "Requests/sec:"), let median = number(behind: "50% in"),
             let late = number(behind: "99% in")
         else { return nil }
-        return Figures(perSecond: rate, p50Milliseconds: median * 1000, p99Milliseconds: late * 1000)
+        return Figures(
+            perSecond: rate, p50Milliseconds: median * 1000, p99Milliseconds: late * 1000,
+            p999Milliseconds: number(behind: "99.9% in").map { $0 * 1000 },
+            maximumMilliseconds: number(behind: "Slowest:").map { $0 * 1000 })
     }
 }

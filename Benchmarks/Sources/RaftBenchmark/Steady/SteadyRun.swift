@@ -3,47 +3,109 @@ internal import Foundation
 internal import Raft
 internal import RaftClient
 
-/// Measures a cluster of swift-raft, and then one of etcd.
+/// Measures clusters of swift-raft and of etcd. All run all the time, but only one is called at a time.
 struct SteadyRun {
     let options: SteadyCommand
 
     /// Twice the revisions that the history keeps.
     private static let warmUpCount = 200_000
-    private static let aloneCount = 5000
+    private static let aloneCount = 2000
 
-    private typealias Load = (count: Int, perSecond: Double, p50Milliseconds: Double, p99Milliseconds: Double)
+    private typealias Figures = SteadyReport.Figures
+
+    /// One store with one kind of client.
+    private struct Contender {
+        var series: SteadyReport.Series
+        /// The folders with the members' states.
+        let folders: [String]
+        let usage: () throws -> Program.Usage
+        let putMany, putAlone: () throws -> Figures
+    }
 
     func report() async throws -> SteadyReport {
-        var report = try await withCluster(of: [1, 2, 3], measureOurs)
+        var report = try await withCluster(options.cluster.raft) { ours in
+            guard let baseline = options.baseline else { return try await compare([(.ours, ours)]) }
+            return try await withCluster(baseline) { try await compare([(.ours, ours), (.baseline, $0)]) }
+        }
         Output.note("deleting 150 MB")
-        report.mebibytesAfterDeleting = try await withCluster(of: [1, 2, 3], sizeAfterDeleting)
-        guard let program = options.etcd, let tool = options.etcdBenchmark else { return report }
-        Output.note("etcd")
-        report.etcd = try await withCluster(of: []) { cluster in
-            let etcd = try EtcdCluster(
-                etcd: program, tool: tool, directory: cluster.directory + "/etcd", cluster.credentials)
-            defer { etcd.close() }
-            return SteadyReport.Side(
-                many: try measureMany(with: etcd.generator, cluster, etcd.usage),
-                alone: try measure(cluster, etcd.usage) { try load(etcd.generator, clients: 1, count: Self.aloneCount) }
-            )
+        do {
+            report.mebibytesAfterDeleting = try await withCluster(options.cluster.raft, sizeAfterDeleting)
+        } catch {
+            report.failures.append("deleting 150 MB: \(error)")
         }
         return report
     }
 
-    private func withCluster<Result: Sendable>(of members: [NodeID], _ body: (ServerCluster) async throws -> Result)
-        async throws
-        -> Result
-    {
-        // No cluster must wait for the data of an earlier one.
+    private func withCluster<Result: Sendable>(
+        _ raft: String, _ body: (ServerCluster) async throws -> Result
+    ) async throws -> Result {
+        var settings = options.cluster
+        settings.raft = raft
         sync()
-        return try await options.cluster.withCluster(hasDefaultTimers: true) { cluster in
-            if !members.isEmpty {
-                try await cluster.bootstrap(members)
-                _ = try await term(cluster)
-            }
+        return try await settings.withCluster(hasDefaultTimers: true) { cluster in
+            try await cluster.bootstrap([1, 2, 3])
+            _ = try await term(cluster)
             return try await body(cluster)
         }
+    }
+
+    private func compare(_ clusters: [(store: SteadyReport.Store, cluster: ServerCluster)]) async throws -> SteadyReport
+    {
+        var report = SteadyReport(keys: options.keys, clients: options.clients, seconds: options.seconds)
+        let (began, home) = (ContinuousClock.now, clusters[0].cluster)
+        var firstTerms: [Int] = []
+        for (_, cluster) in clusters { firstTerms.append(try await term(cluster)) }
+        var contenders: [Contender] = []
+        for (store, cluster) in clusters {
+            let own = try repeating("filling \(store.rawValue)", &report) { try contender(store, cluster) }
+            contenders.append(own)
+            guard let generator = options.etcdBenchmark.map(cluster.generator) else { continue }
+            contenders.append(
+                try repeating("filling \(store.rawValue) with etcd's client", &report) {
+                    try contender(store, generator, own.folders, own.usage)
+                })
+        }
+        var etcd: EtcdCluster?
+        defer { etcd?.close() }
+        if let program = options.etcd, let tool = options.etcdBenchmark {
+            let directory = home.directory + "/etcd"
+            let cluster = try EtcdCluster(etcd: program, tool: tool, directory: directory, home.credentials)
+            etcd = cluster
+            let folders = (0..<3).map { "\(directory)/m\($0)/member/snap/" }
+            contenders.append(
+                try repeating("filling etcd", &report) {
+                    try contender(.etcd, cluster.generator, folders, cluster.usage)
+                })
+        }
+        for pass in 1...options.passes {
+            for (place, one) in contenders.enumerated() {
+                let name = "pass \(pass), \(one.series.name)"
+                try loadStates(one.folders)
+                contenders[place].series.many.append(try repeating(name, &report) { try measure(one, one.putMany) })
+                contenders[place].series.alone.append(
+                    try repeating(name + ", alone", &report) { try measure(one, one.putAlone) })
+            }
+        }
+        report.series = contenders.map(\.series)
+        for ((store, cluster), first) in zip(clusters, firstTerms) {
+            report.clusters.append(
+                SteadyReport.Cluster(
+                    store: store, seconds: (ContinuousClock.now - began).inSeconds,
+                    electionCount: try await term(cluster) - first,
+                    anonymousMebibytes: mebibytes(try cluster.usage().anonymousBytes)))
+        }
+        return report
+    }
+
+    /// Tries a step three times, and reports each failure. An election fails a series of etcd's generator.
+    private func repeating<Value>(_ step: String, _ report: inout SteadyReport, _ body: () throws -> Value) throws
+        -> Value
+    {
+        Output.note(step)
+        for _ in 1...2 {
+            do { return try body() } catch { report.failures.append("\(step): \(error)") }
+        }
+        return try body()
     }
 
     /// Waits for a leader, and returns its term.
@@ -55,32 +117,9 @@ struct SteadyRun {
         return Int(status.last.term.rawValue)
     }
 
-    private func measureOurs(_ cluster: ServerCluster) async throws -> SteadyReport {
-        let first = try await term(cluster)
-        Output.note("filling \(options.keys) keys and the history")
-        _ = try bench(cluster, "get", clients: options.clients, "--total", "\(options.clients)")
-        try loadStates(cluster)
-        _ = try bench(cluster, "put", clients: options.clients, "--total", "\(Self.warmUpCount)")
-        Output.note("putting for \(options.seconds) s")
-        let many = try measure(cluster, cluster.usage) {
-            try bench(cluster, "put", clients: options.clients, "--seconds", "\(options.seconds)")
-        }
-        let alone = try measure(cluster, cluster.usage) {
-            try bench(cluster, "put", clients: 1, "--total", "\(Self.aloneCount)")
-        }
-        let foreign = try options.etcdBenchmark.map {
-            try measureMany(with: cluster.generator($0), cluster, cluster.usage)
-        }
-        return SteadyReport(
-            keys: options.keys, ours: .init(many: many, alone: alone), oursThroughEtcdProtocol: foreign,
-            electionCount: try await term(cluster) - first,
-            anonymousMebibytes: mebibytes(try cluster.usage().anonymousBytes),
-            mebibytesAfterDeleting: 0)
-    }
-
     /// Reads the files of the states into memory. Some virtual machines drop pages that were not used for a minute.
-    private func loadStates(_ cluster: ServerCluster) throws {
-        for folder in cluster.running.map({ $0.data + "/state/" }) {
+    private func loadStates(_ folders: [String]) throws {
+        for folder in folders {
             for name in try FileManager.default.contentsOfDirectory(atPath: folder) {
                 guard let file = FileHandle(forReadingAtPath: folder + name) else { continue }
                 while try file.read(upToCount: 1 << 20)?.isEmpty == false {}
@@ -104,7 +143,35 @@ struct SteadyRun {
 
     // MARK: Loads
 
-    private func bench(_ cluster: ServerCluster, _ workload: String, clients: Int, _ end: String...) throws -> Load {
+    /// Fills the keys and the history with `raft bench`.
+    private func contender(_ store: SteadyReport.Store, _ cluster: ServerCluster) throws -> Contender {
+        let folders = cluster.running.map { $0.data + "/state/" }
+        _ = try bench(cluster, "get", clients: options.clients, "--total", "\(options.clients)")
+        try loadStates(folders)
+        _ = try bench(cluster, "put", clients: options.clients, "--total", "\(Self.warmUpCount)")
+        return Contender(
+            series: .init(store: store, usesEtcdClient: false), folders: folders, usage: cluster.usage,
+            putMany: { try bench(cluster, "put", clients: options.clients, "--seconds", "\(options.seconds)") },
+            putAlone: { try bench(cluster, "put", clients: 1, "--total", "\(Self.aloneCount)") })
+    }
+
+    /// Fills the keys with etcd's generator. It only takes a number of calls, so its last rate decides how many.
+    private func contender(
+        _ store: SteadyReport.Store, _ generator: EtcdLoadGenerator, _ folders: [String],
+        _ usage: @escaping () throws -> Program.Usage
+    ) throws -> Contender {
+        let least = 10 * max(options.clients, 100)
+        var last = try load(generator, clients: options.clients, count: max(options.keys, least), "--sequential-keys")
+        return Contender(
+            series: .init(store: store, usesEtcdClient: true), folders: folders, usage: usage,
+            putMany: {
+                last = try load(
+                    generator, clients: options.clients, count: max(Int(last.perSecond) * options.seconds, least))
+                return last
+            }, putAlone: { try load(generator, clients: 1, count: Self.aloneCount) })
+    }
+
+    private func bench(_ cluster: ServerCluster, _ workload: String, clients: Int, _ end: String...) throws -> Figures {
         let run = try Program.run(
             cluster.raft,
             [
@@ -113,39 +180,40 @@ struct SteadyRun {
             ] + end,
             environment: try cluster.environment())
         let result = try JSONDecoder().decode(BenchResult.self, from: Data(run.output.utf8))
-        return (result.all.done, result.donePerSecond, result.all.p50Nanoseconds / 1e6, result.all.p99Nanoseconds / 1e6)
+        return Figures(
+            count: result.all.done, failedCount: result.unknown + result.nothingHappened,
+            perSecond: result.donePerSecond,
+            p50Milliseconds: result.all.p50Nanoseconds / 1e6, p99Milliseconds: result.all.p99Nanoseconds / 1e6,
+            p999Milliseconds: result.all.p999Nanoseconds / 1e6, maximumMilliseconds: result.all.maximumNanoseconds / 1e6
+        )
     }
 
-    private func load(_ generator: EtcdLoadGenerator, clients: Int, count: Int) throws -> Load {
+    private func load(_ generator: EtcdLoadGenerator, clients: Int, count: Int, _ more: String...) throws -> Figures {
         let arguments = [
             "put", "--key-size", "16", "--val-size", "\(options.valueSize)", "--key-space-size", "\(options.keys)",
         ]
         let figures = try generator.load(
-            arguments + ["--total", "\(count)"], connections: min(clients, 8), clients: clients
+            arguments + more + ["--total", "\(count)"], connections: min(clients, 8), clients: clients
         ).figures
-        return (count, figures.perSecond, figures.p50Milliseconds, figures.p99Milliseconds)
+        return Figures(
+            count: count, perSecond: figures.perSecond, p50Milliseconds: figures.p50Milliseconds,
+            p99Milliseconds: figures.p99Milliseconds, p999Milliseconds: figures.p999Milliseconds,
+            maximumMilliseconds: figures.maximumMilliseconds)
     }
 
-    /// etcd's generator only takes a number of calls, so the rate of the warm-up decides how many.
-    private func measureMany(
-        with generator: EtcdLoadGenerator, _ cluster: ServerCluster, _ usage: () throws -> Program.Usage
-    ) throws -> SteadyReport.Figures {
-        let rate = try load(generator, clients: options.clients, count: Self.warmUpCount).perSecond
-        return try measure(cluster, usage) {
-            try load(generator, clients: options.clients, count: Int(rate) * options.seconds)
+    private func measure(_ contender: Contender, _ run: () throws -> Figures) throws -> Figures {
+        // No series must wait for the data of an earlier one.
+        sync()
+        let (writtenBefore, timeBefore) = (Self.writtenBytes(contender.folders[0]), try contender.usage().processorTime)
+        var figures = try run()
+        figures.cpuMicroseconds = (try contender.usage().processorTime - timeBefore) * 1e6 / Double(figures.count)
+        if let writtenBefore, let written = Self.writtenBytes(contender.folders[0]) {
+            figures.writtenBytes = (written - writtenBefore) / Double(3 * figures.count)
         }
-    }
-
-    private func measure(
-        _ cluster: ServerCluster, _ usage: () throws -> Program.Usage, _ run: () throws -> Load
-    ) throws -> SteadyReport.Figures {
-        let (writtenBefore, timeBefore) = (Self.writtenBytes(cluster.directory), try usage().processorTime)
-        let load = try run()
-        let (time, written) = (try usage().processorTime - timeBefore, Self.writtenBytes(cluster.directory))
-        return SteadyReport.Figures(
-            perSecond: load.perSecond, p50Milliseconds: load.p50Milliseconds, p99Milliseconds: load.p99Milliseconds,
-            cpuMicroseconds: time * 1e6 / Double(load.count),
-            writtenBytes: written.flatMap { after in writtenBefore.map { (after - $0) / Double(3 * load.count) } })
+        Output.note(
+            "  \(shown(figures.perSecond)) puts/s, p50 \(shown(figures.p50Milliseconds)) ms, \(shown(figures.cpuMicroseconds)) µs each"
+        )
+        return figures
     }
 
     /// What the device with a path has received so far.
