@@ -28,7 +28,10 @@ public final class Locked<Value>: @unchecked Sendable {
     func lock() { pthread_mutex_lock(mutex) }
 
     @usableFromInline
-    func unlock() { _ = withExtendedLifetime(self) { pthread_mutex_unlock(mutex) } }
+    func unlock() {
+        pthread_mutex_unlock(mutex)
+        extendLifetime(self)
+    }
 
     /// Runs `body` with exclusive access to the value. Do not nest calls: the lock is not recursive.
     ///

@@ -47,7 +47,7 @@ extension Channel {
 }
 
 /// A connection that reports the outcome of a call in a callback, on the thread that received the answer.
-package protocol DirectChannel: Sendable {
+package protocol DirectChannel: AnyObject, Sendable {
     /// `completion` is called once, and never from within this call.
     ///
     /// - Parameter endsInDoubt: as in ``Channel/call(_:_:timeout:endsInDoubt:)``.

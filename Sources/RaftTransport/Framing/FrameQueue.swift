@@ -64,15 +64,14 @@ struct FrameQueue {
 
     /// Adds a frame after all others of its stream.
     mutating func add(_ item: Item) {
-        var item = item
-        item.afterSmall = smallAdded
         let size = FrameHeader.size + item.head.count + item.body.count
         byteCount += size
-        if !large.isEmpty, large[item.stream] != nil {
-            large[item.stream]?.append(item)
-        } else if Self.isLarge(item.body.count) {
-            large[item.stream] = [item]
-            schedule(item.stream)
+        let followsLarge = !large.isEmpty && large[item.stream] != nil
+        if followsLarge || Self.isLarge(item.body.count) {
+            var item = item
+            item.afterSmall = smallAdded
+            large[item.stream, default: []].append(item)
+            if !followsLarge { schedule(item.stream) }
         } else {
             smallAdded += UInt64(size)
             // Read only its size: a second reference to the chunk would make each write copy it.

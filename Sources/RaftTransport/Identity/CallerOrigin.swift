@@ -1,29 +1,23 @@
 internal import NIOCore
 
 /// The connection on which a ``Principal`` has called, for the audit log.
-///
-/// All origins are equal, because they are no part of an identity.
-package struct CallerOrigin: Hashable, Sendable {
-    /// One reference, because every call copies its principal.
-    private final class Details: Sendable {
+package struct CallerOrigin: Sendable {
+    private struct Details {
         let certificate: X509Certificate
         let address: SocketAddress?
-        let member: String?
-
-        init(_ certificate: X509Certificate, _ address: SocketAddress?, member: String?) {
-            (self.certificate, self.address, self.member) = (certificate, address, member)
-        }
+        var member: String?
     }
     private var details: Details?
 
     init() {}
     init(_ certificate: X509Certificate, at address: SocketAddress?) {
-        details = Details(certificate, address, member: nil)
+        details = Details(certificate: certificate, address: address)
     }
 
     /// The origin of a call that a member has forwarded.
     init(via member: Principal) {
-        details = member.origin.details.map { Details($0.certificate, $0.address, member: member.uri) }
+        details = member.origin.details
+        details?.member = member.uri
     }
 
     /// The other side's IP address and port.
@@ -43,7 +37,4 @@ package struct CallerOrigin: Hashable, Sendable {
             ("serial", certificate.serial), ("issuer", certificate.issuer),
         ].compactMap { name, value in value.map { (name, $0) } }
     }
-
-    package static func == (a: CallerOrigin, b: CallerOrigin) -> Bool { true }
-    package func hash(into hasher: inout Hasher) {}
 }

@@ -3,13 +3,31 @@ public import Raft
 /// The identity of the holder of a certificate, from the certificate's only identity URI.
 public struct Principal: Hashable, Sendable, CustomStringConvertible {
     /// The cluster's name.
-    public let cluster: String
+    public var cluster: String { details.cluster }
     /// The roles `observer` and `backup` appear as ``Role/metrics``; ``uri`` tells them apart.
     public var role: Role { certificateRole.role }
     package let certificateRole: CertificateRole
     /// For a peer, the node's id in decimal; otherwise any name.
-    public let name: String
-    package internal(set) var origin = CallerOrigin()
+    public var name: String { details.name }
+    package internal(set) var origin: CallerOrigin {
+        get { details.origin }
+        set { details = Details(cluster: cluster, name: name, origin: newValue) }
+    }
+    private var details: Details
+
+    /// One reference, because every call copies its principal several times.
+    private final class Details: Hashable, Sendable {
+        let cluster, name: String
+        /// No part of the identity.
+        let origin: CallerOrigin
+
+        init(cluster: String, name: String, origin: CallerOrigin) {
+            (self.cluster, self.name, self.origin) = (cluster, name, origin)
+        }
+
+        static func == (a: Details, b: Details) -> Bool { a === b || (a.name == b.name && a.cluster == b.cluster) }
+        func hash(into hasher: inout Hasher) { hasher.combine(name) }
+    }
 
     /// The maximum length of cluster and name in bytes.
     public static let maximumNameBytes = 63
@@ -45,9 +63,8 @@ public struct Principal: Hashable, Sendable, CustomStringConvertible {
                 throw refuse("has a peer name that is not a node id: decimal, above zero, no leading zeros")
             }
         }
-        self.cluster = String(decoding: parts[0], as: UTF8.self)
+        details = Details(cluster: String(decoding: parts[0], as: UTF8.self), name: name, origin: CallerOrigin())
         certificateRole = role
-        self.name = name
     }
 
     /// - Throws: `RaftError.Code.transport` for names that are not allowed in the URI.

@@ -58,6 +58,10 @@ struct StreamTable<Value> {
 
     private mutating func insert(_ value: Value, _ stream: UInt32) {
         if row.isEmpty, stream >= first { first = stream }
+        if Int(stream) - Int(first) == row.count, row.count < Self.maximumRow {
+            count += 1
+            return row.append(value)
+        }
         guard stream >= first else {
             if others.updateValue(value, forKey: stream) == nil { count += 1 }
             return

@@ -79,12 +79,15 @@ class TLSRecords: @unchecked Sendable {
         return buffer
     }
 
+    /// Clearing an empty queue of errors costs several times as much as looking at it.
+    private func clearErrors() { if ERR_peek_error() != 0 { ERR_clear_error() } }
+
     /// Decrypts as much as fits into the free space of `buffer`.
     final func read(into buffer: inout ByteBuffer) -> ReadResult {
         var result = ReadResult.needsInput
         var isFirst = true
         while buffer.writableBytes > 0 {
-            ERR_clear_error()
+            clearErrors()
             var code: Int32 = 0
             buffer.writeWithUnsafeMutableBytes(minimumWritableBytes: 0) { room in
                 code = SSL_read(ssl, room.baseAddress, Int32(clamping: room.count))
@@ -110,7 +113,7 @@ class TLSRecords: @unchecked Sendable {
     /// Encrypts bytes and adds them to the output.
     final func write(_ bytes: UnsafeRawBufferPointer) -> Bool {
         guard !bytes.isEmpty else { return true }
-        ERR_clear_error()
+        clearErrors()
         recordCount += (bytes.count + Self.maximumRecordBytes - 1) / Self.maximumRecordBytes
         if recordCount > maximumRecordsPerKey { updateKey() }
         return SSL_write(ssl, bytes.baseAddress, Int32(bytes.count)) == Int32(bytes.count)

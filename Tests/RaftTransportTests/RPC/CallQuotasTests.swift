@@ -33,6 +33,18 @@ struct CallSharesTests {
         }
     }
 
+    @Test("A call counts for the next connection of its caller, and the quota ends with its last holder")
+    func holders() throws {
+        let (shares, app) = (CallQuotas(maximum: 1), try Principal(cluster: "test", role: .client, name: "app"))
+        func begin() -> CallSlot? {
+            let share = shares.share(of: app)
+            return share.take() ? CallSlot(share) : nil
+        }
+        withExtendedLifetime(begin()) { slot in #expect(slot != nil && begin() == nil && begin() == nil) }
+        #expect(shares.count == 0)
+        #expect(begin() != nil)
+    }
+
     private func call(_ share: CallQuota) -> ServerCall {
         let method = Method(id: 1, name: "test", purpose: .client, roles: [.client])
         return ServerCall(

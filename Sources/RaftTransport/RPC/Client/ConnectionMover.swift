@@ -21,7 +21,7 @@ final class ConnectionMover: @unchecked Sendable {
     /// The status of the streams that are left on a former socket.
     static let moved = RPCStatus(.unavailable, "the connection has moved, because its certificates expire")
 
-    private weak var connection: RPCConnection?
+    private weak var connection: SocketSeries?
     private let reloads: Bool
     private let prepare: Prepare
     private let didMove: @Sendable () -> Void
@@ -32,23 +32,23 @@ final class ConnectionMover: @unchecked Sendable {
         _ connection: RPCConnection, reloads: Bool, prepare: @escaping Prepare, didMove: @escaping @Sendable () -> Void
     ) {
         (self.reloads, self.prepare, self.didMove) = (reloads, prepare, didMove)
-        self.connection = connection
+        self.connection = connection.sockets
     }
 
     fileprivate func watch() {
         guard let connection else { return }
-        let socket = connection.socket
+        let socket = connection.current
         timer?.stop()
         timer = MoveTimer(connection.source.schedule, until: socket.validUntil, on: socket.channel) { self.attempt() }
     }
 
     private func attempt() {
-        guard let source = connection?.source, connection?.isOpen == true, !isMoving else { return }
+        guard let source = connection?.source, connection?.current.outbox.isOpen == true, !isMoving else { return }
         isMoving = true
         if reloads { source.tls.reloadIfChanged() }
         source.dial { [self] next in
             guard let connection, let next, next.server == connection.server,
-                next.socket.validUntil > connection.socket.validUntil
+                next.socket.validUntil > connection.current.validUntil
             else { return finish(with: nil) }
             prepare(next) { [self] in finish(with: $0 ? next : nil) }
         }
@@ -56,7 +56,7 @@ final class ConnectionMover: @unchecked Sendable {
 
     private func finish(with next: RPCConnection?) {
         isMoving = false
-        guard let connection, let next, let former = connection.replaceSocket(by: next.socket) else { return }
+        guard let connection, let next, let former = connection.replace(by: next.socket) else { return }
         didMove()
         watch()
         let grace = connection.source.schedule.grace(withTimeLeft: MoveTimer.timeLeft(until: former.validUntil))

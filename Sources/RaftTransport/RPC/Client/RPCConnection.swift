@@ -6,7 +6,6 @@ internal import Synchronization
 public final class RPCConnection: Sendable {
     /// The server's identity, from its certificate.
     public let server: Principal
-    let source: ConnectionMover.Source
 
     /// One TLS session with the server.
     final class Socket: Sendable {
@@ -14,6 +13,8 @@ public final class RPCConnection: Sendable {
         let channel: any Channel
         /// The earliest expiry in the certificate chains of both sides, in seconds since 1970.
         let validUntil: Int64
+        /// Saves most connections a lock in every call.
+        let isReplaced = Atomic<Bool>(false)
 
         init(_ outbox: Outbox, channel: any Channel, validUntil: Int64) {
             (self.outbox, self.channel, self.validUntil) = (outbox, channel, validUntil)
@@ -22,30 +23,17 @@ public final class RPCConnection: Sendable {
         deinit { outbox.post(.close("the connection was dropped")) }
     }
     private let first: Socket
-    /// The sockets after the first, the current one last.
-    private let later = Locked<(sockets: [Socket], isClosed: Bool)>(([], false))
-    /// Saves most connections a lock in every call.
-    private let hasMoved = Atomic<Bool>(false)
+    let sockets: SocketSeries
 
     init(_ socket: Socket, server: Principal, source: ConnectionMover.Source) {
-        (first, self.server, self.source) = (socket, server, source)
+        (first, self.server) = (socket, server)
+        sockets = SocketSeries(socket, server: server, source: source)
     }
 
     /// The socket for new calls.
-    var socket: Socket { hasMoved.load(ordering: .relaxed) ? later.withLock { $0.sockets.last } ?? first : first }
-    private var outbox: Outbox { hasMoved.load(ordering: .relaxed) ? socket.outbox : first.outbox }
+    var socket: Socket { sockets.current }
+    private var outbox: Outbox { first.isReplaced.load(ordering: .relaxed) ? socket.outbox : first.outbox }
     private var channel: any Channel { socket.channel }
-
-    /// - Returns: the former socket; nil if either has closed, and nothing was replaced.
-    func replaceSocket(by next: Socket) -> Socket? {
-        later.withLock { later in
-            let former = later.sockets.last ?? first
-            guard !later.isClosed, former.outbox.isOpen, next.outbox.isOpen else { return nil }
-            later.sockets = later.sockets.filter(\.channel.isActive) + [next]
-            hasMoved.store(true, ordering: .relaxed)
-            return former
-        }
-    }
 
     /// Connects, and returns once the server has accepted this side's certificate and answered.
     ///
@@ -185,10 +173,7 @@ public final class RPCConnection: Sendable {
 
     /// Fails all open calls and streams, and closes the connection gracefully.
     public func close() async {
-        let sockets = later.withLock { later in
-            later.isClosed = true
-            return [first] + later.sockets
-        }
+        let sockets = sockets.end()
         for socket in sockets { socket.outbox.post(.close("the connection was closed")) }
         for socket in sockets { await socket.channel.waitUntilClosed() }
     }

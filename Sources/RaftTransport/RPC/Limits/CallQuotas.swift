@@ -4,8 +4,13 @@ internal import Synchronization
 /// Limits the open calls of each caller over all of its connections. Otherwise a caller with a hundred connections
 /// could have a hundred times as many.
 final class CallQuotas: Sendable {
+    fileprivate final class Counter: Sendable {
+        let atWork = Atomic<Int>(0)
+    }
+    /// It counts its holders, because a weak reference would slow down each retain and release of every call.
     private struct Entry {
-        weak var share: CallQuota?
+        let counter = Counter()
+        var holderCount = 0
     }
     private let maximum: Int
     private let entries = Locked<[Principal: Entry]>([:])
@@ -15,10 +20,10 @@ final class CallQuotas: Sendable {
     /// Returns the caller's quota. All of its connections share it, and it exists as long as any of them does.
     func share(of principal: Principal) -> CallQuota {
         entries.withLock { entries in
-            if let share = entries[principal]?.share { return share }
-            let share = CallQuota(principal, maximum: maximum, of: self)
-            entries[principal] = Entry(share: share)
-            return share
+            var entry = entries[principal] ?? Entry()
+            entry.holderCount += 1
+            entries[principal] = entry
+            return CallQuota(principal, entry.counter, maximum: maximum, of: self)
         }
     }
 
@@ -27,8 +32,8 @@ final class CallQuotas: Sendable {
 
     fileprivate func forget(_ principal: Principal) {
         entries.withLock { entries in
-            // A new quota may already have replaced it.
-            if let entry = entries[principal], entry.share == nil { entries[principal] = nil }
+            entries[principal]?.holderCount -= 1
+            if entries[principal]?.holderCount == 0 { entries[principal] = nil }
         }
     }
 }
@@ -38,9 +43,10 @@ final class CallQuota: Sendable {
     let principal: Principal
     let maximum: Int
     private let owner: CallQuotas
-    private let atWork = Atomic<Int>(0)
+    private let counter: CallQuotas.Counter
 
-    fileprivate init(_ principal: Principal, maximum: Int, of owner: CallQuotas) {
+    fileprivate init(_ principal: Principal, _ counter: CallQuotas.Counter, maximum: Int, of owner: CallQuotas) {
+        self.counter = counter
         self.principal = principal
         self.maximum = maximum
         self.owner = owner
@@ -52,14 +58,14 @@ final class CallQuota: Sendable {
     ///
     /// - Returns: false when the caller has reached its limit.
     func take() -> Bool {
-        guard atWork.add(1, ordering: .relaxed).newValue <= maximum else {
+        guard counter.atWork.add(1, ordering: .relaxed).newValue <= maximum else {
             releaseSlot()
             return false
         }
         return true
     }
 
-    func releaseSlot() { atWork.subtract(1, ordering: .relaxed) }
+    func releaseSlot() { counter.atWork.subtract(1, ordering: .relaxed) }
 }
 
 /// The quota slot of a stream. It is given back when the last reference is released, even if the caller or its
