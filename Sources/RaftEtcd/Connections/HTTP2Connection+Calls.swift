@@ -5,7 +5,8 @@ extension HTTP2Connection {
     private static let encodings = Gzip.shared == nil ? "identity" : "identity,gzip"
 
     func beginCall(_ headers: CallHeaders, _ stream: HTTP2Stream) {
-        guard let entry = services.calls[headers.path] else {
+        if headers.path != lastCalled.path { lastCalled = (headers.path, services.calls[headers.path]) }
+        guard let entry = lastCalled.entry else {
             return refuse(stream, RPCStatus(.unimplemented, EtcdServices.missing(headers.path)), nil)
         }
         do throws(RPCStatus) {

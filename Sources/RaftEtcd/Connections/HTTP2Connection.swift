@@ -49,6 +49,8 @@ final class HTTP2Connection: ChannelInboundHandler, @unchecked Sendable {
     /// start and cancel calls without any limit.
     var unansweredCount = 0
     var answeredCount = 0
+    /// The method of the last call. Comparing a repeated path is much cheaper than hashing it.
+    var lastCalled: (path: String, entry: CallTable.Entry?) = ("", nil)
     private(set) var isQuiescing = false
     private var hasAnnouncedEnd = false
 
@@ -272,6 +274,7 @@ final class HTTP2Connection: ChannelInboundHandler, @unchecked Sendable {
 
     /// Ends what the client no longer waits for.
     private func abandon(_ stream: HTTP2Stream, _ code: RPCStatus.Code) {
+        if case .finished = stream.use { return }
         let use = stream.use
         stream.use = .finished
         switch use {

@@ -24,6 +24,23 @@ struct HTTP2StreamState {
     var hasSent = false
     /// Whether the stream waits for its turn.
     var isWaiting = false
+
+    /// Counts a part of the request. Returns the rule that it breaks, if any.
+    mutating func receive(_ count: Int, padded size: Int, isLast: Bool, tolerating excess: Int) -> HTTP2Fault? {
+        guard isInputOpen else { return .streamClosed }
+        guard size <= inboundWindow + excess else { return .flowControl }
+        inboundWindow -= size
+        guard count <= missingBytes ?? count else { return .protocolError }
+        missingBytes? -= count
+        return isLast && !endInput() ? .protocolError : nil
+    }
+
+    /// Notes that the request is complete. Returns false if it is shorter than the client has said.
+    mutating func endInput() -> Bool {
+        guard missingBytes ?? 0 == 0 else { return false }
+        isInputOpen = false
+        return true
+    }
 }
 
 extension HTTP2Codec {
@@ -207,9 +224,9 @@ extension HTTP2Codec {
 
     /// The response is complete. The client need not send the rest of its request.
     private mutating func endOutput(_ id: StreamID) {
-        let isInputOpen = streams[id]?.isInputOpen == true
-        guard remove(id) else { return }
-        if isInputOpen { writeReset(id, .none) }
+        guard let stream = streams.removeValue(forKey: id) else { return }
+        queuedBytes -= stream.queuedBytes
+        if stream.isInputOpen { writeReset(id, .none) }
         notices.append(.closed(id))
     }
 

@@ -266,7 +266,7 @@ struct HTTP2Codec {
         _ id: StreamID, isLast: Bool, _ block: ByteBuffer, _ now: NIODeadline
     ) throws(HTTP2Fault) -> Event? {
         emptyFrameCount = 0
-        let isOpen = streams[id] != nil
+        let isOpen = id <= lastStream && streams[id] != nil
         let fields: Result<RequestHead, HTTP2Fault> = block.withUnsafeReadableBytes { bytes in
             do throws(HTTP2Fault) {
                 return .success(try reader.read(bytes, isTrailer: isOpen))
@@ -278,7 +278,7 @@ struct HTTP2Codec {
         if isOpen {
             guard streams[id]?.isInputOpen == true else { return try fail(id, .streamClosed, now) }
             guard isLast, head.isValid else { return try fail(id, .protocolError, now) }
-            return endInput(id) ? .end(id) : try fail(id, .protocolError, now)
+            return streams[id]?.endInput() == true ? .end(id) : try fail(id, .protocolError, now)
         }
         guard id > lastStream else { return try ignore(id) }
         lastStream = id
@@ -310,25 +310,12 @@ struct HTTP2Codec {
         emptyFrameCount = bytes.readableBytes == 0 && !head.isLast ? emptyFrameCount + 1 : 0
         guard emptyFrameCount <= Self.maximumEmptyFrameCount else { throw .enhanceYourCalm }
         guard let place = streams.index(forKey: head.id) else { return try ignore(head.id) }
-        guard streams.values[place].isInputOpen else { return try fail(head.id, .streamClosed, now) }
-        guard head.length <= streams.values[place].inboundWindow + limits.toleratedBytes else {
-            return try fail(head.id, .flowControl, now)
+        if let fault = streams.values[place].receive(
+            bytes.readableBytes, padded: head.length, isLast: head.isLast, tolerating: limits.toleratedBytes)
+        {
+            return try fail(head.id, fault, now)
         }
-        streams.values[place].inboundWindow -= head.length
-        if let missing = streams.values[place].missingBytes {
-            guard bytes.readableBytes <= missing else { return try fail(head.id, .protocolError, now) }
-            streams.values[place].missingBytes = missing - bytes.readableBytes
-        }
-        if head.isLast, !endInput(head.id) { return try fail(head.id, .protocolError, now) }
         return .data(head.id, bytes, isLast: head.isLast)
-    }
-
-    /// Notes that a request is complete. Returns false if it is shorter than the client has said.
-    private mutating func endInput(_ id: StreamID) -> Bool {
-        guard let place = streams.index(forKey: id) else { return true }
-        guard streams.values[place].missingBytes ?? 0 == 0 else { return false }
-        streams.values[place].isInputOpen = false
-        return true
     }
 
     /// Accepts a frame for a stream that has ended, if the client could not know that.

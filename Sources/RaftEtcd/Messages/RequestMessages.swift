@@ -1,5 +1,6 @@
 internal import CEtcdProtos
 internal import CProtobufC
+internal import Raft
 internal import RaftTransport
 
 // The requests for keys in Protos/etcd.proto.
@@ -58,9 +59,21 @@ extension EtcdRangeRequest {
 
 extension EtcdPutRequest {
     init(decoding bytes: [UInt8]) throws(RPCStatus) {
+        if let plain = bytes.withUnsafeBytes(Self.init(plain:)) {
+            self = plain
+            return
+        }
         self = try ProtobufCodec.decode(bytes, budget: unpackBudget, unpack: etcd__put_request__unpack) {
             message throws(RPCStatus) in try EtcdPutRequest(message.pointee)
         }
+    }
+
+    /// Reads a valid request that has only a key and a value.
+    private init?(plain bytes: UnsafeRawBufferPointer) {
+        var fields = PlainReader(bytes)
+        let (key, value) = (fields.bytes(1), fields.bytes(2))
+        guard fields.isComplete, !key.isEmpty else { return nil }
+        self.init(key: Array(key), value: Array(value))
     }
 
     init(_ message: Etcd__PutRequest) throws(RPCStatus) {

@@ -122,6 +122,8 @@ extension EtcdStore {
         let read: @Sendable (Applied) -> Value?
         /// Whether the command must name its caller although this node knows of no permissions.
         var namesCaller = false
+        /// Whether this node has refused it although it seemed to lead.
+        var mustForward = false
 
         func succeed(_ applied: Applied) { answer(read(applied).map { .success($0) } ?? .failure(.unexpected)) }
     }
@@ -181,11 +183,18 @@ extension EtcdStore {
     private func propose<Value>(
         _ write: Write<Value>, after wait: LeaderWait?, within timeout: Duration, done: (@Sendable () -> Void)?
     ) {
-        let forwarded = forwardedCaller(write.caller.principal, write.method)
-        node.propose(command(for: write), forwarding: .toLeader(for: forwarded), within: timeout) { [self] result in
+        // A leader saves the preparations for forwarding, which are a twentieth of the cost of a put.
+        let isLocal = !write.mustForward && node.withStatus { $0.role == .leader }
+        let forwarding: Forwarding =
+            isLocal ? .never : .toLeader(for: forwardedCaller(write.caller.principal, write.method))
+        node.propose(command(for: write), forwarding: forwarding, within: timeout) { [self] result in
             done?()
             switch result {
-            case .failure(let error): retryOrFail(write, error, after: wait)
+            case .failure(let error):
+                guard isLocal, error.code == .notLeader else { return retryOrFail(write, error, after: wait) }
+                var forwarded = write
+                forwarded.mustForward = true
+                propose(forwarded, after: wait)
             case .success(let output):
                 let output = StoreOutput(output)
                 guard !write.namesCaller, output.lacksCaller else { return finish(write, output) }
