@@ -7,8 +7,11 @@ enum BenchWorkload: String, ExpressibleByArgument, CaseIterable {
 }
 
 /// The kind of a call.
-enum BenchCall: String, CaseIterable {
+enum BenchCall: CaseIterable {
     case get, put, cas
+
+    /// Not a real raw value, which would be hashed for every call.
+    var rawValue: String { "\(self)" }
 }
 
 /// The parameters of a benchmark, and the generator of its keys and values.
@@ -96,15 +99,15 @@ struct BenchPlan: Sendable {
 
     /// The bytes of ``key(_:)``.
     func keyBytes(_ number: Int) -> [UInt8] {
-        [UInt8](unsafeUninitializedCapacity: keySize) { buffer, count in
-            count = keySize
-            var rest = number
-            for position in stride(from: keySize - 1, through: tag.utf8.count, by: -1) {
-                buffer[position] = UInt8(ascii: "0") + UInt8(rest % 10)
-                rest /= 10
-            }
-            for (position, byte) in tag.utf8.enumerated() { buffer[position] = byte }
+        var key = [UInt8](repeating: UInt8(ascii: "0"), count: keySize)
+        if !tag.isEmpty { key.replaceSubrange(..<tag.utf8.count, with: tag.utf8) }
+        var (rest, position) = (number, keySize)
+        while rest > 0 {
+            position -= 1
+            key[position] += UInt8(rest % 10)
+            rest /= 10
         }
+        return key
     }
 
     /// Whether the plan includes compare-and-swaps.

@@ -1,3 +1,4 @@
+internal import NIOCore
 internal import Raft
 internal import RaftClient
 internal import RaftHistory
@@ -16,7 +17,7 @@ final class BenchRun: Sendable {
         var tally = BenchTally()
         var history: [HistoryOperation] = []
         /// The start of the measured run, and its timeline; nil before the start, or if no timeline is recorded.
-        var timeline: (start: ContinuousClock.Instant, spans: BenchTimeline)?
+        var timeline: (start: Duration, spans: BenchTimeline)?
     }
 
     /// A client connection that some of the benchmark's clients share, and how they use it.
@@ -34,9 +35,10 @@ final class BenchRun: Sendable {
     private let keepsHistory: Bool
     private let keepsTimeline: Bool
     private let shared: Locked<Shared>
-    private let clock = ContinuousClock()
     /// The zero of the times in the history.
-    private let origin: ContinuousClock.Instant
+    private let origin = NIODeadline.now()
+    /// Not an instant of `ContinuousClock`, whose size is only known at run time: that slows down whatever holds one.
+    private var now: Duration { .nanoseconds((NIODeadline.now() - origin).nanoseconds) }
 
     /// - Parameter ways: at least one. The clients are distributed evenly among them.
     init(_ plan: BenchPlan, _ ways: [Way], keepsHistory: Bool, keepsTimeline: Bool = false) {
@@ -46,7 +48,6 @@ final class BenchRun: Sendable {
         self.keepsHistory = keepsHistory
         self.keepsTimeline = keepsTimeline
         shared = Locked(Shared(lastSeen: Array(repeating: 0, count: plan.keyCount)))
-        origin = clock.now
     }
 
     /// Stops the run: no new call begins, and pending calls are awaited.
@@ -94,7 +95,7 @@ final class BenchRun: Sendable {
 
     /// Runs until the end of the plan or until ``stop()``.
     func run() async throws(Failure) -> BenchReport {
-        let start = clock.now
+        let start = now
         if keepsTimeline { shared.withLock { $0.timeline = (start, BenchTimeline()) } }
         await withTaskGroup { group in
             for number in 0..<plan.clientCount {
@@ -110,7 +111,7 @@ final class BenchRun: Sendable {
                 }
             }
         }
-        let elapsed = clock.now - start
+        let elapsed = now - start
         return try shared.withLock { shared throws(Failure) in
             if let fatal = shared.fatal { throw fatal }
             return BenchReport(
@@ -143,10 +144,10 @@ final class BenchRun: Sendable {
         return max(0, due - made)
     }
 
-    private func callUntilEnd(_ number: Int, from start: ContinuousClock.Instant) async {
+    private func callUntilEnd(_ number: Int, from start: Duration) async {
         var random = RandomSource(seed: UInt64.random(in: .min ... .max))
         while let call = takeCall(from: start) {
-            var due: ContinuousClock.Instant?
+            var due: Duration?
             if let time = plan.dueTime(call) {
                 due = start + time
                 guard await waitUntil(start + time) else { return }
@@ -163,12 +164,12 @@ final class BenchRun: Sendable {
         private let run: BenchRun
         private let client: KeyValueClient
         private let number: Int
-        private let start: ContinuousClock.Instant
+        private let start: Duration
         private let end: @Sendable () -> Void
         private var random = RandomSource(seed: UInt64.random(in: .min ... .max))
 
         init(
-            _ run: BenchRun, _ client: KeyValueClient, _ number: Int, from start: ContinuousClock.Instant,
+            _ run: BenchRun, _ client: KeyValueClient, _ number: Int, from start: Duration,
             end: @escaping @Sendable () -> Void
         ) {
             self.run = run
@@ -178,20 +179,34 @@ final class BenchRun: Sendable {
             self.end = end
         }
 
+        /// The pending call. It is kept here, so that a completion only refers to this object.
+        private var call: Call?
+
         func callNext() {
             guard run.takeCall(from: start) != nil else { return end() }
-            let key = Int(random.next() % UInt64(run.plan.keyCount))
-            let call = run.begin(run.plan.nextCall(&random), key: key, by: number)
-            run.ask(client, call) { [self] outcome in
-                run.finish(call, outcome)
-                callNext()
+            let place = Int(random.next() % UInt64(run.plan.keyCount))
+            let call = run.begin(run.plan.nextCall(&random), key: place, by: number)
+            self.call = call
+            let key = run.plan.keyBytes(place)
+            switch call.kind {
+            case .put: client.put(key, run.plan.value(call.serial)) { self.finish($0.map { _ in .done }) }
+            case .get: client.get(key, run.plan.reads) { self.finish($0.map { .found($0?.value) }) }
+            case .cas:
+                client.compareAndSwap(key, expecting: run.expectation(call), run.plan.value(call.serial)) {
+                    self.finish($0.map { .swapped($0.isSwapped) })
+                }
             }
+        }
+
+        private func finish(_ outcome: Result<Answer, RaftClientError>) {
+            if let call = call.take() { run.finish(call, outcome) }
+            callNext()
         }
     }
 
     /// The number of the next call to make; nil when the run is over.
-    private func takeCall(from start: ContinuousClock.Instant) -> Int? {
-        let elapsed = clock.now - start
+    private func takeCall(from start: Duration) -> Int? {
+        let elapsed = now - start
         return shared.withLock { shared in
             guard !shared.isStopped else { return nil }
             switch plan.limit {
@@ -205,10 +220,10 @@ final class BenchRun: Sendable {
     }
 
     /// - Returns: false if the run was stopped while waiting.
-    private func waitUntil(_ moment: ContinuousClock.Instant) async -> Bool {
-        while clock.now < moment {
+    private func waitUntil(_ moment: Duration) async -> Bool {
+        while now < moment {
             // Sleep in short pieces, so that Ctrl-C need not wait for the next call of a slow rate.
-            do { try await clock.sleep(until: min(moment, clock.now + .milliseconds(100))) } catch { return false }
+            do { try await Task.sleep(for: min(moment - now, .milliseconds(100))) } catch { return false }
             if isStopped { return false }
         }
         return true
@@ -225,15 +240,15 @@ final class BenchRun: Sendable {
         /// The serial number that was last seen in the key.
         let last: UInt64
         /// The time at which the call was due; nil without a rate.
-        let due: ContinuousClock.Instant?
-        let begun: ContinuousClock.Instant
+        let due: Duration?
+        let begun: Duration
         var operation: HistoryOperation?
     }
 
     /// - Returns: the error of the call; nil if it was answered.
     @discardableResult
     private func make(
-        _ kind: BenchCall, key: Int, by clientNumber: Int, due: ContinuousClock.Instant? = nil
+        _ kind: BenchCall, key: Int, by clientNumber: Int, due: Duration? = nil
     ) async -> RaftClientError? {
         let call = begin(kind, key: key, by: clientNumber, due: due)
         do throws(RaftClientError) {
@@ -244,17 +259,17 @@ final class BenchRun: Sendable {
     }
 
     private func begin(
-        _ kind: BenchCall, key: Int, by clientNumber: Int, due: ContinuousClock.Instant? = nil
+        _ kind: BenchCall, key: Int, by clientNumber: Int, due: Duration? = nil
     ) -> Call {
         let (serial, last) = shared.withLock { shared in
             if kind != .get { shared.nextSerial += 1 }
             return (shared.nextSerial, plan.hasSwaps ? shared.lastSeen[key] : 0)
         }
-        var call = Call(kind: kind, key: key, serial: serial, last: last, due: due, begun: clock.now)
+        var call = Call(kind: kind, key: key, serial: serial, last: last, due: due, begun: now)
         if keepsHistory {
             call.operation = HistoryOperation(
                 client: UInt64(clientNumber), key: plan.key(key), kind: Self.kind(kind, serial, expecting: last),
-                callNanoseconds: (call.begun - origin).nanoseconds)
+                callNanoseconds: call.begun.nanoseconds)
         }
         return call
     }
@@ -262,7 +277,7 @@ final class BenchRun: Sendable {
     /// - Returns: the error of the call; nil if it was answered.
     @discardableResult
     private func finish(_ call: Call, _ outcome: Result<Answer, RaftClientError>) -> RaftClientError? {
-        let end = clock.now
+        let end = now
         // Parse the answer only if a history or a later compare-and-swap needs it.
         var known: (result: HistoryOperation.Result, seen: UInt64?)?
         if keepsHistory || plan.hasSwaps, case .success(let answer) = outcome { known = judge(answer, call.serial) }
@@ -279,7 +294,7 @@ final class BenchRun: Sendable {
                 if case .swapped(false) = answer { shared.tally.failedSwapCount += 1 }
                 if let known {
                     if let seen = known.seen { shared.lastSeen[call.key] = seen }
-                    operation?.finish(known.result, at: (end - origin).nanoseconds)
+                    operation?.finish(known.result, at: end.nanoseconds)
                 }
             case .failure(let error):
                 shared.tally.failed(error)
@@ -340,20 +355,6 @@ final class BenchRun: Sendable {
             let result = try await client.compareAndSwap(
                 key, expecting: expectation(call), plan.value(call.serial))
             return .swapped(result.isSwapped)
-        }
-    }
-
-    private func ask(
-        _ client: KeyValueClient, _ call: Call, _ done: @escaping @Sendable (Result<Answer, RaftClientError>) -> Void
-    ) {
-        let key = plan.keyBytes(call.key)
-        switch call.kind {
-        case .put: client.put(key, plan.value(call.serial)) { done($0.map { _ in .done }) }
-        case .get: client.get(key, plan.reads) { done($0.map { .found($0?.value) }) }
-        case .cas:
-            client.compareAndSwap(key, expecting: expectation(call), plan.value(call.serial)) {
-                done($0.map { .swapped($0.isSwapped) })
-            }
         }
     }
 
