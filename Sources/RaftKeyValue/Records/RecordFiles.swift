@@ -3,9 +3,8 @@ internal import Raft
 
 /// The append-only files with all values and the history.
 ///
-/// A change is written once: the history and the index of the current keys refer to the same record. Nothing is synced,
-/// so a file that is deleted soon never reaches the disk. The index says how much of each file is valid,
-/// and commits after the files were written. Used by one thread at a time.
+/// A change is written once: the history and the index of the current keys refer to the same record. Nothing is synced.
+/// The index says how much of each file is valid, and commits after the files were written. Used by one thread at a time.
 final class RecordFiles {
     // Exclusivity is unchecked: only the thread that writes the state uses this.
     enum Kind: UInt8, CaseIterable {
@@ -91,7 +90,7 @@ final class RecordFiles {
         self.fileBytes = fileBytes
         self.reserve = reserve
         self.background = background
-        writeBack = background.map(RecordWriteBack.init)
+        writeBack = background.map { RecordWriteBack(on: $0) }
         try transaction.table(transaction.databases.files).scan { key, value in
             let number = UInt32(bigEndian: key.loadUnaligned(as: UInt32.self))
             let file = File(number: number, kind: Kind(rawValue: value[0]) ?? .moved)
@@ -192,6 +191,7 @@ final class RecordFiles {
         let offset = file.contents.byteCount
         file.contents.byteCount += buffer[kind].bytes.count
         if kind != .moved { file.contents.lastRevision = max(file.contents.lastRevision, last.lastRevision) }
+        writeBack?.appended(offset..<file.contents.byteCount, to: path(of: file))
         if file.contents.byteCount >= fileBytes { complete(file) }
         return (file.number, offset)
     }
@@ -205,7 +205,7 @@ final class RecordFiles {
         file.descriptor = nil
         active[Int(file.kind.rawValue)] = nil
         hasCompletedFile = true
-        writeBack?.add(path(of: file), byteCount: file.contents.byteCount)
+        writeBack?.completed(path(of: file), byteCount: file.contents.byteCount)
     }
 
     private func activeFile(_ kind: Kind) throws -> File {
