@@ -58,13 +58,17 @@ struct Serve: AsyncParsableCommand {
                 return running.isStopping
             }
             if isStopping { await service.stop() }
-            // After five seconds the node has usually connected to the others, and its start is complete.
-            let tidying = Task {
-                guard (try? await Task.sleep(for: .seconds(5))) != nil else { return }
-                StartMemory.release()
+            // Reading all code would delay the start, which is usually complete after five seconds.
+            let locking = Task {
+                guard (try? await Task.sleep(for: .seconds(5))) != nil, let byteCount = ProgramCode.lock() else {
+                    return
+                }
+                logger.info(
+                    "cannot lock the program's \(byteCount >> 20 + 1) MiB in memory, so a busy disk can delay heartbeats; raise the limit (ulimit -l, LimitMEMLOCK)"
+                )
             }
             let reason = await service.untilEnded()
-            tidying.cancel()
+            locking.cancel()
             running.withLock { $0.service = nil }
             guard let reason else { return logger.notice("stopped") }
             rebuilds = rebuilds.filter { $0.duration(to: .now) < .seconds(3600) } + [.now]

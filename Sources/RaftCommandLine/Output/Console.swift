@@ -96,6 +96,7 @@ package enum Console {
     /// Prints a message to standard error. An empty message prints nothing.
     package static func error(_ message: String, prefix: String = "raft: ", ending: String = "\n") {
         guard !message.isEmpty else { return }
+        LogOutput.standardError.flush()
         // A failed write to standard error cannot be reported anywhere.
         _ = write(2, printable("\(prefix)\(message)\(ending)", color: false))
     }

@@ -16,7 +16,10 @@ package struct StandardErrorLog: LogHandler {
     package func log(event: LogEvent) {
         let extra = metadata.merging(event.metadata ?? [:]) { $1 }.sorted { $0.key < $1.key }
         let fields = extra.map { " \($0.key)=\($0.value)" }.joined()
-        Console.error(Self.line(at: .now, event.level, "\(event.message)\(fields)"), prefix: "")
+        let line = Self.line(at: .now, event.level, "\(event.message)\(fields)")
+        // Notices include audit records and the last line of a process.
+        let mayDefer = event.level <= .info || event.level == .warning
+        LogOutput.standardError.write(Console.printable(line + "\n", color: false), mayDefer: mayDefer)
     }
 
     /// Formats one line. Control characters are escaped, so that text from outside cannot forge a log line.

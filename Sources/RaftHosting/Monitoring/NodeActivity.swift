@@ -56,7 +56,7 @@ final class NodeActivity: Sendable {
         return method.purpose == .client && !isWrite(method) && !streams.contains(method.id)
     }
 
-    func report(_ server: RPCServer, _ directory: DataDirectory) -> MemberStatus.Activity {
+    func report(_ server: RPCServer) -> MemberStatus.Activity {
         var activity = MemberStatus.Activity(uptime: ContinuousClock.now - start)
         let writes = server.calls(where: Self.isWrite)
         let reads = server.calls(where: Self.isRead)
@@ -65,14 +65,20 @@ final class NodeActivity: Sendable {
         activity.failureCount = writes.failureCount + reads.failureCount
         activity.syncs = syncs.withLock { $0 }
         activity.connectionCount = UInt64(server.connectionCount)
-        activity.logBytes = UInt64(clamping: (try? directory.logBytes()) ?? 0)
-        let space = DiskSpace(of: directory.path)
-        (activity.diskBytes, activity.freeDiskBytes) = (space?.byteCount ?? 0, space?.freeByteCount ?? 0)
         activity.space = stateSpace.withLock { $0 }
         if let counts = scrubber.withLock({ $0 })?.counts {
             activity.scrubCount = UInt64(counts.passCount)
             activity.damageCount = UInt64(clamping: counts.foundCount - counts.repairedCount)
         }
         return activity
+    }
+}
+
+extension MemberStatus.Activity {
+    /// Adds the sizes of log and disk. May wait for the disk.
+    mutating func measure(_ directory: DataDirectory) {
+        logBytes = UInt64(clamping: (try? directory.logBytes()) ?? 0)
+        let space = DiskSpace(of: directory.path)
+        (diskBytes, freeDiskBytes) = (space?.byteCount ?? 0, space?.freeByteCount ?? 0)
     }
 }

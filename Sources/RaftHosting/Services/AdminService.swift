@@ -37,11 +37,17 @@ struct AdminService<Machine: StateMachine>: Sendable {
             status.release = Release.description
             status.unavailableReason = node.unavailableReason
             status.holdsVersion = holdsVersion
-            status.activity = shared.activity.report(shared.server, shared.directory)
+            status.activity = shared.activity.report(shared.server)
             status.activity?.encodedPermissions = own.access?.encoded() ?? []
             status.backups = backups?.status
             status.application = own.application?()
-            call.respond(status.encoded())
+            // Heartbeats must not wait for the disk.
+            shared.thread(named: "raft-status").post(
+                Block { [status] in
+                    var status = status
+                    status.activity?.measure(shared.directory)
+                    call.respond(status.encoded())
+                })
         }
         // Members forward it for clients of etcd, which do not look for the leader.
         table.register(ClientMethods.changeMembership, ChangeMembershipRequest.init(decoding:), isForwardable: true) {
