@@ -1866,7 +1866,7 @@ const ProtobufCMessageDescriptor raft__peer__v1__heartbeat_request__descriptor =
   (ProtobufCMessageInit) raft__peer__v1__heartbeat_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_reply__field_descriptors[18] =
+static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_reply__field_descriptors[19] =
 {
   {
     "term",
@@ -2084,6 +2084,18 @@ static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_reply__field_des
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "pause_milliseconds",
+    175,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__HeartbeatReply, pause_milliseconds),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__peer__v1__heartbeat_reply__field_indices_by_name[] = {
   14,   /* field[14] = capacity */
@@ -2097,6 +2109,7 @@ static const unsigned raft__peer__v1__heartbeat_reply__field_indices_by_name[] =
   10,   /* field[10] = is_witness */
   4,   /* field[4] = mark */
   12,   /* field[12] = needed_state */
+  18,   /* field[18] = pause_milliseconds */
   11,   /* field[11] = reached */
   2,   /* field[2] = round */
   1,   /* field[1] = stream */
@@ -2105,14 +2118,15 @@ static const unsigned raft__peer__v1__heartbeat_reply__field_indices_by_name[] =
   17,   /* field[17] = wall_clock */
   8,   /* field[8] = zone */
 };
-static const ProtobufCIntRange raft__peer__v1__heartbeat_reply__number_ranges[5 + 1] =
+static const ProtobufCIntRange raft__peer__v1__heartbeat_reply__number_ranges[6 + 1] =
 {
   { 1, 0 },
   { 40, 12 },
   { 50, 13 },
   { 80, 15 },
   { 85, 17 },
-  { 0, 18 }
+  { 175, 18 },
+  { 0, 19 }
 };
 const ProtobufCMessageDescriptor raft__peer__v1__heartbeat_reply__descriptor =
 {
@@ -2122,10 +2136,10 @@ const ProtobufCMessageDescriptor raft__peer__v1__heartbeat_reply__descriptor =
   "Raft__Peer__V1__HeartbeatReply",
   "raft.peer.v1",
   sizeof(Raft__Peer__V1__HeartbeatReply),
-  18,
+  19,
   raft__peer__v1__heartbeat_reply__field_descriptors,
   raft__peer__v1__heartbeat_reply__field_indices_by_name,
-  5,  raft__peer__v1__heartbeat_reply__number_ranges,
+  6,  raft__peer__v1__heartbeat_reply__number_ranges,
   (ProtobufCMessageInit) raft__peer__v1__heartbeat_reply__init,
   NULL,NULL,NULL    /* reserved[123] */
 };

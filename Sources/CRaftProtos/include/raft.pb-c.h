@@ -351,10 +351,14 @@ struct  Raft__Peer__V1__HeartbeatReply
    * For a learner: how large the state may become on it, in bytes; 0 if that is unknown.
    */
   uint64_t capacity;
+  /*
+   * The longest time for which the node has lately not run; 0 if that was too short to matter for the timers.
+   */
+  uint32_t pause_milliseconds;
 };
 #define RAFT__PEER__V1__HEARTBEAT_REPLY__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__peer__v1__heartbeat_reply__descriptor) \
-    , 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0, 0, 0,NULL, 0, 0, 0, 0 }
+    , 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0, 0, 0,NULL, 0, 0, 0, 0, 0 }
 
 
 struct  Raft__Peer__V1__TimeoutNowRequest

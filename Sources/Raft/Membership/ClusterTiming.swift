@@ -1,7 +1,7 @@
 /// The timers of a cluster, the same on every member.
 ///
-/// The leader derives them from the round trips that it measures, and records them in the configuration. They are never
-/// below what ``Configuration/timingBounds`` allows.
+/// The leader derives them from the round trips that it measures and from the pauses of the voters, and records them in
+/// the configuration. They are never below what ``Configuration/timingBounds`` allows.
 public struct ClusterTiming: Hashable, Sendable {
     /// How often a leader sends heartbeats.
     public var heartbeatInterval: Duration
@@ -35,11 +35,13 @@ extension ClusterTiming {
     ///
     /// - Parameter leaseWindow: Voters keep a lease for so long. They would refuse a candidate that starts earlier.
     static func needed(
-        for roundTrips: [Duration], leaseWindow: Duration?, within bounds: ClosedRange<Duration>
+        for roundTrips: [Duration], pause: Duration = .zero, leaseWindow: Duration?,
+        within bounds: ClosedRange<Duration>
     ) -> ClusterTiming {
         // What takes longer than the bounds allow was no round trip, but a pause.
         let furthest = min(roundTrips.sorted(by: >).prefix(2).reduce(.zero, +), bounds.upperBound / 4)
-        let least = max(min(max((furthest * 4).rounded, bounds.lowerBound), bounds.upperBound), leaseWindow ?? .zero)
+        let wanted = max(furthest * 4, RecentPauses.electionTimeout(for: pause)).rounded
+        let least = max(min(max(wanted, bounds.lowerBound), bounds.upperBound), leaseWindow ?? .zero)
         return ClusterTiming(
             heartbeatInterval: (least / 8).rounded, electionTimeout: least...(least / 4 * 7 + furthest))
     }

@@ -64,6 +64,8 @@ enum Message: Sendable {
     case tick
     /// The loop was blocked or suspended for this long after the time at which the role wanted to wake up.
     case overslept(Duration)
+    /// A timer was this late, whether or not the role still needed it.
+    case paused(Duration)
 
     /// How much the message counts towards ``Configuration/maximumWaitingCalls``.
     var callCount: Int { if case .propose(let proposal) = self { proposal.entryCount } else { 1 } }

@@ -284,6 +284,7 @@ enum Following {
             takesPassedOn: path.isReusable)
         reply.isWitness = state.settings.isWitness
         reply.neededState = state.neededState
+        reply.pauseMilliseconds = state.pauses.longestMilliseconds(now: state.now)
         if let budget = state.stateBudget {
             (reply.isBacklogged, reply.capacity) = (state.isBacklogged, state.isVoter ? 0 : budget.capacity)
         }

@@ -53,6 +53,7 @@ struct NodeState: ~Copyable, Sendable {
     var restTerm: Term?
     var electionTimer = ElectionTimer()
     var pace = ElectionPace()
+    var pauses = RecentPauses()
     /// Whether this node has stepped down for voters that reach more zones. It is nearer to the next vote than they are, and
     /// would win again and again.
     var standsBack = false

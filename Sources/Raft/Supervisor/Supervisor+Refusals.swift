@@ -15,7 +15,7 @@ extension Supervisor {
             .streamStarted,
             .streamEnded, .appendRead, .removed, .connectionBroke, .found, .unreachable, .foundElsewhere, .tick,
             .campaign, .rejoining,
-            .overslept,
+            .overslept, .paused,
             .snapshotBuilt, .snapshotFailed, .snapshotUnreadable, .logUnreadable, .snapshotPiece,
             .snapshotInstalled:
             break

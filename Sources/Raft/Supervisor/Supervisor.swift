@@ -335,6 +335,7 @@ actor Supervisor: Activated {
     func timerFired(_ due: Instant) {
         if overtaken == due { overtaken = nil }
         if armed == due { armed = overtaken.take() }
+        notePause(since: due)
         guard settings.share != nil else { return run() }
         // Under load most deadlines move before they are reached. A step costs much more among many groups than alone.
         if let deadline, loops.loop.now < deadline { arm() } else { loops.loop.post(self) }

@@ -222,6 +222,8 @@ public struct HeartbeatReply: Hashable, Sendable {
     public var isFull: Bool
     /// Whether the sender wants no entries until it has applied more of those that it has.
     package var isBacklogged = false
+    /// The longest recent pause of the sender; 0 if none was long enough to matter.
+    package var pauseMilliseconds: UInt16 = 0
     /// A learner's ``StateBudget/capacity``; 0 if it has none.
     package var capacity: UInt64 = 0
     /// The newest digest of the sender's state, or nil if it has none.

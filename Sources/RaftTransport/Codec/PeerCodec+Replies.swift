@@ -42,6 +42,7 @@ extension PeerCodec {
             body.is_rejected = heartbeat.isRejected ? 1 : 0
             body.mark = heartbeat.mark
             body.wall_clock = heartbeat.wallClock
+            body.pause_milliseconds = UInt32(heartbeat.pauseMilliseconds)
             body.is_full = heartbeat.isFull ? 1 : 0
             if let digest = heartbeat.digest, digest.scope != 0 {
                 (body.coded_digest_index, body.digest_scope) = (digest.index.rawValue, digest.scope)
@@ -145,6 +146,7 @@ extension PeerCodec {
                     reply.digest?.scope = body.digest_scope
                 }
                 reply.isWitness = body.is_witness != 0
+                reply.pauseMilliseconds = UInt16(clamping: body.pause_milliseconds)
                 reply.wallClock = body.wall_clock
                 if body.needed_state != 0 { reply.neededState = LogIndex(body.needed_state) }
                 (reply.isBacklogged, reply.capacity) = (body.is_backlogged != 0, body.capacity)

@@ -17,7 +17,7 @@ struct TableTests {
         case durable, writeFailed, logRoom, stateRoom, applied, digested, applyFailed, streamStarted, streamEnded,
             appendRead
         case tick, electionTimeout
-        case overslept
+        case overslept, paused
         case snapshot, snapshotReply, triggerSnapshot, pushSnapshot, snapshotBuilt, snapshotFailed, snapshotUnreadable
         case snapshotInstalled, pieceWritten, pieceDurable, pieceFailed, awaitCopies, logUnreadable
 
@@ -60,6 +60,7 @@ struct TableTests {
             case .appendRead: [.appendRead]
             case .tick: [.tick, .electionTimeout]
             case .overslept: [.overslept]
+            case .paused: [.paused]
             case .request(.snapshot, _): [.snapshot]
             case .reply(.snapshot, _): [.snapshotReply]
             case .triggerSnapshot: [.triggerSnapshot]
@@ -142,6 +143,7 @@ struct TableTests {
                 return .appendRead(ReadAppend(peer: 2, stream: leaderStream, sequence: 9, last: 3, bytes: 1))
             case .tick, .electionTimeout: return .tick
             case .overslept: return .overslept(.seconds(9))
+            case .paused: return .paused(.ms(200))
             case .snapshot: return request(.snapshot(piece(of: manifest(7, 4), term: 5, leader: 2, stream: stream)))
             case .snapshotReply:
                 return .reply(
@@ -276,6 +278,7 @@ struct TableTests {
         .logRoom: Array(repeating: Cell(.stay, "warning"), count: 5),
         .applied: Array(repeating: drop, count: 5),
         .digested: Array(repeating: drop, count: 5),
+        .paused: Array(repeating: drop, count: 5),
         .applyFailed: [
             Cell(.become(machine)), Cell(.become(machine)), Cell(.become(machine)),
             Cell(.become(machine), "end streams"), Cell(.become(machine)),

@@ -151,6 +151,7 @@ struct PeerCodecTests {
                     term: 3, stream: StreamID(rawValue: 4), round: 5, isRejected: false, zone: zone,
                     takesPassedOn: flag)
                 reply.neededState = 7
+                reply.pauseMilliseconds = 450
                 reply.isWitness = !flag
                 reply.digest = StateDigest(index: 6, value: 7)
                 reply.digest?.scope = flag ? 8 : 0

@@ -15,6 +15,8 @@ struct CandidateRules: RoleRules {
     private var hasYielded = false
     /// How many times longer than usual this round lasts; nil for a short one. See ``ElectionPace``.
     private(set) var roundFactor: Int?
+    /// Why this node campaigns, for the log.
+    private(set) var reason = ""
 
     enum Phase: Equatable {
         case preVote
@@ -29,12 +31,22 @@ struct CandidateRules: RoleRules {
 
     mutating func begin(_ state: inout NodeState, _ effects: inout Effects) -> Transition {
         guard !state.isStopping else { return .become(.stopped(nil)) }
+        reason = describeReason(state)
         state.leader = nil
         state.standsBack = false
         state.stopRelayingSnapshot(&effects)
         state.unreachable.forget()
         if isTransfer { return startVote(&state, &effects) }
         return startPreVote(&state, &effects)
+    }
+
+    private func describeReason(_ state: borrowing NodeState) -> String {
+        guard let leader = state.leader else {
+            return state.shortRounds > 0 ? "the leader was gone" : "no leader was known"
+        }
+        if isTransfer { return "node \(leader) has handed over" }
+        guard let contact = state.lastLeaderContact else { return "node \(leader) was silent" }
+        return "node \(leader) was silent for \(Int((state.now - contact) / .milliseconds(1))) ms"
     }
 
     /// Decides which of two candidates goes on when their pre-votes cross: the one with the newer log, or else with the
@@ -150,7 +162,8 @@ struct CandidateRules: RoleRules {
         let votes = granted.map(\.description).joined(separator: ", ")
         let count = state.membership.current?.voters.count ?? 0
         effects.info(
-            "term \(state.currentTerm): leader (votes of \(votes) out of \(count) voters; log ends \(state.log.last))")
+            "term \(state.currentTerm): leader (votes of \(votes) out of \(count) voters; log ends \(state.log.last)), because \(reason)"
+        )
         return .become(.leader)
     }
 

@@ -96,6 +96,8 @@ extension LeaderRules {
             state.noteLogRoom(shortage, &effects)
         case .stateRoom(let change):
             state.noteRoom(change, &effects)
+        case .paused(let duration):
+            state.pauses.note(duration, now: state.now)
         case .pushSnapshot(let peer, let call):
             push(to: peer, call, &state, &effects)
         case .snapshotFailed(_, let error):

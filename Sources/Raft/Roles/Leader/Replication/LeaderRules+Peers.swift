@@ -67,6 +67,7 @@ extension LeaderRules {
             progress[at].facts.isFull = reply.isFull
             progress[at].facts.neededState = reply.neededState
             progress[at].facts.isBacklogged = reply.isBacklogged
+            progress[at].facts.pauseMilliseconds = reply.pauseMilliseconds
             progress[at].facts.capacity = reply.capacity
             hasNewRound = true
             if let digest = reply.digest { compare(digest, of: from, &effects) }

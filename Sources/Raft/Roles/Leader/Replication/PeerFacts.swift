@@ -16,6 +16,7 @@ struct PeerFacts: Sendable {
     var neededState: LogIndex?
     /// See ``HeartbeatReply``.
     var isBacklogged = false
+    var pauseMilliseconds: UInt16 = 0
     var capacity: UInt64 = 0
 
     mutating func streamStarted(_ incarnation: Incarnation, _ versions: SupportedVersions?) {

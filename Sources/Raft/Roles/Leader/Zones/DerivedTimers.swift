@@ -1,5 +1,5 @@
 // Derived timers: the leader computes the election timeout and the heartbeat interval from the round trips that it measures
-// (``ClusterTiming``), and records them in the configuration.
+// (``ClusterTiming``) and from the pauses of the voters (``RecentPauses``), and records them in the configuration.
 //
 // Why it is safe: Raft's safety does not depend on timers. Leases do, but their window is recorded separately, and derived
 // timers never fall below what it needs.
@@ -32,15 +32,19 @@ extension LeaderRules {
         guard let bounds = state.settings.timingBounds, state.settings.derivesTiming else { return nil }
         let old = configuration.policy.timing
         var measured: [Duration] = []
+        var pause = state.pauses.longestMilliseconds(now: state.now)
         for voter in configuration.voters where voter != state.me {
             // A voter that is down has no part in this: its last answers may have been slow for the same reason.
             guard let at = position(of: voter), isInContact(voter, state) else { continue }
             // One that has just come may be far away.
             guard let longest = progress[at].contact.roundTrip.longest else { return old }
             measured.append(longest)
+            // A witness never sends heartbeats.
+            if !progress[at].isWitness { pause = max(pause, progress[at].facts.pauseMilliseconds) }
         }
         guard !measured.isEmpty else { return old }
-        let needed = ClusterTiming.needed(for: measured, leaseWindow: configuration.leaseWindow, within: bounds)
+        let needed = ClusterTiming.needed(
+            for: measured, pause: .milliseconds(pause), leaseWindow: configuration.leaseWindow, within: bounds)
         guard let old else { return needed }
         // Load makes round trips longer for a while. Shorter timers wait until that is over.
         let mayShorten = leadership.timers.mayShorten(now: state.now)
