@@ -34,6 +34,8 @@ struct SteadyReport: Codable, Sendable {
         var store: Store
         var seconds: Double
         var electionCount: Int
+        /// What the members have logged about these elections.
+        var electionReasons: [String]
         var anonymousMebibytes: Double
     }
 
@@ -70,6 +72,7 @@ struct SteadyReport: Codable, Sendable {
             lines.append(
                 "\(cluster.store.rawValue): \(cluster.electionCount) elections in \(shown(cluster.seconds)) s; a member has \(shown(cluster.anonymousMebibytes)) MiB of anonymous memory"
             )
+            lines += cluster.electionReasons.map { "  " + $0 }
         }
         lines.append("a member's directory after deleting 150 MB: \(shown(mebibytesAfterDeleting)) MiB")
         return (lines + failures.map { "failed: " + $0 }).joined(separator: "\n") + "\n"

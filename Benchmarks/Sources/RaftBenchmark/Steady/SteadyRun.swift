@@ -92,6 +92,7 @@ struct SteadyRun {
                 SteadyReport.Cluster(
                     store: store, seconds: (ContinuousClock.now - began).inSeconds,
                     electionCount: try await term(cluster) - first,
+                    electionReasons: try cluster.electionReasons(afterTerm: first),
                     anonymousMebibytes: mebibytes(try cluster.usage().anonymousBytes)))
         }
         return report
