@@ -63,14 +63,15 @@ final class Segment: Sendable {
     }
 
     fileprivate static func fillWithZeros(_ file: any FileHandle, _ range: Range<Int>) throws(RaftError) {
-        let chunk = [UInt8](repeating: 0, count: min(range.count, SegmentDraft.largestPiece))
+        let chunk = [UInt8](repeating: 0, count: min(range.count, SegmentDraft.largestWrite))
         var offset = range.lowerBound
         while offset < range.upperBound {
             let count = min(chunk.count, range.upperBound - offset)
             try file.write(count == chunk.count ? chunk : Array(chunk[..<count]), at: offset)
             offset += count
             // Sync in steps, so that a sync of the log at the same time never waits for the whole segment.
-            if offset < range.upperBound { try file.sync() }
+            let endsPiece = (offset - range.lowerBound).isMultiple(of: SegmentDraft.largestPiece)
+            if endsPiece, offset < range.upperBound { try file.sync() }
         }
     }
 
@@ -134,8 +135,11 @@ final class Segment: Sendable {
 ///
 /// After an error the file is removed, and its space is free again a moment later.
 struct SegmentDraft {
-    /// The most bytes in one write.
-    static let largestPiece = 1 << 20
+    /// The most bytes in one write. Linux may cache a whole write as one unit (a folio), and then visits all blocks of
+    /// that unit whenever a small frame is written into it and synced.
+    static let largestWrite = 64 << 10
+    /// The most bytes for one sync.
+    static let largestPiece = 16 * largestWrite
     /// Fewer bytes than this are not worth a separate sync, unless they are the last.
     static let smallestPiece = 256 << 10
 
@@ -167,8 +171,11 @@ struct SegmentDraft {
         file = try fileSystem.open(directory + "/" + Segment.temporaryName, .createEmpty)
         filled = min(size, Self.largestPiece)
         let header = Segment.header(number: number, size: size, incarnation: incarnation)
-        let start = header + [UInt8](repeating: 0, count: filled - header.count)
-        try orDiscard { file throws(RaftError) in try file.write(start, at: 0) }
+        let start = header + [UInt8](repeating: 0, count: min(size, Self.largestWrite) - header.count)
+        try orDiscard { file throws(RaftError) in
+            try file.write(start, at: 0)
+            try Segment.fillWithZeros(file, start.count..<filled)
+        }
     }
 
     /// Fills the file with zeros up to `goal` and syncs them. ``takeName()`` syncs the last ones. Does nothing when

@@ -65,6 +65,18 @@ struct SegmentPreparerTests {
         #expect(disk.contents(of: Self.whole)?.dropFirst(48).allSatisfy { $0 == 0 } == true)
     }
 
+    @Test("Zeros are written in small parts, and synced once for each MiB")
+    func smallWrites() throws {
+        try disk.makeDirectory("/log")
+        var draft = try SegmentDraft(
+            number: 2, size: Self.size, incarnation: Incarnation(rawValue: 1), in: "/log", fileSystem: disk)
+        let before = disk.changeCount
+        try draft.fill(through: 3 * Self.mebibyte + 100)
+        let (writes, syncs) = (33, 3)
+        #expect(disk.changeCount - before == writes + syncs)
+        #expect(length(Self.draft) == 3 * Self.mebibyte + 100)
+    }
+
     @Test("After a smaller segment the filled share counts, not the number of bytes")
     func afterSmaller() throws {
         let preparer = try preparer(size: 4 * Self.mebibyte)
