@@ -9,6 +9,8 @@ import Testing
 @Suite("The key-value client with sessions", .live, .timeLimit(.minutes(20)))
 struct SessionTests {
     let cluster = FakeCluster()
+    /// Where the numbers of a session begin if the random value is 0.5.
+    static let offset: UInt64 = 1 << 51
     static let done = PutResult(revision: 7, previousRevision: nil).encoded()
 
     private func client(_ endpoints: [String] = ["a", "b"], timeout: Duration = .seconds(5)) -> KeyValueClient {
@@ -53,7 +55,8 @@ struct SessionTests {
     }
 
     private func request(_ session: UInt64, _ sequence: UInt64, _ lowest: UInt64) -> SessionRequest {
-        SessionRequest(session: SessionID(session), sequence: sequence, lowestUnanswered: lowest)
+        SessionRequest(
+            session: SessionID(session), sequence: Self.offset + sequence, lowestUnanswered: Self.offset + lowest)
     }
 
     private static let expired = RPCStatus(
@@ -160,7 +163,7 @@ struct SessionTests {
             try await group.waitForAll()
         }
         #expect(seen.sessions.withLock { $0 } == 1)
-        #expect(Set(seen.puts.withLock { $0 }.compactMap { $0?.sequence }) == Set(1...40))
+        #expect(Set(seen.puts.withLock { $0 }.compactMap { $0?.sequence }) == Set((1...40).map { Self.offset + $0 }))
     }
 
     @Test("A write that waits for another call's registration ends at its own deadline without being sent")
@@ -191,7 +194,7 @@ struct SessionTests {
 
     @Test("Calls above the limit of one session are spread over several sessions")
     func spread() async throws {
-        let sessions = ClientSessions(maximumOpen: 2)
+        let sessions = ClientSessions(maximumOpen: 2) { 0.5 }
         let next = Locked<UInt64>(0)
         var requests: [SessionRequest] = []
         for _ in 0..<5 {
@@ -212,7 +215,19 @@ struct SessionTests {
         }
         #expect(another == request(1, 3, 2))
         sessions.forget(SessionID(1))
-        #expect(sessions.all.map(\.session.rawValue) == [2, 3])
+        #expect(sessions.all.map(\.id.rawValue) == [2, 3])
+    }
+
+    @Test("If a client gets the id of its own session again, the old calls do not acknowledge the new ones")
+    func sameIDAgain() async throws {
+        let draws = Locked([0.25, 0.5])
+        let sessions = ClientSessions(maximumOpen: 1) { draws.withLock { $0.removeFirst() } }
+        let old = try await sessions.next(until: .seconds(5), on: cluster) { .success(SessionID(3)) }
+        let new = try await sessions.next(until: .seconds(5), on: cluster) { .success(SessionID(3)) }
+        sessions.answered(old)
+        #expect(sessions.all.map(\.lowestUnanswered) == [new.sequence])
+        sessions.answered(new)
+        #expect(sessions.all.map(\.openCount) == [0])
     }
 
     @Test("Closing the client closes its sessions, and keep-alives acknowledge the received replies")

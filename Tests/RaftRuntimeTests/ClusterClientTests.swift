@@ -155,6 +155,30 @@ struct ClusterClientTests {
         }
     }
 
+    @Test("After a cluster has begun again, two clients with one session id lose no acknowledged command, and continue")
+    func repeatedSessionID() async throws {
+        let (old, new) = (try client(Bank.self, "ann"), try client(Bank.self, "ann"))
+        try await bank(1, of: 1) { _ in _ = try await old.propose(.init(account: "ann")) }
+        try FileManager.default.removeItem(atPath: lab.data(1))
+        try? FileManager.default.removeItem(atPath: lab.data(1) + ".started")
+        try await bank(1, of: 1) { node in
+            var (total, failureCount) = (0, 0)
+            for client in [new, new, old, new, old, new, old] {
+                do {
+                    let reply = try await client.propose(.init(account: "ann"))
+                    total += 1
+                    #expect(reply == "raft://test/client/ann \(total)")
+                } catch {
+                    failureCount += 1
+                }
+            }
+            #expect(failureCount <= 1)
+            let balances = try await node.read { $0.balances }
+            #expect(balances == ["ann": total])
+            for client in [old, new] { await client.close() }
+        }
+    }
+
     @Test("Through restarts of every node, each command counts once, and a stream of changes never goes back")
     func failover() async throws {
         func start(_ id: Int) -> Task<Void, any Error> {

@@ -108,7 +108,7 @@ extension CallRouter {
                     }
                 }
                 if isExactlyOnce, CallPolicy.mayHaveHappened(status) { mayHaveHappened = true }
-                if let session, status.detail?.kind == .sessionExpired { sessions?.forget(session.session) }
+                if let session, CallPolicy.endsSession(status) { sessions?.forget(session.session) }
                 try await finder.failed(status, at: endpoint, isRead: isRead, isExactlyOnce: isExactlyOnce)
             }
         } catch {

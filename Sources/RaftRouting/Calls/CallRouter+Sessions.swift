@@ -45,24 +45,24 @@ extension CallRouter {
     }
 
     package func keepSessionsAlive(timeout: Duration?) async throws(RaftClientError) {
-        for numbers in sessions?.all ?? [] {
+        for session in sessions?.all ?? [] {
             let request = KeepSessionRequest(
-                session: numbers.session, lowestUnanswered: numbers.lowestUnanswered, forwards: options.forwardsWrites)
+                session: session.id, lowestUnanswered: session.lowestUnanswered, forwards: options.forwardsWrites)
             do throws(RaftClientError) {
                 try await call(ClientMethods.keepSession, request.encoded(), isRead: true, timeout) {
                     bytes throws(RPCStatus) in _ = try SessionResponse(decoding: bytes)
                 }
             } catch {
                 guard error.code == .sessionExpired else { throw error }
-                sessions?.forget(numbers.session)
+                sessions?.forget(session.id)
             }
         }
     }
 
     func closeSessions() async {
-        for numbers in sessions?.all ?? [] {
-            sessions?.forget(numbers.session)
-            let request = CloseSessionRequest(session: numbers.session, forwards: options.forwardsWrites)
+        for session in sessions?.all ?? [] {
+            sessions?.forget(session.id)
+            let request = CloseSessionRequest(session: session.id, forwards: options.forwardsWrites)
                 .encoded()
             do throws(RaftClientError) {
                 try await call(ClientMethods.closeSession, request, isRead: true, .milliseconds(500)) {

@@ -61,7 +61,7 @@ package final class CallRouter: Sendable {
                 }
             }
         }
-        sessions = options.usesSessions ? ClientSessions(maximumOpen: 64) : nil
+        sessions = options.usesSessions ? ClientSessions(maximumOpen: 64, random: random) : nil
     }
 
     package static func check(endpoints: [String]) throws(RaftError) {

@@ -68,6 +68,11 @@ enum CallPolicy {
         }
     }
 
+    /// Whether the next write needs a new session. After a dropped reply, another client may hold this one (``ClientSession``).
+    static func endsSession(_ status: RPCStatus) -> Bool {
+        status.detail?.kind == .sessionExpired || status.detail?.kind == .replyDropped
+    }
+
     /// Whether this attempt of a write may have had an effect, or may still have one.
     static func mayHaveHappened(_ status: RPCStatus) -> Bool {
         status.wasSent && status.detail?.kind != .sessionExpired && !isCertainlyNotApplied(status, status.detail)

@@ -3,14 +3,17 @@ internal import Raft
 /// The sessions of one client. Usually there is one; more are registered if it has too many pending calls.
 final class ClientSessions: Sendable {
     private struct State {
-        var sessions: [SessionNumbers] = []
+        var sessions: [ClientSession] = []
         var registration: SharedAttempt<Result<SessionID, RaftClientError>>?
     }
     private let state = Locked(State())
     /// The maximum number of pending calls in one session, well below the number of replies that a cluster keeps.
     private let maximumOpen: Int
+    private let random: @Sendable () -> Double
 
-    init(maximumOpen: Int) { self.maximumOpen = maximumOpen }
+    init(maximumOpen: Int, random: @escaping @Sendable () -> Double) {
+        (self.maximumOpen, self.random) = (maximumOpen, random)
+    }
 
     private enum Found {
         case request(SessionRequest)
@@ -35,7 +38,10 @@ final class ClientSessions: Sendable {
                     let result = await register()
                     state.withLock { state in
                         state.registration = nil
-                        if case .success(let session) = result { state.sessions.append(SessionNumbers(session)) }
+                        guard case .success(let id) = result else { return }
+                        // A cluster that has begun again can repeat an id.
+                        state.sessions.removeAll { $0.id == id }
+                        state.sessions.append(ClientSession(id, random: random()))
                     }
                     return result
                 }
@@ -61,16 +67,16 @@ final class ClientSessions: Sendable {
     /// Marks a request as finished: its reply has arrived, or it will not be repeated.
     func answered(_ request: SessionRequest) {
         state.withLock { state in
-            guard let at = state.sessions.firstIndex(where: { $0.session == request.session }) else { return }
+            guard let at = state.sessions.firstIndex(where: { $0.id == request.session }) else { return }
             state.sessions[at].answered(request.sequence)
         }
     }
 
-    /// Removes a session that no longer exists in the cluster.
+    /// Removes a session that no longer exists in the cluster, or that another client may hold too.
     func forget(_ session: SessionID) {
-        state.withLock { $0.sessions.removeAll { $0.session == session } }
+        state.withLock { $0.sessions.removeAll { $0.id == session } }
     }
 
     /// All sessions, each with its lowest unanswered sequence number.
-    var all: [SessionNumbers] { state.withLock { $0.sessions } }
+    var all: [ClientSession] { state.withLock { $0.sessions } }
 }
