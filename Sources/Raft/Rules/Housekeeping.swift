@@ -89,6 +89,8 @@ enum Housekeeping {
     static func noteRemoval(by member: NodeID, _ state: inout NodeState, _ effects: inout Effects) {
         guard state.removedBy == nil else { return }
         state.removedBy = member
+        // On a host this is the end of every move, and the host removes the replica itself.
+        guard state.settings.share == nil else { return }
         effects.warn(
             "node \(member) reports that this node was removed from the cluster; it no longer starts elections. Stop it, or add it again with an empty data directory"
         )

@@ -195,7 +195,9 @@ extension GroupHost {
             if EndingRules.isDeleted(reports) {
                 return call.end(.failure(FoundingRules.deleted(name)))
             }
-            guard EndingRules.leader(in: reports) != nil else { return retry(call, because: "it has no leader", again) }
+            guard EndingRules.leader(in: reports) != nil else {
+                return retry(call, because: FoundingRules.obstacle(withoutLeader: reports), again)
+            }
             call.end(.success(()))
         }
     }

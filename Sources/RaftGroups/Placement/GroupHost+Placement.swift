@@ -153,6 +153,8 @@ extension GroupHost {
         } else if !awaited.isEmpty {
             tell("waiting for the hosts \(awaited): no other host has the groups of actors")
         } else if !isFounder(of: layout) {
+            // A lower host has answered during the survey, and may be about to create them.
+            guard isPlanner else { return true }
             tell(
                 "no host has the groups of actors; bring their disks back, or restore a backup. For a new service, start the host with the lowest id with bootstrap",
                 isProblem: true)

@@ -97,6 +97,16 @@ enum FoundingRules {
             "a new group needs its own hosts and a majority of all, but the hosts \(silent.sorted()) do not answer or cannot write; if one is gone for good, run `raft group forget-host`"
     }
 
+    /// Why a group whose name is known cannot be used. One that has moved away may live on hosts that nobody has asked.
+    static func obstacle(withoutLeader reports: Reports) -> String {
+        let former = reports.filter { $0.report.knowledge == .left }.map(\.host)
+        guard !former.isEmpty, !reports.contains(where: { $0.report.knowledge == .replica }) else {
+            return "it has no leader"
+        }
+        return
+            "it has moved away from the hosts \(former), and no host that answers has it. Start its hosts, or restore a backup. To create it again, empty, first retire the hosts \(former)"
+    }
+
     /// The founders among the members that have never had their replica, and may begin it empty.
     ///
     /// One that any replica has met has had it, and may have voted. So all voters must have answered.
