@@ -392,7 +392,7 @@ package struct DeclaredMutant: Sendable, Hashable {
             "48.3", "asker-before-own-commit",
             "A leader answers a voter at once before an entry of its term is committed",
             from: "the model of reads", in: "Raft/Roles/Leader/Reads/LeaderRules+Reads",
-            scenario: "61-read-waits-for-the-term"),
+            scenario: "63-read-at-a-new-leader"),
         .init(
             "48.4", "asker-without-quorum",
             "A leader and any one voter confirm a read",
