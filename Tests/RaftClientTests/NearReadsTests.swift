@@ -72,6 +72,9 @@ struct NearReadsTests {
         cluster.node("b") { _, _, _ in [] }
         cluster.pass(.seconds(2))
         #expect(try await asked(ClientMethods.get) == ["b"])
+
+        cluster.node("b") { _, _, _ throws(RPCStatus) in throw RPCStatus(.unimplemented, "no such query") }
+        #expect(try await asked(ClientMethods.ask) == ["b", "a"])
         await router.close()
     }
 }

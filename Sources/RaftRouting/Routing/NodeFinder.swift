@@ -117,6 +117,7 @@ package final class NodeFinder {
     package func failed(
         _ status: RPCStatus, at endpoint: String, isRead: Bool, isExactlyOnce: Bool = false
     ) async throws(RaftClientError) {
+        let isFirstRead = isRead && !hasFailed
         hasFailed = true
         route.asked(endpoint)
         errors.note(status, at: endpoint)
@@ -131,7 +132,12 @@ package final class NodeFinder {
             client.directory.withLock { $0.nearReads.failed(at: endpoint, now: now) }
         }
         switch decision {
-        case .give(up: let error): throw error
+        case .give(up: let error):
+            // A node that was asked in the leader's place may run a release without this query.
+            let now = client.clock.now
+            guard isFirstRead, error.code == .refused, servers != .anyNode,
+                client.directory.withLock({ $0.nearReads.endpoint(now: now) }) == endpoint
+            else { throw error }
         case .follow(let address):
             let now = client.clock.now
             let isWorthwhile = client.directory.withLock { directory in
