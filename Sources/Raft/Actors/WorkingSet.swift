@@ -50,6 +50,7 @@ struct WorkingSet {
     }
 
     func prefetch(isForStep: Bool) {
+        if isForStep { parts.withUnsafeBytes { raft_prefetch($0.baseAddress, $0.count) } }
         for at in 0..<(isForStep ? parts.count : entranceCount) { prefetch(parts[at].address, parts[at].byteCount) }
         guard isForStep else { return }
         prefetch(newest.bytes - Self.arrayHeaderBytes, 2 * Self.cacheLineBytes)

@@ -10,6 +10,8 @@ final class Line: HostListener, Activated, @unchecked Sendable {
     /// The most bytes of bulk requests that the other host has not confirmed.
     private static let window = 8 << 20
     private static let maximumBatchBytes = 128 << 10
+    /// So many messages are encoded, and later decoded and freed, while they are in the processor's cache.
+    private static let maximumLightCount = 24
 
     let host: NodeID
     let isDialled: Bool
@@ -50,6 +52,7 @@ final class Line: HostListener, Activated, @unchecked Sendable {
     func send(_ message: HostMessage) {
         guard !isEnded else { return }
         if !isDialled, message.byteCount > Link.largeBytes { bulk.append(message) } else { light.append(message) }
+        if light.count >= Self.maximumLightCount, let connection { flush(&light, to: connection, isBulk: false) }
         post()
     }
 

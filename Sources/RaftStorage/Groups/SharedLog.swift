@@ -226,7 +226,13 @@ package final class SharedLog: Activated, @unchecked Sendable {
             waitingForRoom = []
         }
         guard !completions.isEmpty else { return }
-        loop.post(Block { [completions] in for completion in completions { completion(outcome) } })
+        let waiting = Locked<[Completion]>(completions.reversed())
+        loop.post(
+            Block {
+                // Each is released at once, while its replica is in the processor's cache.
+                var left = waiting.withLock { exchange(&$0, with: []) }
+                while let completion = left.popLast() { completion(outcome) }
+            })
     }
 
     /// Makes records durable, after those that have waited for room. Call it on the disk loop.
