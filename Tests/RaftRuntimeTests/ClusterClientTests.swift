@@ -76,9 +76,8 @@ struct ClusterClientTests {
     }
 
     private func files(_ role: Role, _ name: String) throws -> TLSFiles {
-        let (certificate, key) = (
-            lab.directory.file("\(role)-\(name).pem"), lab.directory.file("\(role)-\(name)-key.pem")
-        )
+        let stem = lab.directory.file("\(role)-\(name)-\(UUID())")
+        let (certificate, key) = ("\(stem).pem", "\(stem)-key.pem")
         try lab.authority.issue(Principal(cluster: "test", role: role, name: name)).write(
             certificate: certificate, key: key)
         return TLSFiles(certificate: certificate, key: key, ca: lab.directory.file("ca.pem"))
