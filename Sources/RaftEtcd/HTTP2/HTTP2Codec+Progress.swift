@@ -34,7 +34,7 @@ extension HTTP2Codec {
 
     /// Ends a stream, and drops what waits for it.
     mutating func reset(_ id: StreamID, _ fault: HTTP2Fault) {
-        guard remove(id) else { return }
+        guard remove(id) != nil else { return }
         writeReset(id, fault)
         notices.append(.closed(id))
     }

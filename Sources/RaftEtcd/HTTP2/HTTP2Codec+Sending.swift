@@ -224,17 +224,16 @@ extension HTTP2Codec {
 
     /// The response is complete. The client need not send the rest of its request.
     private mutating func endOutput(_ id: StreamID) {
-        guard let stream = streams.removeValue(forKey: id) else { return }
-        queuedBytes -= stream.queuedBytes
+        guard let stream = remove(id) else { return }
         if stream.isInputOpen { writeReset(id, .none) }
         notices.append(.closed(id))
     }
 
-    /// Forgets a stream, and what waited for it. Returns false if there was none.
-    mutating func remove(_ id: StreamID) -> Bool {
-        guard let stream = streams.removeValue(forKey: id) else { return false }
+    /// Forgets a stream, and what waited for it. Returns nil if there was none.
+    mutating func remove(_ id: StreamID) -> HTTP2StreamState? {
+        guard let stream = streams.removeValue(forKey: id) else { return nil }
         queuedBytes -= stream.queuedBytes
-        return true
+        return stream
     }
 
     mutating func changeInitialWindow(to size: Int) throws(HTTP2Fault) {

@@ -331,7 +331,7 @@ struct HTTP2Codec {
         _ id: StreamID, _ fault: HTTP2Fault, _ now: NIODeadline
     ) throws(HTTP2Fault) -> Event? {
         guard streamErrors.allows(at: now) else { throw .enhanceYourCalm }
-        let wasOpen = remove(id)
+        let wasOpen = remove(id) != nil
         writeReset(id, fault)
         return wasOpen ? .closed(id) : nil
     }
@@ -340,7 +340,7 @@ struct HTTP2Codec {
         guard head.id != 0, head.id <= lastStream else { throw .protocolError }
         guard head.length == 4 else { throw .frameSize }
         guard resets.allows(at: now) else { throw .enhanceYourCalm }
-        return remove(head.id) ? .closed(head.id) : nil
+        return remove(head.id) != nil ? .closed(head.id) : nil
     }
 
     /// Tells the client to end a stream, and remembers that.
