@@ -117,7 +117,7 @@ package final class NodeFinder {
     package func failed(
         _ status: RPCStatus, at endpoint: String, isRead: Bool, isExactlyOnce: Bool = false
     ) async throws(RaftClientError) {
-        let isFirstRead = isRead && !hasFailed
+        let isFirstFailure = !hasFailed
         hasFailed = true
         route.asked(endpoint)
         errors.note(status, at: endpoint)
@@ -127,19 +127,17 @@ package final class NodeFinder {
             client.directory.withLock { $0.hasNoData(endpoint) }
         }
         let decision = CallPolicy.judge(status, isRead: isRead, isExactlyOnce: isExactlyOnce, endpoint: endpoint)
-        if isRead, servers != .anyNode, !decision.isFinal, status.code != .cancelled {
-            let now = client.clock.now
+        let now = client.clock.now
+        let isNearRead =
+            isRead && servers != .anyNode && client.directory.withLock { $0.nearReads.endpoint(now: now) } == endpoint
+        if isNearRead, !decision.isFinal, status.code != .cancelled {
             client.directory.withLock { $0.nearReads.failed(at: endpoint, now: now) }
         }
         switch decision {
         case .give(up: let error):
             // A node that was asked in the leader's place may run a release without this query.
-            let now = client.clock.now
-            guard isFirstRead, error.code == .refused, servers != .anyNode,
-                client.directory.withLock({ $0.nearReads.endpoint(now: now) }) == endpoint
-            else { throw error }
+            guard isNearRead, isFirstFailure, error.code == .refused else { throw error }
         case .follow(let address):
-            let now = client.clock.now
             let isWorthwhile = client.directory.withLock { directory in
                 directory.leads(address)
                 return directory.dials(now: now).contains(address)
