@@ -52,7 +52,7 @@ extension LeaderRules {
         guard state.commitIndex >= openingIndex else { return false }
         // A replaced incarnation may still run, and does not know how its successor has voted.
         guard mayConfirmReads, let configuration = state.membership.current, let incarnation = request.incarnation,
-            configuration.member(request.asker)?.incarnation == incarnation
+            configuration.incarnation(of: request.asker) == incarnation
         else { return false }
         let me = state.me
         return VoterQuorum(configuration).isReached { $0 == me || $0 == request.asker }
