@@ -46,12 +46,13 @@ extension LeaderRules {
     }
 
     /// Sends a snapshot because the peer's next entry was purged. If a newer one is being built, waits for that
-    /// instead.
+    /// instead, except on a host: there a build can wait for minutes behind those of other groups.
     mutating func sendSnapshot(
         _ at: Int, _ stream: StreamID, _ state: borrowing NodeState, _ effects: inout Effects
     ) {
         let snapshots = state.snapshots
-        guard let manifest = snapshots.newest, snapshots.damaged == nil, snapshots.building == nil else { return }
+        guard let manifest = snapshots.newest, snapshots.damaged == nil else { return }
+        guard snapshots.building == nil || state.settings.share != nil else { return }
         guard !relaySnapshot(manifest, to: at, state, &effects) else { return }
         order(manifest, at, stream, state, &effects)
     }

@@ -5,10 +5,11 @@ import Testing
 @Suite("A leader whose log begins after a snapshot")
 struct LeaderSnapshotsTests {
     /// A leader of term 3 with log [1, 1, 2, 2, 2, 3], purged through entry 4, and streams to nodes 2 and 3.
-    private func leader(purged: LogIndex = 4) -> Desk<LeaderRules> {
+    private func leader(purged: LogIndex = 4, share: HostShare? = nil) -> Desk<LeaderRules> {
         let desk = Desk(LeaderRules(), term: 3, vote: 1, log: [1, 1, 2, 2, 2], commit: 5, makesSnapshots: true) {
             $0.snapshotPolicy = .manual
             $0.maximumKeptEntries = 0
+            $0.share = share
         }
         desk.begin()
         desk.step([.durable(desk.lastWrite!)])
@@ -105,6 +106,17 @@ struct LeaderSnapshotsTests {
         var newer = manifest(5, 2)
         newer.id = id
         #expect(desk.step([.snapshotBuilt(newer)]).acts.contains(.sendSnapshot(2, LogID(5, 2), on: StreamID(12))))
+    }
+
+    @Test("A leader on a host does not wait for a build, and keeps the log after the snapshot that it sends")
+    func onHost() throws {
+        let desk = leader(share: HostShare(MemoryBudget(byteCount: 1 << 20), rests: false, noticeDelay: .zero))
+        desk.step([.triggerSnapshot(PendingSnapshot { _ in })])
+        var newer = manifest(5, 2)
+        newer.id = try #require(desk.state.snapshots.building)
+        #expect(fallBehind(desk).contains(.sendSnapshot(2, LogID(4, 2), on: StreamID(12))))
+        desk.step([.snapshotBuilt(newer)])
+        #expect(desk.state.log.purged.index == 4)
     }
 
     @Test("An answer from an earlier stream does not count, and a new stream starts with a probe")
