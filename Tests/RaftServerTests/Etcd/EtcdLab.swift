@@ -12,6 +12,7 @@ import TestSupport
 /// A member of a cluster, by default the only one, with a store for clients of etcd.
 struct EtcdLab {
     let directory: TemporaryDirectory
+    let loops: NodeLoops
     let node: RaftNode<KeyValueMachine>
     let front: KeyValueFrontend
     let store: EtcdStore
@@ -21,14 +22,17 @@ struct EtcdLab {
     /// Moves the clock of the services, but not that of the node.
     let skippedTime = Locked(Duration.zero)
 
-    /// - Parameter voters: with more than one, the node may have no leader yet. Only member 1 may lead.
+    /// - Parameters:
+    ///   - voters: with more than one, the node may have no leader yet.
+    ///   - others: the preference of all but member 1.
     init(
         id: NodeID = 1, of voters: [NodeID] = [1], on network: LocalNetwork = LocalNetwork(),
         longReads: LargeWork = LargeWork(on: MultiThreadedEventLoopGroup.singleton.next()),
-        maximumValueBytes: Int = 100
+        maximumValueBytes: Int = 100, others: LeadershipPreference = .never
     ) async throws {
         directory = try TemporaryDirectory()
         let loops = NodeLoops.threads()
+        self.loops = loops
         let relay = StateEventRelay()
         let machine = try KeyValueMachine(directory: directory.file("state"))
         machine.observer = { relay.notify($0) }
@@ -40,7 +44,7 @@ struct EtcdLab {
             transport: network.transport(for: id, on: loops.loop), loops: loops,
             bootstrap: try ClusterConfiguration(
                 voters: voters.map {
-                    .init(id: $0, address: "local:\($0)", preference: $0 == 1 ? .ordinary : .never)
+                    .init(id: $0, address: "local:\($0)", preference: $0 == 1 ? .ordinary : others)
                 }))
         let limits = KeyValueFrontend.Limits(
             ServerConfiguration(id: 1, cluster: "c", listen: "", data: "", certificate: "", key: "", ca: ""))
@@ -66,10 +70,11 @@ struct EtcdLab {
     }
 
     /// A leader and a follower that accept every command.
-    static func pair() async throws -> [EtcdLab] {
+    static func pair(others: LeadershipPreference = .never) async throws -> [EtcdLab] {
         let network = LocalNetwork()
         let labs = [
-            try await EtcdLab(id: 1, of: [1, 2], on: network), try await EtcdLab(id: 2, of: [1, 2], on: network),
+            try await EtcdLab(id: 1, of: [1, 2], on: network, others: others),
+            try await EtcdLab(id: 2, of: [1, 2], on: network, others: others),
         ]
         while labs.contains(where: { $0.node.status.applicationVersion < KeyValueCommand.newestVersion }) {
             try await Task.sleep(for: .milliseconds(1))
