@@ -54,7 +54,7 @@ final class EffectExecutor: Sendable {
             hasWritten = false
         }
         // Taken from the end, because a copy would count references to all their parts.
-        if effects.count > 1 { effects.reverse() }
+        if effects.count > 1 { effects.reverseByMoving() }
         while let effect = effects.popLast() {
             switch effect {
             case .write(let operations, let id, let replies):

@@ -48,7 +48,7 @@ final class RoleRunner<Rules: RoleRules> {
             if !noteTaken(transition, &state) { state.inbox.prepend(message) }
         }
         // Taken from the end, because a copy would count references to all their parts.
-        if messages.count > 1 { messages.reverse() }
+        if messages.count > 1 { messages.reverseByMoving() }
         while transition == .stay, let message = messages.popLast() {
             transition = rules.handle(message, &state, &effects)
             if !noteTaken(transition, &state) { state.inbox.append(message) }

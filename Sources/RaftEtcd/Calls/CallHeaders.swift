@@ -3,23 +3,21 @@ struct CallHeaders: Equatable {
     var method = ""
     /// The path with the query.
     var path = ""
-    var contentType = ""
     /// How the client's messages are compressed.
     var encoding = "identity"
     /// The `grpc-timeout` field as it was sent.
     var timeoutText: String?
     /// Whether the node must know a leader (etcd's `WithRequireLeader`).
     var requiresLeader = false
-
     /// Whether this is a gRPC call, and not a request for a page.
-    var isCall: Bool { contentType.hasPrefix("application/grpc") && !contentType.hasPrefix("application/grpc-web") }
+    var isCall = false
 
     /// - Parameter name: in lower case.
     mutating func add(_ name: String, _ value: String) {
         switch name {
         case ":method": method = value
         case ":path": path = value
-        case "content-type": contentType = value
+        case "content-type": isCall = value.hasPrefix("application/grpc") && !value.hasPrefix("application/grpc-web")
         case "grpc-encoding": encoding = value
         case "grpc-timeout": timeoutText = value
         case "hasleader", "grpc-metadata-hasleader": requiresLeader = value == "true"
