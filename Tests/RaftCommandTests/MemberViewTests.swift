@@ -174,7 +174,7 @@ struct MemberViewTests {
         status.policy.timing = .init(
             heartbeatInterval: .milliseconds(50), electionTimeout: .milliseconds(400)...(.milliseconds(800)))
         let note =
-            "the election timeout is 400 ms, derived from the round trips; timers that a node is started with win"
+            "the election timeout is 400 ms, derived from round trips and pauses; timers that a node is started with win"
         #expect(Self.view(status).notes.contains(note))
     }
 

@@ -52,7 +52,7 @@ public struct ClusterConfiguration: Hashable, Sendable {
 
     /// What holds for the cluster as a whole.
     public struct Policy: Hashable, Sendable {
-        /// The timers that the leader has derived from measured round trips. Nil while every node uses those of its own
+        /// The timers that the leader has derived from round trips and pauses. Nil while every node uses those of its own
         /// ``Configuration``.
         public var timing: ClusterTiming?
         /// The zone in which the cluster should be led, if a member there is steady. Nil for any zone.

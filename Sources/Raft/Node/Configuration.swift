@@ -28,7 +28,7 @@ public struct Configuration: Sendable {
     public var heartbeatInterval: Duration = .milliseconds(100) { didSet { hasOwnTiming = true } }
     /// Whether this node's operator has chosen the timers.
     private(set) var hasOwnTiming = false
-    /// The bounds for the minimum election timeout that the leader derives from measured round trips. It records the
+    /// The bounds for the minimum election timeout that the leader derives from round trips and pauses. It records the
     /// timers in the cluster's configuration, so that they are the same on every member (``ClusterTiming``). This node
     /// never waits less than its own lower bound, whatever is recorded. Nil turns this off.
     public var timingBounds: ClosedRange<Duration>? = .milliseconds(400)...(.seconds(10))

@@ -149,7 +149,7 @@ struct MemberView: Hashable {
         notes += policyNotes
         if let timeout = policy.timing?.electionTimeout.lowerBound {
             notes.append(
-                "the election timeout is \(timeout.formatted), derived from the round trips; timers that a node is started with win"
+                "the election timeout is \(timeout.formatted), derived from round trips and pauses; timers that a node is started with win"
             )
         }
         if let failureTolerance {

@@ -63,7 +63,7 @@ extension ServeOptions {
     struct Timers: ParsableArguments {
         @Option(
             help: ArgumentHelp(
-                "Start an election after hearing no leader for this long, such as 1500ms; the node waits a random time between this and twice this. It wins over the timers that the cluster has recorded. Default: the leader derives it from the round trips between the members.  [RAFT_ELECTION_TIMEOUT]",
+                "Start an election after hearing no leader for this long, such as 1500ms; the node waits a random time between this and twice this. It wins over the timers that the cluster has recorded. Default: the leader derives it from the round trips and pauses of the members.  [RAFT_ELECTION_TIMEOUT]",
                 valueName: "time"))
         var electionTimeout: String?
         @Option(
@@ -73,7 +73,7 @@ extension ServeOptions {
         var heartbeat: String?
         @Option(
             help: ArgumentHelp(
-                "The shortest election timeout that the leader may derive from the round trips. Once the cluster has recorded timers, this node never waits less, whatever they are. Raise it if nodes often stall for longer. Default: 400ms.  [RAFT_MIN_ELECTION_TIMEOUT]",
+                "The shortest election timeout that the leader may derive from round trips and pauses. Once the cluster has recorded timers, this node never waits less, whatever they are. Raise it if nodes often stall for longer. Default: 400ms.  [RAFT_MIN_ELECTION_TIMEOUT]",
                 valueName: "time"))
         var minElectionTimeout: String?
         @Option(

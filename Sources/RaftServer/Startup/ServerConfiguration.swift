@@ -64,7 +64,7 @@ public struct ServerConfiguration: Sendable {
     public var rejoins = false
     /// How often the node may rejoin within a day, at least 1. Further damage stops it, because its disk is probably failing.
     public var maximumRejoinCount = 3
-    /// See `Configuration.electionTimeout`: without a value of yours, the leader derives the timers from the round trips.
+    /// See `Configuration.electionTimeout`: without a value of yours, the leader derives the timers from round trips and pauses.
     public var electionTimeout: ClosedRange<Duration> = .milliseconds(1000)...(.milliseconds(2000)) {
         didSet { hasOwnTiming = true }
     }
