@@ -107,6 +107,8 @@ final class ConnectionRegistry: Sendable {
         return isTaken ? place : nil
     }
 
+    var isClosed: Bool { state.withLock { $0.isClosed } }
+
     /// Removes a handshake from the list, and its connection from the live ones.
     private static func endHandshake(at position: Int, _ state: inout State) -> (any Channel)? {
         let handshake = state.handshakes.remove(at: position)

@@ -279,7 +279,9 @@ public final class RPCServer: Sendable {
 
     private func accepted(_ channel: any Channel) throws {
         guard let place = connections.enter(channel) else {
-            refuse(.places, "\(limits.maximumConnections) connections are open already", channel)
+            if !connections.isClosed {
+                refuse(.places, "\(limits.maximumConnections) connections are open already", channel)
+            }
             return channel.close(promise: nil)
         }
         let policy = TLSPolicy(
