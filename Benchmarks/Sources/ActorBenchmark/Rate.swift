@@ -33,8 +33,12 @@ struct Rate {
     }
 
     private func rate(_ call: @escaping @Sendable (_ caller: Int) async throws -> Int) async throws -> Double {
-        // Opens connections and sessions.
-        _ = try await sum(ofTasks: Self.callerCount, call)
+        // In their first seconds, hosts open connections and sessions, and write the reserve of their log.
+        _ = try await run(call)
+        return try await run(call)
+    }
+
+    private func run(_ call: @escaping @Sendable (_ caller: Int) async throws -> Int) async throws -> Double {
         let start = ContinuousClock.now
         let total = try await sum(ofTasks: Self.callerCount) { caller in
             var count = 0
