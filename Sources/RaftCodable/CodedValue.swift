@@ -26,6 +26,13 @@ package enum CodedValue {
         try read(Value.self, as: .command, from: bytes)
     }
 
+    /// Nil unless the bytes are UTF-8.
+    package static func text(_ bytes: ArraySlice<UInt8>) -> String? {
+        // `init(validating:as:)` is not specialized, and looks up types for each call.
+        bytes.allSatisfy { $0 < 0x80 }
+            ? String(decoding: bytes, as: UTF8.self) : String(validating: bytes, as: UTF8.self)
+    }
+
     /// Encodes a part of a snapshot, and checks that it can be decoded.
     package static func state<Value: Codable>(_ value: Value) throws -> [UInt8] {
         let bytes = try encoded(value, as: .state)

@@ -179,7 +179,7 @@ enum Item: Sendable {
     }
 
     private static func text(_ count: UInt64, _ rest: inout ArraySlice<UInt8>) throws -> String {
-        guard let text = String(validating: try take(count, &rest), as: UTF8.self) else {
+        guard let text = CodedValue.text(try take(count, &rest)) else {
             throw Malformed(description: "text that is not UTF-8")
         }
         return text

@@ -22,10 +22,12 @@ struct ItemDecoder: Decoder {
         _ type: Value.Type, of item: Item, ignoresUnknownFields: Bool = false
     ) throws -> Value {
         let unknownFields = UnknownFields()
-        let result = Result { try ItemDecoder(item, CodingPath(), unknownFields).value(type) }
-        // This explains best why a newer value cannot be read, for example an unknown case of an enumeration.
-        if !ignoresUnknownFields, let error = unknownFields.error { throw error }
-        return try result.get()
+        var refusal: DecodingError? { ignoresUnknownFields ? nil : unknownFields.error }
+        let value: Value
+        // An unknown field explains best why a newer value cannot be read, for example a new case of an enumeration.
+        do { value = try ItemDecoder(item, CodingPath(), unknownFields).value(type) } catch { throw refusal ?? error }
+        if let refusal { throw refusal }
+        return value
     }
 
     private func inner(_ item: Item, _ key: any CodingKey) -> ItemDecoder {
@@ -140,6 +142,14 @@ struct ItemDecoder: Decoder {
         func decodeNil(forKey key: Key) throws -> Bool { if case .null = try inner(key).item { true } else { false } }
         func decode<Value: Decodable>(_ type: Value.Type, forKey key: Key) throws -> Value {
             try inner(key).value(type)
+        }
+        // The usual types skip the searches for conformances, and a container.
+        func decode(_ type: Int.Type, forKey key: Key) throws -> Int { try inner(key).integer(type) }
+        func decode(_ type: Int64.Type, forKey key: Key) throws -> Int64 { try inner(key).integer(type) }
+        func decode(_ type: UInt64.Type, forKey key: Key) throws -> UInt64 { try inner(key).integer(type) }
+        func decode(_ type: Bool.Type, forKey key: Key) throws -> Bool { try Single(decoder: inner(key)).decode(type) }
+        func decode(_ type: String.Type, forKey key: Key) throws -> String {
+            try Single(decoder: inner(key)).decode(type)
         }
         func nestedContainer<Nested: CodingKey>(
             keyedBy type: Nested.Type, forKey key: Key

@@ -54,6 +54,10 @@ struct ItemEncoder: Encoder {
         guard depth < maximumDepth else { throw Item.TooDeep(maximumDepth: maximumDepth) }
         // Not by a cast alone: an empty array can be cast to one of any element.
         if Value.self == [UInt8].self, let value = value as? [UInt8] { return .bytes(value) }
+        // A cast that fails costs more than all the rest for these.
+        if Value.self == UInt64.self, let value = value as? UInt64 { return Self.integer(value) }
+        if Value.self == Int64.self, let value = value as? Int64 { return Self.integer(value) }
+        if Value.self == Bool.self, let value = value as? Bool { return .bool(value) }
         switch value {
         case let value as Int: return Self.integer(value)
         case let value as String: return .text(value)

@@ -120,9 +120,7 @@ private enum Head {
         let first = try reader.take(UInt8.self)
         guard (shortText...countedText).contains(first) else { throw malformed }
         let count = first == countedText ? try reader.take(UInt8.self) : first - shortText
-        guard count > 0, let text = String(validating: try reader.take(count: Int(count)), as: UTF8.self) else {
-            throw malformed
-        }
+        guard count > 0, let text = CodedValue.text(try reader.take(count: Int(count))) else { throw malformed }
         return text
     }
 }
