@@ -57,12 +57,14 @@ static bool is_sorted(const raft_pages *p, const page_t *page) {
 }
 
 /// Whether a leaf has only nodes that refer to no other page, and these fill it. Most leaves are such, so this loop is tight.
-INLINE bool is_plain_leaf(const page_t *page, uint64_t end) {
+/// It asks for `next` line by line, because the processor stalls if it is asked for a whole page.
+INLINE bool is_plain_leaf(const page_t *page, uint64_t end, const page_t *next) {
     uint64_t filled = 0, others = 0;
 #pragma clang loop unroll_count(4) vectorize(disable)
     for (size_t i = 0, count = count_of(page); i < count; i++) {
         if (page->offsets[i] > end - sizeof(node_t)) return false;
         const node_t *node = (const void *)((const char *)page + page->offsets[i]);
+        __builtin_prefetch((const void *)((uintptr_t)next + end - 1 - filled));
         others |= number_at(node);
         filled += ((uint64_t)node->low + node->key_size + sizeof(node_t) + 1) & ~1ull;
     }
@@ -90,7 +92,10 @@ INLINE bool seal_page(walk_t walk, uint64_t n, unsigned depth) {
 /// Seals a group of new pages, each while the next one is loaded, and adds up their rows.
 static bool seal_group(walk_t walk, const uint64_t *group, unsigned count, unsigned depth, uint64_t *rows) {
     for (unsigned i = 0; i < count; i++) {
-        if (i + 1 < count) prefetch_nodes(walk.pages, group[i + 1]);
+        const page_t *page = page_at(walk.pages, group[i]);
+        bool has_row_per_line = page->flags & page_leaf && page->upper + 64 * count_of(page) >= walk.pages->page_bytes;
+        walk.pages->next_sealed = group[i + 1 < count ? i + 1 : i];
+        if (i + 1 < count && (walk.adopts || !has_row_per_line)) prefetch_nodes(walk.pages, group[i + 1]);
         if (!seal_page(walk, group[i], depth)) return false;
         *rows += walk.pages->seals[group[i]].rows;
     }
@@ -128,7 +133,7 @@ static bool seal_new_page(walk_t walk, uint64_t n, unsigned depth) {
         page->lower & 1)
         return damaged(p, n);
     if (kind == page_branch) return seal_branch(walk, n, depth);
-    if (!walk.adopts && is_plain_leaf(page, end)) return record(p, n, seal_tree, count);
+    if (!walk.adopts && is_plain_leaf(page, end, page_at(p, p->next_sealed))) return record(p, n, seal_tree, count);
     uint64_t filled = 0;
     for (unsigned i = 0; i < count; i++) {
         uint64_t offset = page->offsets[i];

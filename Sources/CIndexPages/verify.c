@@ -11,28 +11,37 @@ bool raft_pages_verify(raft_pages *p, uint64_t n) {
     return checksum == p->seals[n].checksum || damaged(p, n);
 }
 
-/// A write copies nearly every page that it reads to the next free one. A wrong guess costs only time.
-static void prefetch_copy(raft_pages *p, uint64_t n) {
+/// A write copies nearly every page that it reads to the next free one. Returns that, or 0. A wrong guess costs only time.
+static uint64_t guess_copy(raft_pages *p) {
     for (uint64_t root = meta_of(p)->free.root; !p->free_count;) {
-        if (root == NO_PAGE || !(page_at(p, root)->flags & page_leaf) || p->free_row >= count_of(page_at(p, root))) return;
+        if (root == NO_PAGE || !(page_at(p, root)->flags & page_leaf) || p->free_row >= count_of(page_at(p, root))) return 0;
         p->free_list = free_list_of(p, node_at(page_at(p, root), p->free_row++));
         p->free_count = number_at(p->free_list);
     }
     uint64_t copy = number_at(p->free_list + 8 * p->free_count--);
     prefetch_head(p, copy);
-    prefetch_from(p, copy, page_at(p, n)->upper);
+    return copy;
 }
 
-INLINE bool check(raft_pages *p, uint64_t n) {
+INLINE void prefetch_copy(const raft_pages *p, uint64_t copy, const page_t *original) {
+    if (copy) prefetch_from(p, copy, original->upper);
+}
+
+/// With `later`, the caller prefetches the copy of a leaf.
+INLINE bool check_ahead(raft_pages *p, uint64_t n, uint64_t *later) {
     if (!p->is_writing) return raft_pages_verify(p, n);
     if (!exists(p, n)) return damaged(p, n);
     if (is_verified(p, n)) return true;
-    prefetch_copy(p, n);
+    uint64_t copy = guess_copy(p);
+    if (later && page_at(p, n)->flags & page_leaf) *later = copy;
+    else prefetch_copy(p, copy, page_at(p, n));
     if (!raft_pages_verify(p, n)) return false;
     p->verified[n / 64] |= bit_of(n);
     verified_summary(p)[n / 4096] |= bit_of(n / 64);
     return true;
 }
+
+INLINE bool check(raft_pages *p, uint64_t n) { return check_ahead(p, n, NULL); }
 
 bool raft_pages_forget(raft_pages *p, bool verifies) {
     uint64_t *summary = verified_summary(p);
@@ -150,7 +159,8 @@ bool raft_pages_look_ahead(raft_pages *p, unsigned table, raft_bytes *keys, unsi
     for (unsigned depth = 0; count && next[0] != NO_PAGE; depth++) {
         for (unsigned i = 0; i < count; i++) {
             if (i + 1 < count && exists(p, next[i + 1]) && !is_verified(p, next[i + 1])) prefetch_nodes(p, next[i + 1]);
-            if (depth > maximum_depth || !check(p, next[i])) return damaged(p, next[i]);
+            uint64_t copy = 0;
+            if (depth > maximum_depth || !check_ahead(p, next[i], &copy)) return damaged(p, next[i]);
             const page_t *page = page_at(p, next[i]);
             if (page->flags & page_branch) {
                 next[i] = child_of(node_at(page, search(page, 1, keys[i].start, keys[i].size, false) - 1));
@@ -161,8 +171,12 @@ bool raft_pages_look_ahead(raft_pages *p, unsigned table, raft_bytes *keys, unsi
             const node_t *node = find(page, keys[i].start, keys[i].size);
             next[i] = NO_PAGE;
             keys[i] = (raft_bytes){0};
-            if (!node || node->flags) continue;
+            if (!node || node->flags) {
+                prefetch_copy(p, copy, page);
+                continue;
+            }
             keys[i] = (raft_bytes){value_of(node), size_of(node)};
+            p->ahead_copies[p->ahead_count] = copy;
             p->ahead[p->ahead_count++] = node;
         }
     }
@@ -172,6 +186,9 @@ bool raft_pages_look_ahead(raft_pages *p, unsigned table, raft_bytes *keys, unsi
 bool raft_pages_check_path(raft_pages *p, unsigned table, const void *key, size_t size, raft_reach reach) {
     bool may_be_known = p->ahead_next < p->ahead_count && table == p->ahead_table && reach <= raft_reach_bound;
     if (may_be_known && compare(p->ahead[p->ahead_next], key, size) == 0) {
+        // The memory is busy while leaves are verified, and idle while LMDB searches.
+        const page_t *leaf = (const page_t *)((uintptr_t)p->ahead[p->ahead_next] & ~(p->page_bytes - 1));
+        if (reach == raft_reach_bound) prefetch_copy(p, p->ahead_copies[p->ahead_next], leaf);
         // A command may read its key before it writes it.
         p->ahead_next += reach == raft_reach_bound;
         return true;

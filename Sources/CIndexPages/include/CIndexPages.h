@@ -35,10 +35,14 @@ typedef struct {
     uint64_t *verified;
     /// The rows that `raft_pages_look_ahead` has found, and the next one that the write should ask for.
     const void *ahead[raft_ahead_keys];
+    /// For each, the page that its leaf is probably copied to, or 0. Only prefetched.
+    uint64_t ahead_copies[raft_ahead_keys];
     unsigned ahead_table, ahead_count, ahead_next;
     /// The free pages that LMDB probably takes next: the rest of one row of their list, and the row after it.
     const uint8_t *free_list;
     uint64_t free_count, free_row;
+    /// The page that is probably sealed next. Only prefetched.
+    uint64_t next_sealed;
 } raft_pages;
 
 /// The size of `verified`.
