@@ -21,6 +21,7 @@ let networking = "Networking"
 
 let package = Package(
     name: "swift-raft",
+    platforms: [.macOS(.v15)],
     products: [
         .library(name: "Raft", targets: ["Raft"]),
         .library(name: "RaftLifecycle", targets: ["RaftLifecycle"]),
@@ -89,8 +90,9 @@ package.targets += [
 // MARK: Nodes and clients on a network, for any state machine
 
 package.targets += [
-    .systemLibrary(name: "COpenSSL", pkgConfig: "openssl", providers: [.apt(["libssl-dev"])]),
-    .systemLibrary(name: "CProtobufC", pkgConfig: "libprotobuf-c", providers: [.apt(["libprotobuf-c-dev"])]),
+    .systemLibrary(name: "COpenSSL", pkgConfig: "openssl", providers: [.apt(["libssl-dev"]), .brew(["openssl@3"])]),
+    .systemLibrary(
+        name: "CProtobufC", pkgConfig: "libprotobuf-c", providers: [.apt(["libprotobuf-c-dev"]), .brew(["protobuf-c"])]),
     .target(name: "CRaftProtos", dependencies: ["CProtobufC"]),
     library("RaftTransport", ["Raft", "COpenSSL", "CRaftProtos", "CoreMetrics", "NIOCore", "NIOHTTP1", "NIOPosix"]),
     library("RaftProtocol", ["RaftTransport"]),  // The messages of clients and administrators.
@@ -109,7 +111,7 @@ package.targets += [
 // MARK: The key-value server
 
 package.targets += [
-    .systemLibrary(name: "CLMDB", pkgConfig: "lmdb", providers: [.apt(["liblmdb-dev"])]),
+    .systemLibrary(name: "CLMDB", pkgConfig: "lmdb", providers: [.apt(["liblmdb-dev"]), .brew(["lmdb"])]),
     .target(name: "CIndexPages", dependencies: ["CChecksum"]),
     .target(name: "CKeyValueProtos", dependencies: ["CRaftProtos"]),
     .target(name: "CEtcdProtos", dependencies: ["CProtobufC"]),
@@ -141,7 +143,7 @@ package.targets += [
 // MARK: Examples
 
 package.targets += [
-    .systemLibrary(name: "CSQLite", pkgConfig: "sqlite3", providers: [.apt(["libsqlite3-dev"])]),
+    .systemLibrary(name: "CSQLite", pkgConfig: "sqlite3", providers: [.apt(["libsqlite3-dev"]), .brew(["sqlite"])]),
     library("ExamplesSupport", ["RaftServer"], path: "Examples/Support"),  // Starts a server for a client's example.
 ]
 let examples = [

@@ -30,4 +30,15 @@ public protocol Loop: SerialExecutor {
     /// check whether its work is still due.
     func after(_ delay: Duration, _ unit: any Activated)
     var now: Instant { get }
+    #if os(macOS)
+        // `SerialExecutor` has this only since macOS 26. Without the attribute, calls would go through its table.
+        /// Whether the caller is on this loop; nil if the loop cannot tell.
+        @_nonoverride func isIsolatingCurrentContext() -> Bool?
+    #endif
 }
+
+#if os(macOS)
+    extension Loop {
+        public func isIsolatingCurrentContext() -> Bool? { nil }
+    }
+#endif

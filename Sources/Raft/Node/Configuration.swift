@@ -55,8 +55,8 @@ public struct Configuration: Sendable {
     /// The newest cluster version that this node reads and writes. A simulation lowers it to play an older release.
     package var supportedVersion = ClusterVersion.newest
     /// Whether tasks that wait for ``RaftNode/propose(_:options:)`` are continued in batches. That is several times faster with
-    /// many tasks, but relies on details of Swift's runtime. So it is on by default only with compilers that were tested.
-    /// Otherwise each task waits with an ordinary continuation.
+    /// many tasks, but relies on details of Swift's runtime. So it is on by default only with compilers that were tested,
+    /// on Linux. Otherwise each task waits with an ordinary continuation.
     public var usesFastPath = isFastPathTested
     /// Set by the node if its commands or its state are `Encodable`.
     var dataForm: DataForm?

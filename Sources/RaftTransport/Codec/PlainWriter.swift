@@ -1,6 +1,11 @@
 /// Writes up to eight protobuf fields, with numbers from 1 to 15, without an allocation.
 package struct PlainWriter {
-    private var storage = InlineArray<96, UInt8>(repeating: 0)
+    #if os(macOS)
+        // This one allocates: `InlineArray` needs macOS 26.
+        private var storage = [UInt8](repeating: 0, count: 96)
+    #else
+        private var storage = InlineArray<96, UInt8>(repeating: 0)
+    #endif
     package private(set) var count = 0
 
     package init() {}
@@ -32,9 +37,14 @@ package struct PlainWriter {
     }
 
     package func append(to bytes: inout [UInt8]) {
-        withUnsafeBytes(of: storage) {
-            bytes.append(contentsOf: UnsafeRawBufferPointer(rebasing: $0[..<count]).assumingMemoryBound(to: UInt8.self))
-        }
+        #if os(macOS)
+            bytes += storage[..<count]
+        #else
+            withUnsafeBytes(of: storage) {
+                bytes.append(
+                    contentsOf: UnsafeRawBufferPointer(rebasing: $0[..<count]).assumingMemoryBound(to: UInt8.self))
+            }
+        #endif
     }
 
     @inline(__always)

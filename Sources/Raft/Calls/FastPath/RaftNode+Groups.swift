@@ -76,7 +76,11 @@ extension RaftNode {
                 calls.append(call)
                 (payloads, count) = ([], 0)
             }
-            let all = commands.span
+            #if os(macOS)
+                let all = commands  // `span` needs macOS 26.
+            #else
+                let all = commands.span
+            #endif
             for position in all.indices {
                 do throws(RaftError) {
                     let payload = try encode(all[position], options)
