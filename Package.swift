@@ -70,10 +70,13 @@ let package = Package(
 
 package.targets += [
     .target(name: "CChecksum"),
-    .target(name: "CThreads", linkerSettings: [.linkedLibrary("dispatch")]),
-    .target(name: "CFileSteps"),
-    library("Raft", ["CChecksum", "CThreads", "DequeModule", "HeapModule", "Logging"]),
-    library("RaftStorage", ["Raft", "CFileSteps"]),  // The data directory.
+    // `RAFT_POSIX=1` replaces the calls that only Linux has, to test what other systems use.
+    .target(
+        name: "CPlatform", cSettings: Context.environment["RAFT_POSIX"] == "1" ? [.define("RAFT_POSIX")] : [],
+        linkerSettings: [.linkedLibrary("dispatch", .when(platforms: [.linux]))]),
+    library("RaftPlatform", ["CPlatform"]),  // The C library, and all that differs between systems.
+    library("Raft", ["RaftPlatform", "CChecksum", "DequeModule", "HeapModule", "Logging"]),
+    library("RaftStorage", ["Raft"]),  // The data directory.
     library("RaftCodable", ["Raft"]),  // Codable commands, outputs and states.
     library("RaftApplication", ["RaftCodable"]),  // Time, timers, effects and waiting.
     library("RaftGroups", ["RaftStorage"]),  // Many groups on one host.
@@ -116,7 +119,7 @@ package.targets += [
     .target(name: "CKeyValueProtos", dependencies: ["CRaftProtos"]),
     .target(name: "CEtcdProtos", dependencies: ["CProtobufC"]),
     library("RaftKeyValueModel", ["Raft"]),  // The types that the state machine and its clients share.
-    library("RaftKeyValue", ["RaftKeyValueModel", "CFileSteps", "CIndexPages", "CKeyValueProtos", "CLMDB"]),
+    library("RaftKeyValue", ["RaftKeyValueModel", "CIndexPages", "CKeyValueProtos", "CLMDB"]),
     library("RaftClient", ["RaftKeyValueModel", "RaftRouting", "CKeyValueProtos"]),
     library("RaftEtcd", ["RaftKeyValueModel", "RaftTransport", "CEtcdProtos"]),  // Serves etcd's clients.
     library("RaftServer", ["RaftHosting", "RaftKeyValue", "RaftClient", "RaftEtcd"]),
@@ -174,6 +177,7 @@ package.targets += examples
 
 package.targets += [
     library("TestSupport", ["Raft"], path: "Tests/Support"),
+    tests(of: "RaftPlatform"),
     tests(of: "Raft"),
     tests(of: "RaftStorage", ["RaftSimulation"]),
     tests(of: "RaftCodable"),

@@ -1,7 +1,7 @@
-internal import Glibc
 public import Raft
 public import RaftApplication
 internal import RaftCommandLine
+internal import RaftPlatform
 public import RaftRuntime
 
 extension ActorClient {

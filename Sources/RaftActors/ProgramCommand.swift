@@ -1,6 +1,6 @@
 internal import ArgumentParser
-internal import Glibc
 internal import RaftCommandLine
+internal import RaftPlatform
 
 /// The root of a program's commands.
 struct ProgramCommand<Program: ActorProgram>: AsyncParsableCommand {

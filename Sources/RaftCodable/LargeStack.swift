@@ -1,5 +1,5 @@
-internal import Glibc
 internal import Raft
+internal import RaftPlatform
 
 /// Runs a coder, which takes stack for each level of a value. One that is too deep for the calling thread is coded again
 /// on a thread with a large stack, for which the caller waits.

@@ -1,6 +1,6 @@
 internal import FoundationEssentials
-internal import Glibc
 package import Raft
+internal import RaftPlatform
 package import RaftRouting
 
 /// The error that ends a command: a message and an exit code.

@@ -1,6 +1,6 @@
 internal import Dispatch
-internal import Glibc
 internal import Raft
+internal import RaftPlatform
 
 /// A stream of the signals that a command handles, and of the end of its standard input.
 package final class Signals: Sendable {

@@ -1,7 +1,7 @@
 internal import CLMDB
-internal import Glibc
 internal import Raft
 package import RaftKeyValueModel
+internal import RaftPlatform
 
 /// The sizes of a key-value state, in bytes.
 package struct StateUsage: Hashable, Sendable {

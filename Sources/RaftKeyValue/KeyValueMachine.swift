@@ -1,6 +1,6 @@
-internal import Glibc
 public import Raft
 internal import RaftKeyValueModel
+internal import RaftPlatform
 
 /// The key-value state machine of one node, stored in append-only files with an index in LMDB.
 ///

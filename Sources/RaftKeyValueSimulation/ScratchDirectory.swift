@@ -1,5 +1,5 @@
-internal import Glibc
 internal import Raft
+internal import RaftPlatform
 
 /// A temporary directory for one run. It is in memory if possible, because nothing in it must outlive the run.
 struct ScratchDirectory {

@@ -1,5 +1,5 @@
-internal import Glibc
 internal import Raft
+internal import RaftPlatform
 internal import RaftTransport
 
 // Keeps a node or a host at the identity in its certificate.

@@ -1,6 +1,6 @@
-internal import Glibc
 public import NIOCore
 public import Raft
+internal import RaftPlatform
 
 /// Runs a node on a NIO event loop, so that its actors, streams and peer connections share one thread.
 ///

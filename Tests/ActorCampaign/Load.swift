@@ -1,5 +1,5 @@
-import Glibc
 import RaftActors
+import RaftPlatform
 
 struct Load<Service: Release>: AsyncParsableCommand {
     static var configuration: CommandConfiguration {

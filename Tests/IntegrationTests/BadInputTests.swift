@@ -1,4 +1,5 @@
 import Foundation
+import RaftPlatform
 import TestSupport
 import Testing
 
@@ -239,7 +240,7 @@ struct BadInputTests {
 
 /// A socket that listens on a port of 127.0.0.1 chosen by the kernel.
 private func listeningSocket() throws -> (socket: Int32, port: UInt16) {
-    let file = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
+    let file = socket(AF_INET, RAFT_SOCK_STREAM, 0)
     var address = sockaddr_in()
     address.sin_family = sa_family_t(AF_INET)
     address.sin_addr.s_addr = UInt32(0x7F00_0001).bigEndian

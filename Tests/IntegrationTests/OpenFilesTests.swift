@@ -1,4 +1,5 @@
 import Foundation
+import RaftPlatform
 import TestSupport
 import Testing
 
@@ -11,7 +12,7 @@ struct OpenFilesTests {
 
         func open(_ count: Int, to port: UInt16) {
             for _ in 0..<count {
-                let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
+                let descriptor = socket(AF_INET, RAFT_SOCK_STREAM, 0)
                 guard descriptor >= 0 else { continue }
                 var address = sockaddr_in()
                 address.sin_family = sa_family_t(AF_INET)

@@ -1,4 +1,5 @@
 import Foundation
+import RaftPlatform
 import RaftRuntime
 import RaftStorage
 import ServiceLifecycle
@@ -284,7 +285,7 @@ struct RaftRuntimeTests {
         var sockets: [Int32] = []
         defer { for socket in sockets { close(socket) } }
         return try (0..<count).map { _ in
-            let socket = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
+            let socket = socket(AF_INET, RAFT_SOCK_STREAM, 0)
             sockets.append(socket)
             var address = sockaddr_in()
             address.sin_family = sa_family_t(AF_INET)

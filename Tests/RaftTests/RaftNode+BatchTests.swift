@@ -1,4 +1,4 @@
-import Glibc
+import RaftPlatform
 import TestSupport
 import Testing
 

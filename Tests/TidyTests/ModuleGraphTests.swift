@@ -24,7 +24,7 @@ struct ModuleGraphTests {
     @Test(
         "A product compiles nothing that its users do not need",
         arguments: [
-            ("Raft", "Raft.|NIO|Proto|SSL"),
+            ("Raft", "Raft(?!Platform).|NIO|Proto|SSL"),
             ("RaftRuntime", "KeyValue|Etcd|RaftClient|LMDB|IndexPages|HTTP2|Simulation|CommandLine|ArgumentParser"),
             ("RaftActors", "KeyValue|Etcd|RaftClient|LMDB|IndexPages|HTTP2|Simulation"),
             ("RaftHosting", "RaftRouting|RaftApplication"),

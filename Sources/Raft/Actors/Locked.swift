@@ -1,4 +1,4 @@
-internal import Glibc
+internal import RaftPlatform
 
 /// A value that a `pthread_mutex` protects.
 ///

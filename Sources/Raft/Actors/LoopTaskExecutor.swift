@@ -1,4 +1,4 @@
-internal import CThreads
+internal import RaftPlatform
 internal import Synchronization
 
 /// Runs tasks on a node's loop. Use it for callers that propose or read so often that waking a thread for each answer

@@ -1,5 +1,4 @@
-internal import CThreads
-internal import Glibc
+internal import RaftPlatform
 internal import Synchronization
 
 /// Decides whether a thread that has run out of work polls for a moment before it sleeps.

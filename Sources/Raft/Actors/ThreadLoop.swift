@@ -1,5 +1,5 @@
-internal import Glibc
 internal import HeapModule
+internal import RaftPlatform
 internal import Synchronization
 
 /// A loop on a thread of its own. Used for nodes inside a process, for disk work, and for state machines that may

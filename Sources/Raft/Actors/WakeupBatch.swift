@@ -1,4 +1,4 @@
-internal import Glibc
+internal import RaftPlatform
 
 /// Collects the answers that one thread produces in a row, and wakes each receiving thread only once at the end.
 ///

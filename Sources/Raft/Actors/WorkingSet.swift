@@ -1,5 +1,5 @@
-internal import CThreads
 internal import DequeModule
+internal import RaftPlatform
 
 /// The memory that most steps of a node use.
 ///

@@ -1,4 +1,4 @@
-internal import Glibc
+internal import RaftPlatform
 
 /// Memory for one protobuf-c message. It is freed all at once, and has a limit that hostile messages cannot exceed.
 ///

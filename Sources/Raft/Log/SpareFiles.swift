@@ -1,4 +1,4 @@
-internal import Glibc
+internal import RaftPlatform
 
 /// A reserve of open file descriptors for the process's own data.
 ///

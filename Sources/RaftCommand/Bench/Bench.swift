@@ -1,10 +1,10 @@
 internal import ArgumentParser
 internal import FoundationEssentials
-internal import Glibc
 internal import NIOPosix
 internal import Raft
 internal import RaftClient
 internal import RaftHistory
+internal import RaftPlatform
 internal import RaftTransport
 
 struct Bench: AsyncParsableCommand {

@@ -1,6 +1,6 @@
 internal import ArgumentParser
-internal import Glibc
 internal import Raft
+internal import RaftPlatform
 
 struct BundleCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

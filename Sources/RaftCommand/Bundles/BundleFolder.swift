@@ -1,6 +1,6 @@
 internal import FoundationEssentials
-internal import Glibc
 internal import Raft
+internal import RaftPlatform
 internal import RaftTransport
 
 /// The operator's folder: a cluster's authority, certificates, context file and bundles.

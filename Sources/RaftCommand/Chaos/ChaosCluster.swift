@@ -1,7 +1,7 @@
 internal import FoundationEssentials
-internal import Glibc
 internal import Raft
 internal import RaftClient
+internal import RaftPlatform
 internal import RaftTransport
 
 /// The nodes of one run, as processes that can be killed, paused and cut off from the network.
@@ -154,7 +154,7 @@ final class ChaosCluster: Sendable {
         let mark = (try? String(contentsOfFile: state + "/index.mark", encoding: .utf8)) ?? ""
         let file = mark.contains(" clean ") ? -1 : open(state + "/index.mdb", O_WRONLY | O_CLOEXEC)
         if file >= 0 {
-            defer { Glibc.close(file) }
+            defer { RaftPlatform.close(file) }
             if let problem = Console.write(file, [UInt8](repeating: 0xA5, count: 1 << 16)) {
                 throw Failure.system("write", state + "/index.mdb", problem)
             }

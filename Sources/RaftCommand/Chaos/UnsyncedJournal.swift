@@ -1,6 +1,6 @@
 internal import FoundationEssentials
-internal import Glibc
 internal import Raft
+internal import RaftPlatform
 
 /// Reads the journal that the library CDropUnsynced writes about one node's files, and simulates a power cut with it.
 ///
@@ -133,13 +133,13 @@ struct UnsyncedJournal {
                 continue
             case .create:
                 if isThere(record, in: record.path) { continue }
-                Glibc.unlink(record.path)
+                RaftPlatform.unlink(record.path)
             case .makeDirectory:
                 if isThere(record, in: record.path) { continue }
                 try? FileManager.default.removeItem(atPath: record.path)
             case .rename:
                 if isThere(record, in: record.otherPath) { continue }
-                if access(record.path, F_OK) != 0 { Glibc.rename(record.otherPath, record.path) }
+                if access(record.path, F_OK) != 0 { RaftPlatform.rename(record.otherPath, record.path) }
                 if record.file != 0 { try bringBack(record.file, as: record.otherPath) }
             case .unlink:
                 if isThere(record, in: record.path) { continue }

@@ -1,5 +1,5 @@
-internal import Glibc
 internal import Raft
+internal import RaftPlatform
 internal import RaftServer
 internal import RaftStorage
 

@@ -1,9 +1,9 @@
 internal import ArgumentParser
-internal import Glibc
 internal import Raft
 internal import RaftClient
 internal import RaftKeyValue
 internal import RaftKeyValueModel
+internal import RaftPlatform
 internal import RaftStorage
 internal import RaftTransport
 

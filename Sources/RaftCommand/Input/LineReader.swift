@@ -1,4 +1,4 @@
-internal import Glibc
+internal import RaftPlatform
 
 /// Reads standard input line by line, as UTF-8 or as the UTF-16 that PowerShell writes. Holds about one line in memory.
 struct LineReader {

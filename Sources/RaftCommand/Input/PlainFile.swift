@@ -1,5 +1,5 @@
 internal import FoundationEssentials
-internal import Glibc
+internal import RaftPlatform
 
 /// Reads and writes files with system calls. Foundation's `FileHandle` would link 40 MB of locale data into the program.
 enum PlainFile {
@@ -36,7 +36,7 @@ enum PlainFile {
         }
         if let code = Console.write(file, Array(text.utf8)) { throw .system("write", path, code) }
         if let owner, fchown(file, owner.user, owner.group) != 0 { throw .system("change the owner of", path) }
-        guard fchmod(file, mode) == 0, fsync(file) == 0 else { throw .system("write", path) }
+        guard fchmod(file, mode) == 0, raft_sync(file) == 0 else { throw .system("write", path) }
         try move(draft, to: path)
     }
 
@@ -46,6 +46,6 @@ enum PlainFile {
         let folder = open(URL(fileURLWithPath: path).deletingLastPathComponent().path, O_RDONLY | O_CLOEXEC)
         guard folder >= 0 else { throw .system("open the folder of", path) }
         defer { close(folder) }
-        guard fsync(folder) == 0 else { throw .system("sync the folder of", path) }
+        guard raft_sync(folder) == 0 else { throw .system("sync the folder of", path) }
     }
 }

@@ -1,4 +1,4 @@
-internal import Glibc
+internal import RaftPlatform
 
 /// Provides standard input as a file, for input that must be read more than once or from its end.
 enum StandardInputFile {

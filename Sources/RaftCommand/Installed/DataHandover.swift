@@ -1,6 +1,6 @@
 internal import ArgumentParser
 internal import FoundationEssentials
-internal import Glibc
+internal import RaftPlatform
 
 /// A synchronous command that writes to the data directories of stopped nodes, if only their lock files.
 protocol OpensData {

@@ -1,4 +1,4 @@
-internal import Glibc
+internal import RaftPlatform
 
 /// The user and group of a file.
 struct FileOwner: Hashable {
@@ -46,6 +46,6 @@ struct FileOwner: Hashable {
             return
         }
         guard status.st_uid == 0 else { return }
-        guard fchown(file, user, group) == 0, fsync(file) == 0 else { throw .system("change the owner of", path) }
+        guard fchown(file, user, group) == 0, raft_sync(file) == 0 else { throw .system("change the owner of", path) }
     }
 }

@@ -1,6 +1,6 @@
 internal import FoundationEssentials
-internal import Glibc
 internal import Raft
+internal import RaftPlatform
 internal import RaftServer
 internal import RaftStorage
 

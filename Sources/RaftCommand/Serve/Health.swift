@@ -1,5 +1,5 @@
 internal import ArgumentParser
-internal import Glibc
+internal import RaftPlatform
 
 struct Health: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,5 +1,5 @@
 internal import FoundationEssentials
-internal import Glibc
+internal import RaftPlatform
 
 /// Keeps the program and its libraries in memory.
 ///

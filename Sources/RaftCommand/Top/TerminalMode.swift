@@ -1,4 +1,4 @@
-internal import Glibc
+internal import RaftPlatform
 
 /// The mode of the terminal in which keys arrive at once and are not shown.
 ///
@@ -69,7 +69,7 @@ enum TerminalMode {
         var input = pollfd(fd: 0, events: Int16(POLLIN), revents: 0)
         guard poll(&input, 1, 200) > 0 else { return .nothing }
         var byte: UInt8 = 0
-        let count = Glibc.read(0, &byte, 1)
+        let count = RaftPlatform.read(0, &byte, 1)
         if count < 0, errno == EINTR { return .nothing }
         return count == 1 ? .key(Character(UnicodeScalar(byte))) : .end
     }

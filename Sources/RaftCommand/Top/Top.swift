@@ -1,7 +1,7 @@
 internal import ArgumentParser
 internal import Dispatch
-internal import Glibc
 internal import RaftClient
+internal import RaftPlatform
 internal import RaftTransport
 
 struct Top: AsyncParsableCommand {

@@ -1,6 +1,5 @@
-internal import CFileSteps
 internal import FoundationEssentials
-internal import Glibc
+internal import RaftPlatform
 
 /// A child process that can detect the end of this process: its standard input is a pipe that only this process holds
 /// open.
@@ -47,7 +46,7 @@ package struct ChildProcess {
     /// Asks the process to shut down.
     package func terminate() { send(SIGTERM) }
 
-    package func send(_ signal: Int32) { _ = Glibc.kill(pid, signal) }
+    package func send(_ signal: Int32) { _ = RaftPlatform.kill(pid, signal) }
 
     /// Kills the process.
     package func kill() { send(SIGKILL) }

@@ -1,5 +1,5 @@
 internal import FoundationEssentials
-internal import Glibc
+internal import RaftPlatform
 
 /// Starts the nodes of a `dev` command, restarts them when they end, and stops them all.
 ///

@@ -1,5 +1,5 @@
-internal import Glibc
 internal import Raft
+internal import RaftPlatform
 
 /// Finds free TCP ports of 127.0.0.1.
 package enum Ports {
@@ -25,7 +25,7 @@ package enum Ports {
     }
 
     package static func isFree(_ port: UInt16) -> Bool {
-        let file = socket(AF_INET, Int32(SOCK_STREAM.rawValue) | Int32(SOCK_CLOEXEC.rawValue), 0)
+        let file = socket(AF_INET, RAFT_SOCK_STREAM | Int32(SOCK_CLOEXEC.rawValue), 0)
         guard file >= 0 else { return false }
         defer { close(file) }
         var one: Int32 = 1

@@ -1,6 +1,6 @@
 internal import FoundationEssentials
-internal import Glibc
 internal import Raft
+internal import RaftPlatform
 package import RaftTransport
 
 /// A context file: the addresses of a cluster's nodes, and the certificates for its clients.

@@ -1,7 +1,7 @@
 internal import Dispatch
 internal import FoundationEssentials
-internal import Glibc
 internal import Raft
+internal import RaftPlatform
 
 /// Unbuffered standard input, output and error. Colour is used only on a terminal.
 package enum Console {

@@ -1,4 +1,4 @@
-internal import Glibc
+internal import RaftPlatform
 
 /// Reads what a program on this machine sends at its Unix socket.
 package enum LocalSocket {
@@ -20,7 +20,7 @@ package enum LocalSocket {
     /// - Throws: a ``Failure`` with code ``Failure/Code/unavailable`` if nothing answers in time.
     package static func read(_ path: String, within time: Duration) throws(Failure) -> String {
         var address = try address(path)
-        let file = socket(AF_UNIX, Int32(SOCK_STREAM.rawValue), 0)
+        let file = socket(AF_UNIX, RAFT_SOCK_STREAM, 0)
         guard file >= 0 else { throw .system("open a socket for", path) }
         defer { close(file) }
         let milliseconds = max(Int(time / .milliseconds(1)), 1)
@@ -38,7 +38,7 @@ package enum LocalSocket {
         }
         var line: [UInt8] = []
         var byte: UInt8 = 0
-        while Glibc.read(file, &byte, 1) == 1 {
+        while RaftPlatform.read(file, &byte, 1) == 1 {
             if byte == UInt8(ascii: "\n") { return String(decoding: line, as: UTF8.self) }
             line.append(byte)
         }

@@ -1,4 +1,4 @@
-internal import Glibc
+internal import RaftPlatform
 
 /// Talks to the service manager.
 package enum Systemd {
@@ -15,7 +15,7 @@ package enum Systemd {
         guard let path, !path.isEmpty else { return }
         var address = try LocalSocket.address(path)
         if path.hasPrefix("@") { address.sun_path.0 = 0 }
-        let file = socket(AF_UNIX, Int32(SOCK_DGRAM.rawValue), 0)
+        let file = socket(AF_UNIX, RAFT_SOCK_DGRAM, 0)
         guard file >= 0 else { throw .system("open a socket for", path) }
         defer { close(file) }
         let (message, size) = (Array("READY=1".utf8), MemoryLayout<sa_family_t>.size + path.utf8.count)

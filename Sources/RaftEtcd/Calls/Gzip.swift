@@ -1,4 +1,4 @@
-internal import Glibc
+internal import RaftPlatform
 
 /// Expands requests with the system's zlib. It is opened at run time, so that nobody needs its headers to build.
 struct Gzip: Sendable {

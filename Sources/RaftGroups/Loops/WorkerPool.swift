@@ -1,6 +1,6 @@
 internal import DequeModule
-internal import Glibc
 package import Raft
+internal import RaftPlatform
 internal import Synchronization
 
 /// A few threads for any number of loops. A loop whose work blocks holds up one thread, and no other loop.

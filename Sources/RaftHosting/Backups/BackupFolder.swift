@@ -1,5 +1,5 @@
-internal import Glibc
 internal import Raft
+internal import RaftPlatform
 internal import RaftStorage
 
 /// The regular backups of one cluster in a folder that other members, clusters and programs may use, too.

@@ -1,6 +1,5 @@
-internal import CFileSteps
-internal import Glibc
 package import Raft
+internal import RaftPlatform
 
 /// Another program, run without a shell, with pipes for its input and output.
 package struct PipedProgram {
@@ -128,7 +127,7 @@ private final class Pipe {
 
     /// Returns how many of the bytes the pipe has taken.
     func write(_ bytes: ArraySlice<UInt8>) -> Int {
-        bytes.isEmpty ? 0 : max(bytes.withUnsafeBytes { Glibc.write(writeEnd, $0.baseAddress, $0.count) }, 0)
+        bytes.isEmpty ? 0 : max(bytes.withUnsafeBytes { RaftPlatform.write(writeEnd, $0.baseAddress, $0.count) }, 0)
     }
 
     /// Returns the bytes that have arrived, without waiting.
@@ -136,7 +135,7 @@ private final class Pipe {
         var wait = pollfd(fd: readEnd, events: Int16(POLLIN), revents: 0)
         guard poll(&wait, 1, 0) > 0 else { return [] }
         var bytes = [UInt8](repeating: 0, count: 1 << 16)
-        let count = Glibc.read(readEnd, &bytes, bytes.count)
+        let count = RaftPlatform.read(readEnd, &bytes, bytes.count)
         if count == 0 {
             close(readEnd)
             readEnd = -1

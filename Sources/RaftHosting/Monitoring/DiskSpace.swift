@@ -1,4 +1,4 @@
-internal import Glibc
+internal import RaftPlatform
 
 /// The size and the free space of a file system.
 package struct DiskSpace: Hashable, Sendable {

@@ -1,7 +1,7 @@
-internal import Glibc
 internal import NIOCore
 internal import NIOPosix
 internal import Raft
+internal import RaftPlatform
 
 /// Answers `raft health` on this machine, at a Unix socket. Whoever may write to the socket may ask; no certificate is
 /// needed.

@@ -1,6 +1,6 @@
-internal import Glibc
 package import Logging
 package import Raft
+internal import RaftPlatform
 
 /// A file to which lines are appended. A failure costs lines, and nothing else.
 package final class LineFile: @unchecked Sendable {
@@ -27,15 +27,15 @@ package final class LineFile: @unchecked Sendable {
     }
 
     private func endsMidLine() -> Bool {
-        let reader = byteCount > 0 ? Glibc.open(path, O_RDONLY | O_CLOEXEC) : -1
+        let reader = byteCount > 0 ? RaftPlatform.open(path, O_RDONLY | O_CLOEXEC) : -1
         guard reader >= 0 else { return false }
-        defer { Glibc.close(reader) }
+        defer { RaftPlatform.close(reader) }
         var last: UInt8 = 0
         return pread(reader, &last, 1, byteCount - 1) == 1 && last != UInt8(ascii: "\n")
     }
 
     private static func open(_ path: String, of contents: String) throws(RaftError) -> CInt {
-        let file = Glibc.open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o640)
+        let file = RaftPlatform.open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o640)
         guard file >= 0 else {
             throw RaftError(
                 .invalidConfiguration, "cannot write \(contents) to \(path): \(String(cString: strerror(errno)))")
@@ -45,14 +45,14 @@ package final class LineFile: @unchecked Sendable {
 
     /// Checks that the file can be written. A start does so before it creates a data directory.
     package static func check(_ path: String, of contents: String) throws(RaftError) {
-        Glibc.close(try open(path, of: contents))
+        RaftPlatform.close(try open(path, of: contents))
     }
 
     /// - Returns: whether all bytes were written.
     @discardableResult
     package func write(_ bytes: [UInt8]) -> Bool {
         let bytes = isMidLine ? [UInt8(ascii: "\n")] + bytes : bytes
-        let count = bytes.withUnsafeBytes { Glibc.write(file, $0.baseAddress, $0.count) }
+        let count = bytes.withUnsafeBytes { RaftPlatform.write(file, $0.baseAddress, $0.count) }
         byteCount += max(count, 0)
         if count > 0 { isMidLine = count < bytes.count && bytes[count - 1] != UInt8(ascii: "\n") }
         if count < bytes.count, !hasFailed {
@@ -68,11 +68,11 @@ package final class LineFile: @unchecked Sendable {
     func sync() -> Bool {
         if !isNameDurable {
             let name = path.lastIndex(of: "/").map { String(path[...$0]) } ?? "."
-            let folder = Glibc.open(name, O_RDONLY | O_CLOEXEC)
-            isNameDurable = folder >= 0 && fsync(folder) == 0
-            if folder >= 0 { Glibc.close(folder) }
+            let folder = RaftPlatform.open(name, O_RDONLY | O_CLOEXEC)
+            isNameDurable = folder >= 0 && raft_sync(folder) == 0
+            if folder >= 0 { RaftPlatform.close(folder) }
         }
-        return fdatasync(file) == 0 || errno == EINVAL
+        return raft_sync_data(file) == 0 || errno == EINVAL
     }
 
     /// Renames the file to `….1`, which replaces the previous one, and continues in a new one.
@@ -88,13 +88,13 @@ package final class LineFile: @unchecked Sendable {
 
     private func openAgain() throws(RaftError) {
         let new = try Self.open(path, of: contents)
-        Glibc.close(file)
+        RaftPlatform.close(file)
         (file, byteCount) = (new, Int(lseek(new, 0, SEEK_END)))
         (isMidLine, isNameDurable) = (endsMidLine(), false)
     }
 
     package func close() {
-        Glibc.close(file)
+        RaftPlatform.close(file)
         file = -1
     }
 }

@@ -1,7 +1,6 @@
-internal import CFileSteps
-internal import Glibc
 internal import Logging
 internal import Raft
+internal import RaftPlatform
 
 extension ApplyMarks {
     /// Maps the file `applying` of a locked data directory, and logs the entries in which the last process has ended. A
@@ -9,7 +8,7 @@ extension ApplyMarks {
     ///
     /// - Returns: nil if the file cannot be written. The node must start on a full disk, too.
     static func open(in directory: String, hasGroups: Bool, logger: Logger) -> ApplyMarks? {
-        let file = Glibc.open(directory + "/applying", O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
+        let file = RaftPlatform.open(directory + "/applying", O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
         guard file >= 0 else { return nil }
         defer { close(file) }
         let zeros = [UInt8](repeating: 0, count: byteCount)

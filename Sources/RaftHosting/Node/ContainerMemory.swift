@@ -1,4 +1,4 @@
-internal import Glibc
+internal import RaftPlatform
 internal import RaftTransport
 
 /// Fits the memory for clients to the limit of the process's control group.
@@ -35,7 +35,7 @@ enum ContainerMemory {
         guard descriptor >= 0 else { return [] }
         defer { close(descriptor) }
         var bytes = [UInt8](repeating: 0, count: 16 << 10)
-        let count = bytes.withUnsafeMutableBytes { Glibc.read(descriptor, $0.baseAddress, $0.count) }
+        let count = bytes.withUnsafeMutableBytes { RaftPlatform.read(descriptor, $0.baseAddress, $0.count) }
         return bytes.prefix(max(0, count)).split(separator: 10).map { String(decoding: $0, as: UTF8.self) }
     }
 }

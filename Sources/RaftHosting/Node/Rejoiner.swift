@@ -1,6 +1,6 @@
-internal import Glibc
 internal import Logging
 internal import Raft
+internal import RaftPlatform
 internal import RaftStorage
 
 /// Decides when a node sets its data aside, and when that data is deleted.

@@ -1,4 +1,4 @@
-internal import Glibc
+internal import RaftPlatform
 
 /// Which program this is.
 package enum Release {

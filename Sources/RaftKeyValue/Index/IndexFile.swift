@@ -1,6 +1,6 @@
 internal import CLMDB
-internal import Glibc
 internal import Raft
+internal import RaftPlatform
 
 /// The LMDB file with the index of a key-value state. It is written through a memory map. Used by one thread at a time.
 final class IndexFile {
@@ -130,7 +130,7 @@ final class IndexFile {
         releaseReader()
         try seals.sync()
         try check(mdb_env_sync(environment, 1), "sync")
-        guard fsync(Self.file(of: environment)) == 0 else {
+        guard raft_sync(Self.file(of: environment)) == 0 else {
             throw CleanShutdownMarker.failure("sync", "the key-value state")
         }
     }

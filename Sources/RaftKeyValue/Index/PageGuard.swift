@@ -1,5 +1,5 @@
-internal import CFileSteps
 internal import CLMDB
+internal import RaftPlatform
 
 /// Verifies pages of one version of the index against their ``PageSeals``, before LMDB reads them.
 ///

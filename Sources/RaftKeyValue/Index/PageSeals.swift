@@ -1,6 +1,6 @@
 internal import CLMDB
-internal import Glibc
 internal import Raft
+internal import RaftPlatform
 
 /// The file with a checksum and a count of rows for each page of the index.
 ///
@@ -97,6 +97,6 @@ final class PageSeals {
     func remove() { unlink(path) }
 
     func sync() throws(RaftError) {
-        guard fsync(file) == 0 else { throw CleanShutdownMarker.failure("sync", path) }
+        guard raft_sync(file) == 0 else { throw CleanShutdownMarker.failure("sync", path) }
     }
 }

@@ -1,8 +1,7 @@
 internal import CChecksum
 internal import CLMDB
-internal import CThreads
-internal import Glibc
 internal import Raft
+internal import RaftPlatform
 
 typealias Bytes = UnsafeRawBufferPointer
 

@@ -1,6 +1,5 @@
-internal import CFileSteps
-internal import Glibc
 internal import Raft
+internal import RaftPlatform
 
 /// Writes the changes of a memory-mapped file back to the disk gradually, while much of it changes.
 ///

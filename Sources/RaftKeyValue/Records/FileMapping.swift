@@ -1,5 +1,5 @@
-internal import Glibc
 internal import Raft
+internal import RaftPlatform
 
 /// A file that is mapped for reading. It stays readable after it is deleted, as long as this object exists.
 final class FileMapping: @unchecked Sendable {

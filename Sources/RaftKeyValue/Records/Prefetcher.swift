@@ -1,4 +1,4 @@
-internal import Glibc
+internal import RaftPlatform
 
 /// Asks for the records that a thread needs next all at once, while it has to read them from the disk.
 ///

@@ -1,5 +1,5 @@
-internal import Glibc
 internal import Raft
+internal import RaftPlatform
 
 /// The append-only files with all values and the history.
 ///
@@ -327,7 +327,7 @@ final class RecordFiles {
             let descriptor = open(path(of: file), O_RDONLY | O_CLOEXEC)
             guard descriptor >= 0 else { throw CleanShutdownMarker.failure("open", path(of: file)) }
             defer { close(descriptor) }
-            guard fsync(descriptor) == 0 else { throw CleanShutdownMarker.failure("sync", path(of: file)) }
+            guard raft_sync(descriptor) == 0 else { throw CleanShutdownMarker.failure("sync", path(of: file)) }
         }
         try CleanShutdownMarker.syncDirectory(directory)
     }

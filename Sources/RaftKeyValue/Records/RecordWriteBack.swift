@@ -1,6 +1,5 @@
-internal import CFileSteps
-internal import Glibc
 internal import Raft
+internal import RaftPlatform
 
 /// Writes record files to the disk in small steps, while they grow.
 ///

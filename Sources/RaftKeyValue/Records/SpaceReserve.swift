@@ -1,5 +1,5 @@
-internal import Glibc
 internal import Raft
+internal import RaftPlatform
 
 /// A file that holds disk space for the commands that are already in the log when the disk becomes full.
 ///

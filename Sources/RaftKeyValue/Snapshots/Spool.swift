@@ -1,5 +1,5 @@
-internal import Glibc
 internal import Raft
+internal import RaftPlatform
 
 /// Bytes that are written once and then read once, in order. What exceeds a megabyte waits in a file without a name.
 final class Spool {

@@ -1,6 +1,5 @@
-internal import CFileSteps
-internal import Glibc
 internal import Raft
+internal import RaftPlatform
 
 /// The file that records whether the state beside it can be trusted.
 ///
@@ -122,7 +121,7 @@ struct CleanShutdownMarker {
         let bytes = Self.bytes(text)
         let file = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
         guard file >= 0 else { throw Self.failure("open", path) }
-        let isDurable = pwrite(file, bytes, bytes.count, 0) == bytes.count && fsync(file) == 0
+        let isDurable = pwrite(file, bytes, bytes.count, 0) == bytes.count && raft_sync(file) == 0
         let code = errno
         close(file)
         guard isDurable else { throw Self.failure("write", path, code) }
@@ -147,7 +146,7 @@ struct CleanShutdownMarker {
         let directory = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
         guard directory >= 0 else { throw failure("open", path) }
         defer { close(directory) }
-        guard fsync(directory) == 0 else { throw failure("sync", path) }
+        guard raft_sync(directory) == 0 else { throw failure("sync", path) }
     }
 
     static func failure(_ action: String, _ path: String, _ code: Int32 = errno) -> RaftError {

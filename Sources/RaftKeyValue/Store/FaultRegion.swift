@@ -1,4 +1,4 @@
-internal import CFileSteps
+internal import RaftPlatform
 
 /// Memory that maps a file of the state. A bad sector or a shortened file raises a signal there, after which no thread can
 /// continue. While this object exists, the process then ends with a message, and the next start rebuilds the state.

@@ -1,6 +1,5 @@
-internal import CFileSteps
-internal import Glibc
 internal import Raft
+internal import RaftPlatform
 
 /// The files in the directory of a key-value state.
 ///

@@ -1,5 +1,5 @@
-internal import Glibc
 internal import Raft
+internal import RaftPlatform
 
 /// The result of reading the whole key-value state of a stopped node.
 package enum StateInspection: Equatable, Sendable {

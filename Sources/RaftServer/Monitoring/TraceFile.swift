@@ -1,7 +1,7 @@
-internal import Glibc
 internal import Logging
 internal import Raft
 internal import RaftClient
+internal import RaftPlatform
 
 /// A file with the spans of traced calls, written on a thread of its own.
 ///

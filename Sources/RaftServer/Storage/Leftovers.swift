@@ -1,4 +1,4 @@
-internal import Glibc
+internal import RaftPlatform
 internal import RaftStorage
 
 /// The files in a data directory that were set aside, and that only an operator deletes.

@@ -1,5 +1,5 @@
-internal import Glibc
 internal import Raft
+internal import RaftPlatform
 
 extension StateMachineConformance {
     private typealias Session = StateMachineSession<Machine>

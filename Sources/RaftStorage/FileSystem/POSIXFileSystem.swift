@@ -1,6 +1,5 @@
-internal import CFileSteps
-internal import Glibc
 public import Raft
+internal import RaftPlatform
 
 /// The operating system's files. Directories are created for their owner alone (0700), and so are files (0600).
 public struct POSIXFileSystem: FileSystem {
@@ -89,7 +88,7 @@ public struct POSIXFileSystem: FileSystem {
     public func syncDirectory(_ path: String) throws(RaftError) {
         let descriptor = try Self.descriptor(path, O_RDONLY | O_DIRECTORY)
         defer { _ = closeFile(descriptor) }
-        while fsync(descriptor) != 0 {
+        while raft_sync(descriptor) != 0 {
             if errno != EINTR { throw failed("sync directory", path) }
         }
     }
@@ -164,7 +163,7 @@ private final class POSIXFile: FileHandle, CachedFile, @unchecked Sendable {
     }
 
     func sync() throws(RaftError) {
-        while fdatasync(descriptor) != 0 {
+        while raft_sync_data(descriptor) != 0 {
             if errno != EINTR { throw failed("sync", path) }
         }
     }

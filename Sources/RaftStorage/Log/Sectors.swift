@@ -1,4 +1,4 @@
-internal import Glibc
+internal import RaftPlatform
 
 /// Finds sectors that are all zero. A sector is the unit that a disk writes completely or not at all, so a zero sector
 /// may never have been written.

@@ -1,4 +1,4 @@
-internal import Glibc
+internal import RaftPlatform
 
 /// Identifies the current contents of a path. It changes when the file is written, replaced, or linked elsewhere.
 struct FileStamp: Hashable, Sendable {

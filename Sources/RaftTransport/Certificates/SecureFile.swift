@@ -1,5 +1,5 @@
-internal import Glibc
 internal import Raft
+internal import RaftPlatform
 
 /// Reads and writes files with certificates and keys.
 enum SecureFile {
@@ -45,7 +45,7 @@ enum SecureFile {
         var bytes = [UInt8](repeating: 0, count: Int(information.st_size))
         var count = 0
         while count < bytes.count {
-            let more = bytes.withUnsafeMutableBytes { Glibc.read(file, $0.baseAddress! + count, $0.count - count) }
+            let more = bytes.withUnsafeMutableBytes { RaftPlatform.read(file, $0.baseAddress! + count, $0.count - count) }
             if more < 0 && errno == EINTR { continue }
             guard more >= 0 else { throw refuse("cannot be read: \(String(cString: strerror(errno)))") }
             if more == 0 { break }
@@ -90,7 +90,7 @@ enum SecureFile {
             let folder = slash.map { String(file.path[..<$0]) } ?? "."
             let descriptor = open(folder.isEmpty ? "/" : folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
             guard descriptor >= 0 else { continue }
-            fsync(descriptor)
+            raft_sync(descriptor)
             close(descriptor)
         }
     }
@@ -130,14 +130,14 @@ enum SecureFile {
     static func write(_ bytes: [UInt8], to file: CInt, _ path: String) throws(RaftError) {
         var count = 0
         while count < bytes.count {
-            let more = bytes.withUnsafeBytes { Glibc.write(file, $0.baseAddress! + count, $0.count - count) }
+            let more = bytes.withUnsafeBytes { RaftPlatform.write(file, $0.baseAddress! + count, $0.count - count) }
             if more < 0 && errno == EINTR { continue }
             guard more > 0 else {
                 throw RaftError(.transport, "cannot write \(path): \(String(cString: strerror(errno)))")
             }
             count += more
         }
-        guard fsync(file) == 0 else {
+        guard raft_sync(file) == 0 else {
             throw RaftError(.transport, "cannot sync \(path): \(String(cString: strerror(errno)))")
         }
     }

@@ -1,5 +1,5 @@
 internal import COpenSSL
-internal import Glibc
+internal import RaftPlatform
 
 /// Times as used for certificates: seconds since 1970-01-01 UTC.
 package enum UTC {

@@ -1,6 +1,6 @@
 internal import COpenSSL
-internal import Glibc
 internal import Raft
+internal import RaftPlatform
 
 /// Owns an OpenSSL certificate.
 final class X509Certificate: @unchecked Sendable {

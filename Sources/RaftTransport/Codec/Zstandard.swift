@@ -1,5 +1,5 @@
-internal import Glibc
 package import Raft
+internal import RaftPlatform
 
 /// Compresses entries for long ways, with the system's libzstd. It is opened at run time, so that nobody needs it to build or
 /// to run a node; without it, entries are sent as they are.

@@ -1,8 +1,8 @@
 internal import Dispatch
-internal import Glibc
 internal import NIOCore
 internal import NIOPosix
 internal import Raft
+internal import RaftPlatform
 
 /// Resolves host names, each on a thread of its own.
 ///
@@ -63,7 +63,7 @@ final class HostNames: Sendable {
 
     private static func askSystem(_ endpoint: Endpoint) -> Answer {
         var hints = addrinfo()
-        hints.ai_socktype = Int32(SOCK_STREAM.rawValue)
+        hints.ai_socktype = RAFT_SOCK_STREAM
         hints.ai_protocol = Int32(IPPROTO_TCP)
         var first: UnsafeMutablePointer<addrinfo>?
         let code = getaddrinfo(endpoint.host, String(endpoint.port), &hints, &first)

@@ -1,6 +1,6 @@
-internal import Glibc
 internal import NIOCore
 internal import Raft
+internal import RaftPlatform
 
 /// A bound and listening TCP socket. It is created without an event loop, so that a port in use is reported
 /// immediately.
@@ -60,5 +60,5 @@ struct ListeningSocket {
         return copy >= 0 ? copy : nil
     }
 
-    static func close(_ descriptor: CInt) { _ = Glibc.close(descriptor) }
+    static func close(_ descriptor: CInt) { _ = RaftPlatform.close(descriptor) }
 }

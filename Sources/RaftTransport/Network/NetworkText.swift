@@ -1,5 +1,5 @@
-internal import Glibc
 internal import NIOCore
+internal import RaftPlatform
 
 /// Describes an error of a connection. For an I/O error this is the system's message, because NIO's own description
 /// names its internal call.

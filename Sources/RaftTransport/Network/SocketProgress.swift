@@ -1,6 +1,6 @@
-internal import Glibc
 package import NIOCore
 internal import NIOPosix
+internal import RaftPlatform
 
 extension ChannelHandlerContext {
     /// Whether the kernel has sent data on this connection within the given time; false for a channel without a socket.

@@ -1,7 +1,7 @@
-internal import Glibc
 public import NIOCore
 internal import NIOPosix
 public import Raft
+internal import RaftPlatform
 
 /// The transport between nodes over TLS. It uses one connection per direction and peer, shared by all links to that
 /// peer, and one more while a snapshot is sent.

@@ -1,4 +1,4 @@
-import Glibc
+import RaftPlatform
 
 @testable import Raft
 

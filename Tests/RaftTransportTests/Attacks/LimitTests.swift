@@ -1,6 +1,6 @@
-import Glibc
 import NIOPosix
 import Raft
+import RaftPlatform
 import TestSupport
 import Testing
 

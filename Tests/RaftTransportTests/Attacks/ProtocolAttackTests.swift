@@ -1,7 +1,7 @@
 import COpenSSL
-import Glibc
 import NIOPosix
 import Raft
+import RaftPlatform
 import RaftTransport
 import TestSupport
 import Testing

@@ -1,5 +1,5 @@
-import Glibc
 import Raft
+import RaftPlatform
 import RaftTransport
 import Testing
 

@@ -1,5 +1,5 @@
-import Glibc
 import NIOCore
+import RaftPlatform
 import Testing
 
 @testable import RaftTransport

@@ -1,9 +1,9 @@
 import COpenSSL
-import Glibc
 import Logging
 import MetricsTestKit
 import NIOPosix
 import Raft
+import RaftPlatform
 import TestSupport
 import Testing
 

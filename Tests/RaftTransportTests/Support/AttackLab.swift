@@ -1,8 +1,8 @@
 import CoreMetrics
-import Glibc
 import NIOCore
 import NIOPosix
 import Raft
+import RaftPlatform
 import RaftTransport
 
 /// A node of cluster `test` that serves every purpose, with an authority that can issue any certificate. The attack
@@ -106,7 +106,7 @@ final class AttackLab: Sendable {
     static func write(_ text: String, _ path: String) throws {
         let beside = path + ".new"
         let file = open(beside, O_WRONLY | O_CREAT | O_TRUNC, 0o600)
-        _ = text.withCString { Glibc.write(file, $0, strlen($0)) }
+        _ = text.withCString { RaftPlatform.write(file, $0, strlen($0)) }
         close(file)
         rename(beside, path)
     }

@@ -1,6 +1,6 @@
 import COpenSSL
-import Glibc
 import Raft
+import RaftPlatform
 import RaftTransport
 import Testing
 

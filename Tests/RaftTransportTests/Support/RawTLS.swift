@@ -1,7 +1,7 @@
 import COpenSSL
-import Glibc
 import NIOCore
 import NIOPosix
+import RaftPlatform
 import Testing
 
 /// TLS by OpenSSL itself over a blocking socket, with any settings: it acts as a foreign client or an attacker.
@@ -153,14 +153,14 @@ struct RawTLS: Sendable {
     }
 
     static func connectTCP(_ port: Int, from source: String, receiveBuffer: Int32? = nil) throws -> CInt {
-        let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
+        let descriptor = socket(AF_INET, RAFT_SOCK_STREAM, 0)
         if var receiveBuffer {
             setsockopt(descriptor, SOL_SOCKET, SO_RCVBUF, &receiveBuffer, socklen_t(MemoryLayout<Int32>.size))
         }
         let from = try SocketAddress(ipAddress: source, port: 0)
         let to = try SocketAddress(ipAddress: "127.0.0.1", port: port)
         try #require(from.withSockAddr { bind(descriptor, $0, socklen_t($1)) } == 0)
-        try #require(to.withSockAddr { Glibc.connect(descriptor, $0, socklen_t($1)) } == 0)
+        try #require(to.withSockAddr { RaftPlatform.connect(descriptor, $0, socklen_t($1)) } == 0)
         return descriptor
     }
 
@@ -189,7 +189,7 @@ struct RawTLS: Sendable {
 
     /// Serves one connection on a new port, which is passed to `body`, and then sends the bytes.
     func serve<Result: Sendable>(_ body: (Int) async throws -> Result) async throws -> Result {
-        let listener = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
+        let listener = socket(AF_INET, RAFT_SOCK_STREAM, 0)
         let any = try SocketAddress(ipAddress: Self.host, port: 0)
         try #require(any.withSockAddr { bind(listener, $0, socklen_t($1)) } == 0 && listen(listener, 8) == 0)
         var storage = sockaddr_storage()
@@ -283,7 +283,7 @@ final class HeldTLS: @unchecked Sendable {
     func isClosed() async throws -> Bool {
         try await RawTLS.blocking {
             var byte: UInt8 = 0
-            let count = Glibc.read(self.descriptor, &byte, 1)
+            let count = RaftPlatform.read(self.descriptor, &byte, 1)
             // EAGAIN: the connection stayed open for the whole timeout.
             return count == 0 || (count < 0 && errno != EAGAIN)
         }
@@ -300,7 +300,7 @@ final class HeldTLS: @unchecked Sendable {
 
     /// Sends raw bytes outside TLS.
     func sendRaw(_ bytes: [UInt8]) async throws -> Bool {
-        try await RawTLS.blocking { Glibc.write(self.descriptor, bytes, bytes.count) == bytes.count }
+        try await RawTLS.blocking { RaftPlatform.write(self.descriptor, bytes, bytes.count) == bytes.count }
     }
 
     /// Sends bytes and reads nothing. Returns false once the other side has closed.

@@ -1,5 +1,5 @@
-import Glibc
 import Raft
+import RaftPlatform
 import RaftTransport
 
 /// A certificate authority in its own directory, which is removed with it. It issues certificates on demand.

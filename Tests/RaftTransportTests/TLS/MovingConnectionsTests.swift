@@ -1,7 +1,7 @@
-import Glibc
 import NIOCore
 import NIOPosix
 import Raft
+import RaftPlatform
 import TestSupport
 import Testing
 

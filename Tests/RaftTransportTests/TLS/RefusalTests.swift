@@ -1,8 +1,8 @@
 import COpenSSL
-import Glibc
 import NIOCore
 import NIOPosix
 import Raft
+import RaftPlatform
 import RaftTransport
 import TestSupport
 import Testing
@@ -122,7 +122,7 @@ struct RefusalTests {
     @Test("A connection to a port without a listener fails, and nothing was sent")
     func nobodyThere() async throws {
         // The port is bound, so that nobody else gets it, but nothing listens on it.
-        let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
+        let descriptor = socket(AF_INET, RAFT_SOCK_STREAM, 0)
         defer { close(descriptor) }
         let any = try SocketAddress(ipAddress: "127.0.0.1", port: 0)
         try #require(any.withSockAddr { bind(descriptor, $0, socklen_t($1)) } == 0)
@@ -206,7 +206,7 @@ struct RefusalTests {
     }
 
     static func connectTCP(_ port: Int) throws -> Int32 {
-        let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
+        let descriptor = socket(AF_INET, RAFT_SOCK_STREAM, 0)
         let address = try SocketAddress(ipAddress: "127.0.0.1", port: port)
         let result = address.withSockAddr { connect(descriptor, $0, socklen_t($1)) }
         try #require(result == 0)

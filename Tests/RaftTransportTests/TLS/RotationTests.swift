@@ -1,6 +1,6 @@
-import Glibc
 import Logging
 import Raft
+import RaftPlatform
 import RaftTransport
 import TestSupport
 import Testing

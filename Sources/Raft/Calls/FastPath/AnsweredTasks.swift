@@ -1,5 +1,5 @@
-internal import CThreads
 internal import DequeModule
+internal import RaftPlatform
 internal import Synchronization
 
 /// Continues the tasks whose calls have been answered, many in a row, on the threads of Swift's default pool.

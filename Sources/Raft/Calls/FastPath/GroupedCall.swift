@@ -1,4 +1,4 @@
-internal import CThreads
+internal import RaftPlatform
 internal import Synchronization
 
 /// A task that waits for consecutive commands of a ``CommandGroup``. It can fail by itself, at its deadline or when it is

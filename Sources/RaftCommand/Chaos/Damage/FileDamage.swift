@@ -1,6 +1,6 @@
 internal import FoundationEssentials
-internal import Glibc
 internal import Raft
+internal import RaftPlatform
 
 /// Damages one file of a data directory.
 enum FileDamage: String, CaseIterable {

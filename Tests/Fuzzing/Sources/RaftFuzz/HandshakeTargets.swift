@@ -1,6 +1,6 @@
 internal import Foundation
-internal import Glibc
 internal import NIOCore
+internal import RaftPlatform
 
 @testable internal import Raft
 @testable internal import RaftTransport

@@ -1,6 +1,6 @@
 internal import CFuzzer
 internal import Foundation
-internal import Glibc
+internal import RaftPlatform
 
 /// Checks a requirement of a target, with or without optimisation.
 func require(_ condition: Bool, _ text: @autoclosure () -> String) {

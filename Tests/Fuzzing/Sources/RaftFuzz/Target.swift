@@ -1,4 +1,4 @@
-internal import Glibc
+internal import RaftPlatform
 
 /// Code that is given one input. It must return for every input. A trap, a violated requirement, a leak or a sanitizer
 /// report is a finding.

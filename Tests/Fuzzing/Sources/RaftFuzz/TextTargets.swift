@@ -1,6 +1,6 @@
 internal import ArgumentParser
 internal import Foundation
-internal import Glibc
+internal import RaftPlatform
 
 @testable internal import RaftClient
 @testable internal import RaftServer

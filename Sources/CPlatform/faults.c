@@ -1,5 +1,7 @@
 // Turns a fault in a mapped file into a message. The handler takes no lock, so regions are reused but never freed.
 
+#include "bodies.h"
+
 #include <fcntl.h>
 #include <pthread.h>
 #include <signal.h>
@@ -7,8 +9,6 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
-
-#include "CFileSteps.h"
 
 struct raft_fault_region {
     _Atomic uintptr_t start, size;
@@ -42,9 +42,9 @@ static void handle(int number, siginfo_t *info, void *context) {
     }
     const struct sigaction *next = &earlier[number];
     if (next->sa_handler == SIG_DFL || next->sa_handler == SIG_IGN || next->sa_flags & SA_RESETHAND) {
-        // A fault happens again when this handler returns.
+        // A fault happens again when this handler returns. Darwin reports a signal that was sent like a fault.
         sigaction(number, next, NULL);
-        if (info->si_code <= 0) raise(number);
+        if (RAFT_DARWIN || info->si_code <= 0) raise(number);
     } else if (next->sa_flags & SA_SIGINFO) {
         next->sa_sigaction(number, info, context);
     } else {

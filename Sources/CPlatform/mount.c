@@ -1,5 +1,6 @@
-#define _GNU_SOURCE
-#include "CFileSteps.h"
+#include "bodies.h"
+
+#if RAFT_LINUX
 
 #include <fcntl.h>
 #include <stdio.h>
@@ -50,3 +51,9 @@ static int by_mount(const char *path, char *text, size_t size) {
 int raft_mounted_file_system(const char *path, char *text, size_t size) {
     return by_sysfs(path, text, size) == 0 ? 0 : by_mount(path, text, size);
 }
+
+#else
+
+int raft_mounted_file_system(const char *path, char *text, size_t size) { return -1; }
+
+#endif

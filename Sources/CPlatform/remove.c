@@ -1,6 +1,4 @@
-// F_SETLEASE is specific to Linux. The headers declare it only if this macro is defined before the first of them.
-#define _GNU_SOURCE
-#include "CFileSteps.h"
+#include "bodies.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -10,7 +8,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#ifdef __linux__
+#if RAFT_LINUX
 
 /// A file system frees all blocks of a file at once. If it also reports each freed block to the disk (mount option
 /// discard), every sync waits for that: 90 ms for 64 MiB, 230 ms for 256 MiB, but no measurable time for steps of up to
@@ -32,6 +30,7 @@ static void shrink(int file) {
 }
 
 static void *give_back(void *argument) {
+    pthread_detach(pthread_self());
     int file = (int)(intptr_t)argument;
     int64_t pause = 10000;
     for (int64_t waited = 0; waited < patience; waited += pause) {
@@ -69,13 +68,8 @@ int raft_remove(const char *path) {
         return -1;
     }
     if (file < 0) return 0;
-    pthread_t thread;
-    pthread_attr_t attributes;
-    pthread_attr_init(&attributes);
-    pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
-    pthread_attr_setstacksize(&attributes, 64 << 10);
-    if (pthread_create(&thread, &attributes, give_back, (void *)(intptr_t)file) != 0) close(file);
-    pthread_attr_destroy(&attributes);
+    uintptr_t thread;
+    if (raft_thread_start(64 << 10, &thread, (void *)(intptr_t)file, give_back) != 0) close(file);
     return 0;
 }
 

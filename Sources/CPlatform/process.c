@@ -1,0 +1,57 @@
+#include "bodies.h"
+
+#include <signal.h>
+#include <stdio.h>
+#include <sys/resource.h>
+
+#if RAFT_LINUX
+#include <malloc.h>
+#elif RAFT_DARWIN
+#include <malloc/malloc.h>
+#include <sys/sysctl.h>
+#endif
+
+int64_t raft_raise_open_files(void) {
+    struct rlimit limit;
+    if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return -1;
+    rlim_t most = INT64_MAX;
+#if RAFT_DARWIN
+    // The kernel accepts a higher limit, but enforces this one.
+    int ceiling;
+    size_t size = sizeof ceiling;
+    if (sysctlbyname("kern.maxfilesperproc", &ceiling, &size, NULL, 0) == 0) most = (rlim_t)ceiling;
+#endif
+    struct rlimit raised = limit;
+    raised.rlim_cur = limit.rlim_max < most ? limit.rlim_max : most;
+    if (raised.rlim_cur > limit.rlim_cur && setrlimit(RLIMIT_NOFILE, &raised) == 0) limit = raised;
+    return (int64_t)(limit.rlim_cur < most ? limit.rlim_cur : most);
+}
+
+long raft_allocated_size(void *block) {
+#if RAFT_LINUX
+    return (long)malloc_usable_size(block);
+#elif RAFT_DARWIN
+    return (long)malloc_size(block);
+#else
+    return 0;
+#endif
+}
+
+void raft_buffer_by_line(void) { setvbuf(stdout, NULL, _IOLBF, 0); }
+
+#ifdef __linux__
+
+// libdispatch installs a handler of its own, which must stay.
+void raft_catch_signal(int number) {}
+
+#else
+
+static void do_nothing(int number) {}
+
+// kqueue only observes signals. SIG_IGN would not do: for SIGCHLD it discards the exit codes of children.
+void raft_catch_signal(int number) {
+    struct sigaction action = {.sa_handler = do_nothing, .sa_flags = SA_RESTART};
+    sigaction(number, &action, NULL);
+}
+
+#endif
