@@ -4,7 +4,9 @@ extension CodedValue {
     /// Shows an encoded value to an operator. `Data` (in hexadecimal), infinity and NaN become strings.
     ///
     /// - Returns: nil if the bytes are no such value.
-    package static func json(of bytes: ArraySlice<UInt8>) -> String? { (try? Item.reading(bytes)).map(json(of:)) }
+    package static func json(of bytes: ArraySlice<UInt8>) -> String? {
+        try? withEnoughStack(for: .command) { json(of: try Item.reading(bytes, maximumDepth: $0)) }
+    }
 
     private static func json(of item: Item) -> String {
         switch item {

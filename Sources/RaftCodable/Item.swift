@@ -28,7 +28,7 @@ enum Item: Sendable {
         let maximumDepth: Int
         var description: String { "more than \(maximumDepth) levels" }
     }
-    /// The depth that any thread has the stack for, and the limit for commands.
+    /// The limit for commands. On Linux, any thread has the stack for it.
     static let usualDepth = 200
     /// The limit for states and outputs.
     static let greatestDepth = 20_000

@@ -6,10 +6,11 @@ extension LocalProperties where Machine: Codable {
     /// A property is put back only while the decoder gives it the same value for every state. So a cache that `init(from:)`
     /// builds from the state is left alone.
     init(uncodedIn initial: Machine) {
-        guard let item = try? ItemEncoder.item(of: initial, refusesNaN: false), case .map(let entries) = item,
-            let first = try? ItemDecoder.value(Machine.self, of: item),
-            let second = try? ItemDecoder.value(Machine.self, of: item)
-        else {
+        let coded = try? withEnoughStack(for: .command) { depth in
+            let item = try ItemEncoder.item(of: initial, refusesNaN: false, maximumDepth: depth)
+            return try (item, ItemDecoder.value(Machine.self, of: item), ItemDecoder.value(Machine.self, of: item))
+        }
+        guard case (.map(let entries), let first, let second)? = coded else {
             self.init()
             return
         }

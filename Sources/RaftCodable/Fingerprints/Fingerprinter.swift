@@ -96,9 +96,14 @@ package final class Fingerprinter {
     package static func hashes(of value: some Encodable) -> (content: UInt64, kind: UInt64)? {
         guard let bytes = try? CodedValue.message(value) else { return nil }
         // As the compiler codes a case.
-        guard Mirror(reflecting: value).displayStyle == .enum, case .map(let entries)? = try? Item.reading(bytes[...]),
-            entries.count == 1, case .map = entries[0].value
+        func caseName(maximumDepth: Int) throws -> String? {
+            guard case .map(let entries) = try Item.reading(bytes[...], maximumDepth: maximumDepth), entries.count == 1,
+                case .map = entries[0].value
+            else { return nil }
+            return entries[0].key
+        }
+        guard Mirror(reflecting: value).displayStyle == .enum, let name = try? withEnoughStack(for: .command, caseName)
         else { return (StableHash.fnv(bytes), 0) }
-        return (StableHash.fnv(bytes), StableHash.fnv(entries[0].key.utf8))
+        return (StableHash.fnv(bytes), StableHash.fnv(name.utf8))
     }
 }
