@@ -57,6 +57,8 @@ struct Database: StateMachine {
         writer = try Connection(path)
         // In WAL mode, readers can use the last commit for any length of time while the next one is written.
         try writer.run("PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL")
+        // Without this, a sync on macOS leaves the data in the drive's cache.
+        try writer.run("PRAGMA fullfsync = ON")
         try writer.run("CREATE TABLE IF NOT EXISTS \(Self.position) (term INTEGER, entry INTEGER)")
         sqlGuard = try SQLGuard(writer, reserving: Self.position)
         reader = try Connection(path, readOnly: true)

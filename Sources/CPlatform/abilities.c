@@ -4,7 +4,6 @@ const char *raft_platform(void) { return RAFT_LINUX ? "linux" : RAFT_DARWIN ? "d
 
 bool raft_has(raft_ability ability) {
     switch (ability) {
-    case RAFT_BUILD_ID:
     case RAFT_THREAD_NAMES:
     case RAFT_THREAD_PRIORITIES:
         return RAFT_LINUX || RAFT_DARWIN;

@@ -36,19 +36,8 @@ char *raft_program_path(const char *name) {
     return NULL;
 }
 
-bool raft_build_id(uint8_t *bytes, size_t count) {
-#if RAFT_LINUX
-    // The note NT_GNU_BUILD_ID follows the headers of the file.
-    static const char note[] = {3, 0, 0, 0, 'G', 'N', 'U', 0};
-    char head[16 << 10];
-    const int file = open("/proc/self/exe", O_RDONLY | O_CLOEXEC);
-    if (file < 0) return false;
-    const ssize_t length = read(file, head, sizeof head);
-    close(file);
-    const char *found = length > (ssize_t)count ? memmem(head, (size_t)length - count, note, sizeof note) : NULL;
-    if (found) memcpy(bytes, found + sizeof note, count);
-    return found != NULL;
-#elif RAFT_DARWIN
+bool raft_build_id(const char *name, uint8_t *bytes, size_t count) {
+#if RAFT_DARWIN
     const struct mach_header_64 *header = _NSGetMachExecuteHeader();
     const struct load_command *command = (const void *)(header + 1);
     for (uint32_t i = 0; i < header->ncmds; i++) {
@@ -60,7 +49,18 @@ bool raft_build_id(uint8_t *bytes, size_t count) {
     }
     return false;
 #else
-    return false;
+    // The note NT_GNU_BUILD_ID follows the headers of the file.
+    static const char note[] = {3, 0, 0, 0, 'G', 'N', 'U', 0};
+    char head[16 << 10];
+    char *path = RAFT_LINUX ? strdup("/proc/self/exe") : raft_program_path(name);
+    const int file = path ? open(path, O_RDONLY | O_CLOEXEC) : -1;
+    free(path);
+    if (file < 0) return false;
+    const ssize_t length = read(file, head, sizeof head);
+    close(file);
+    const char *found = length > (ssize_t)count ? memmem(head, (size_t)length - count, note, sizeof note) : NULL;
+    if (found) memcpy(bytes, found + sizeof note, count);
+    return found != NULL;
 #endif
 }
 

@@ -12,7 +12,8 @@ struct ProgramCommand<Program: ActorProgram>: AsyncParsableCommand {
 
     static func execute(_ arguments: [String]) async -> Never {
         Console.holdStandardStreams()
-        bufferByLine()
+        // Otherwise `print` would reach a log file late, and not at all after a kill.
+        raft_buffer_by_line()
         do {
             var command = try parseAsRoot(arguments)
             if var asynchronous = command as? any AsyncParsableCommand {
@@ -30,13 +31,6 @@ struct ProgramCommand<Program: ActorProgram>: AsyncParsableCommand {
             Console.leave(code == .validationFailure ? Failure.Code.usage.rawValue : code.rawValue)
         }
         Console.leave(0)
-    }
-
-    /// Otherwise `print` would reach a log file late, and not at all after a kill.
-    private static func bufferByLine() {
-        // Swift 6 refuses the name `stdout`, because it is a global variable.
-        guard let variable = dlsym(nil, "stdout") else { return }
-        setlinebuf(variable.load(as: UnsafeMutablePointer<FILE>.self))
     }
 }
 

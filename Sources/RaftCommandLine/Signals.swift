@@ -45,6 +45,7 @@ package final class Signals: Sendable {
         var created: [any DispatchSourceSignal] = []
         for signal in signals {
             guard let number = signal.number else { continue }
+            raft_catch_signal(number)
             let source = DispatchSource.makeSignalSource(signal: number, queue: .global())
             source.setEventHandler { happened(signal) }
             source.resume()

@@ -59,11 +59,7 @@ public final class NIOLoop: Loop, @unchecked Sendable {
     /// The time since the machine booted, including suspension.
     public var now: Instant { Self.clock() }
 
-    static func clock() -> Duration {
-        var time = timespec()
-        clock_gettime(CLOCK_BOOTTIME, &time)
-        return .seconds(Int64(time.tv_sec)) + .nanoseconds(Int64(time.tv_nsec))
-    }
+    static func clock() -> Duration { .nanoseconds(raft_clock()) }
 
     public func enqueue(_ job: consuming ExecutorJob) {
         let job = UnownedJob(job)

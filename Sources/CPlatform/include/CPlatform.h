@@ -14,7 +14,6 @@ const char *raft_platform(void);
 
 /// What only some systems offer.
 typedef enum {
-    RAFT_BUILD_ID,
     /// The threads of other libraries, such as those that run tasks, have megabytes of stack.
     RAFT_LARGE_STACKS,
     RAFT_MOUNT_ID,
@@ -137,7 +136,7 @@ int64_t raft_socket_idle(int file);
 /// word of the command line, is looked up as a shell would.
 char *raft_program_path(const char *name);
 /// Copies the first bytes, at most 8, of the linker's hash of this program. False if there is none.
-bool raft_build_id(uint8_t *bytes, size_t count);
+bool raft_build_id(const char *name, uint8_t *bytes, size_t count);
 /// Opens a shared library for dlsym: "z" and 1 mean libz.so.1 or libz.1.dylib. Null if it is not installed.
 void *raft_open_library(const char *name, int version);
 /// Makes the standard output write each line at once.

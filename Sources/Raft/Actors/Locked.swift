@@ -19,7 +19,7 @@ public final class Locked<Value>: @unchecked Sendable {
     /// - Parameter value: The initial value.
     public init(_ value: sending Value) {
         self.value = value
-        initializeMutex(at: mutex)
+        raft_mutex_init(mutex)
     }
 
     deinit { pthread_mutex_destroy(mutex) }
@@ -44,14 +44,4 @@ public final class Locked<Value>: @unchecked Sendable {
         defer { unlock() }
         return try body(&value)
     }
-}
-
-/// Makes a mutex that is tried for a moment before a thread sleeps on it. Our locks are held for much less time than
-/// sleeping and waking take.
-func initializeMutex(at mutex: UnsafeMutablePointer<pthread_mutex_t>) {
-    var attributes = pthread_mutexattr_t()
-    pthread_mutexattr_init(&attributes)
-    pthread_mutexattr_settype(&attributes, Int32(PTHREAD_MUTEX_ADAPTIVE_NP))
-    pthread_mutex_init(mutex, &attributes)
-    pthread_mutexattr_destroy(&attributes)
 }

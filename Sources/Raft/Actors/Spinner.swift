@@ -38,8 +38,4 @@ struct Spinner: Sendable {
 }
 
 /// The time for decisions about threads. Nothing in a node may depend on it: use ``Loop/now``.
-func monotonicNanoseconds() -> Int {
-    var time = timespec()
-    clock_gettime(CLOCK_MONOTONIC, &time)
-    return time.tv_sec * 1_000_000_000 + time.tv_nsec
-}
+func monotonicNanoseconds() -> Int { Int(raft_awake_clock()) }

@@ -40,7 +40,7 @@ public final class ThreadLoop: Loop, @unchecked Sendable {
     private var spinner = Spinner()
     /// Tells the thread, while it polls, that there is work.
     private let hasNews = Atomic(false)
-    private var thread = pthread_t()
+    private var thread: UInt = 0
     private let name: String
     private let isBackground: Bool
 
@@ -52,24 +52,17 @@ public final class ThreadLoop: Loop, @unchecked Sendable {
         self.name = name
         self.isBackground = isBackground
         mutex = .allocate(capacity: 1)
-        initializeMutex(at: mutex)
+        raft_mutex_init(mutex)
         condition = .allocate(capacity: 1)
-        condition.initialize(to: pthread_cond_t())
-        var attributes = pthread_condattr_t()
-        pthread_condattr_init(&attributes)
-        pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC)
-        pthread_cond_init(condition, &attributes)
-        pthread_condattr_destroy(&attributes)
+        raft_condition_init(condition)
         let box = Unmanaged.passRetained(self)
         pthread_mutex_lock(mutex)
-        var created = pthread_t()
-        let failure = pthread_create(
-            &created, nil,
-            { argument in
-                let loop = Unmanaged<ThreadLoop>.fromOpaque(argument!).takeRetainedValue()
-                loop.run()
-                return nil
-            }, box.toOpaque())
+        var created: UInt = 0
+        let failure = raft_thread_start(0, &created, box.toOpaque()) { argument in
+            let loop = Unmanaged<ThreadLoop>.fromOpaque(argument!).takeRetainedValue()
+            loop.run()
+            return nil
+        }
         precondition(failure == 0, "cannot start thread \(name): error \(failure)")
         thread = created
         pthread_mutex_unlock(mutex)
@@ -84,11 +77,7 @@ public final class ThreadLoop: Loop, @unchecked Sendable {
 
     public var now: Instant { Self.clock() }
 
-    private static func clock() -> Duration {
-        var time = timespec()
-        clock_gettime(CLOCK_BOOTTIME, &time)
-        return .seconds(Int64(time.tv_sec)) + .nanoseconds(Int64(time.tv_nsec))
-    }
+    private static func clock() -> Duration { .nanoseconds(raft_clock()) }
 
     public func post(_ unit: any Activated) { add(.unit(unit)) }
 
@@ -134,24 +123,14 @@ public final class ThreadLoop: Loop, @unchecked Sendable {
 
     public func isIsolatingCurrentContext() -> Bool? { isOnThread }
 
-    private var isOnThread: Bool { pthread_equal(pthread_self(), thread) != 0 }
+    private var isOnThread: Bool { raft_thread_id() == thread }
 
     /// Lowers the priority of the calling thread (nice value + 10). It still gets all idle processor time, and about a
-    /// tenth when there is none.
-    public static func lowerPriorityOfThisThread() {
-        // On Linux this changes the calling thread, not the process.
-        _ = nice(10)
-    }
-
-    /// For `top -H` and debuggers. Linux keeps 15 bytes of the name.
-    private func nameThisThread() {
-        guard let file = fopen("/proc/thread-self/comm", "w") else { return }
-        fputs(name, file)
-        fclose(file)
-    }
+    /// tenth when there is none. On macOS it gets the quality of service "utility" instead.
+    public static func lowerPriorityOfThisThread() { raft_thread_lower_priority() }
 
     private func run() {
-        nameThisThread()
+        raft_thread_name(name)
         if isBackground { Self.lowerPriorityOfThisThread() }
         pthread_mutex_lock(mutex)
         pthread_detach(pthread_self())  // No thread joins it, so its stack must be freed when it ends.
@@ -210,14 +189,7 @@ public final class ThreadLoop: Loop, @unchecked Sendable {
     /// clock does not. So the wait is split into slices, and the loop's clock is checked after each.
     private func wait(for delay: Duration) {
         let slice = min(max(delay, .zero), .seconds(1))
-        var until = timespec()
-        clock_gettime(CLOCK_MONOTONIC, &until)
-        let (seconds, attoseconds) = slice.components
-        var nanoseconds = Int(until.tv_nsec) + Int(attoseconds / 1_000_000_000)
-        until.tv_sec += Int(seconds) + nanoseconds / 1_000_000_000
-        nanoseconds %= 1_000_000_000
-        until.tv_nsec = nanoseconds
-        pthread_cond_timedwait(condition, mutex, &until)
+        raft_condition_wait(condition, mutex, Int64(slice.attoseconds) / 1_000_000_000)
     }
 
     private func takeDueTimers() {

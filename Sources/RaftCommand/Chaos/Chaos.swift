@@ -1,6 +1,7 @@
 internal import ArgumentParser
 internal import FoundationEssentials
 internal import Raft
+internal import RaftPlatform
 
 struct Chaos: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -112,7 +113,7 @@ struct Chaos: AsyncParsableCommand {
 
     func run() async throws {
         guard let executable = ChildProcess.ownProgram else {
-            throw Failure(.refused, "cannot find the path of this program; is /proc mounted?")
+            throw Failure(.refused, "cannot find the path of this program; start it by its full path")
         }
         var settings = ChaosCluster.Settings(executable: executable)
         settings.nodeCount = nodes
@@ -192,6 +193,9 @@ struct Chaos: AsyncParsableCommand {
     }
 
     private func library(beside executable: String) throws(Failure) -> String {
+        guard raft_has(RAFT_POWER_CUTS) else {
+            throw Failure(.usage, "power cuts can be simulated only on Linux; use `raft chaos kill` here")
+        }
         // The place after a build, and the one in an installed package.
         let folder = URL(fileURLWithPath: executable).deletingLastPathComponent().path
         let places = ["libdrop-unsynced.so", "../lib/swift-raft/libdrop-unsynced.so"].map { "\(folder)/\($0)" }

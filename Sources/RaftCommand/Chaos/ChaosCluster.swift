@@ -174,7 +174,7 @@ final class ChaosCluster: Sendable {
         process.send(SIGSTOP)
         let deadline = ContinuousClock.now + .seconds(1)
         while ContinuousClock.now < deadline {
-            if Self.isStopped(process.pid) { return true }
+            if raft_is_stopped(process.pid) { return true }
             try? await Task.sleep(for: .milliseconds(1))
         }
         return false
@@ -275,14 +275,6 @@ final class ChaosCluster: Sendable {
 
     private static func text(_ path: String, from offset: UInt64) -> String {
         String(decoding: PlainFile.contents(path, from: Int64(offset)) ?? Data(), as: UTF8.self)
-    }
-
-    private static func isStopped(_ pid: Int32) -> Bool {
-        guard let stat = FileManager.default.contents(atPath: "/proc/\(pid)/stat") else { return false }
-        // The state follows the name, which is in parentheses and may contain any character.
-        let text = String(decoding: stat, as: UTF8.self)
-        guard let end = text.lastIndex(of: ")") else { return false }
-        return text[end...].dropFirst(2).first == "T"
     }
 }
 

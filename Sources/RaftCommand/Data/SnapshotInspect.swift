@@ -127,7 +127,7 @@ struct SnapshotInspect: ParsableCommand {
         if let time { return UTC.text(time) }
         var status = stat()
         guard file != "-", stat(file, &status) == 0 else { return "not recorded" }
-        return "not recorded; the file was last changed \(UTC.text(Int64(status.st_mtim.tv_sec)))"
+        return "not recorded; the file was last changed \(UTC.text(Int64(status.times.modified.tv_sec)))"
     }
 
     // MARK: A data directory

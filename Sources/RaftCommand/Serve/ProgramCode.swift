@@ -8,6 +8,7 @@ internal import RaftPlatform
 enum ProgramCode {
     /// - Returns: the size of the code if the process may not lock so much; otherwise nil.
     static func lock() -> Int? {
+        guard raft_has(RAFT_PROC_FILES) else { return nil }
         let all = ranges(in: (try? String(contentsOfFile: "/proc/self/maps", encoding: .utf8)) ?? "")
         let failureCount = all.count { mlock(UnsafeRawPointer(bitPattern: $0.lowerBound), $0.count) != 0 }
         return failureCount == 0 ? nil : all.reduce(0) { $0 + $1.count }

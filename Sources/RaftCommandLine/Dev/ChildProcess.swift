@@ -8,9 +8,11 @@ package struct ChildProcess {
     /// The write end of the child's standard input.
     private let lifeline: Int32
 
-    /// The path of this executable, or nil without /proc.
+    /// The path of this executable, or nil if it cannot be found.
     package static var ownProgram: String? {
-        try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
+        guard let path = raft_program_path(CommandLine.arguments.first ?? "") else { return nil }
+        defer { free(path) }
+        return String(cString: path)
     }
 
     /// Starts a process in its own group, so that Ctrl-C reaches only this process, which stops its children in order.

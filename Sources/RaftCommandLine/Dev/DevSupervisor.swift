@@ -32,7 +32,7 @@ package final class DevSupervisor<Cluster: SupervisedCluster> {
 
     package init(_ cluster: Cluster, restarts: Bool) throws(Failure) {
         guard let executable = ChildProcess.ownProgram else {
-            throw Failure(.refused, "cannot find the path of this program; is /proc mounted?")
+            throw Failure(.refused, "cannot find the path of this program; start it by its full path")
         }
         self.cluster = cluster
         self.executable = executable

@@ -25,7 +25,7 @@ package enum Ports {
     }
 
     package static func isFree(_ port: UInt16) -> Bool {
-        let file = socket(AF_INET, RAFT_SOCK_STREAM | Int32(SOCK_CLOEXEC.rawValue), 0)
+        let file = raft_socket(AF_INET)
         guard file >= 0 else { return false }
         defer { close(file) }
         var one: Int32 = 1

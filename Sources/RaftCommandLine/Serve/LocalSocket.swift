@@ -24,7 +24,7 @@ package enum LocalSocket {
         guard file >= 0 else { throw .system("open a socket for", path) }
         defer { close(file) }
         let milliseconds = max(Int(time / .milliseconds(1)), 1)
-        var limit = timeval(tv_sec: milliseconds / 1000, tv_usec: milliseconds % 1000 * 1000)
+        var limit = timeval(tv_sec: milliseconds / 1000, tv_usec: suseconds_t(milliseconds % 1000 * 1000))
         for option in [SO_RCVTIMEO, SO_SNDTIMEO] {
             setsockopt(file, SOL_SOCKET, option, &limit, socklen_t(MemoryLayout<timeval>.size))
         }

@@ -18,7 +18,8 @@ package enum Systemd {
         let file = socket(AF_UNIX, RAFT_SOCK_DGRAM, 0)
         guard file >= 0 else { throw .system("open a socket for", path) }
         defer { close(file) }
-        let (message, size) = (Array("READY=1".utf8), MemoryLayout<sa_family_t>.size + path.utf8.count)
+        let pathOffset = MemoryLayout<sockaddr_un>.size - MemoryLayout.size(ofValue: address.sun_path)
+        let (message, size) = (Array("READY=1".utf8), pathOffset + path.utf8.count)
         let count = withUnsafePointer(to: &address) { address in
             address.withMemoryRebound(to: sockaddr.self, capacity: 1) {
                 sendto(file, message, message.count, 0, $0, socklen_t(size))

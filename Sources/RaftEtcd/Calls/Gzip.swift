@@ -13,7 +13,7 @@ struct Gzip: Sendable {
     private let end: End
 
     private init?() {
-        guard MemoryLayout<Int>.size == 8, let library = dlopen("libz.so.1", RTLD_NOW),
+        guard MemoryLayout<Int>.size == 8, let library = raft_open_library("z", 1),
             let begin = dlsym(library, "inflateInit2_"), let inflate = dlsym(library, "inflate"),
             let end = dlsym(library, "inflateEnd")
         else { return nil }

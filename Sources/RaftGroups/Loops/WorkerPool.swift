@@ -147,7 +147,7 @@ private final class PooledLoop: Loop {
             defer { state.work = [] }
             return state.work
         }
-        thread.store(UInt(pthread_self()), ordering: .relaxed)
+        thread.store(raft_thread_id(), ordering: .relaxed)
         for unit in work { unit.activate() }
         thread.store(0, ordering: .relaxed)
         let hasMore = state.withLock { state in
@@ -165,5 +165,5 @@ private final class PooledLoop: Loop {
     }
 
     func checkIsolated() { precondition(isIsolatingCurrentContext() == true, "not on this loop of a host's pool") }
-    func isIsolatingCurrentContext() -> Bool? { thread.load(ordering: .relaxed) == UInt(pthread_self()) }
+    func isIsolatingCurrentContext() -> Bool? { thread.load(ordering: .relaxed) == raft_thread_id() }
 }

@@ -187,7 +187,7 @@ struct BackupFolder: Sendable {
     static func dropCache(of path: String) {
         let file = open(path, O_RDONLY | O_CLOEXEC)
         guard file >= 0 else { return }
-        _ = posix_fadvise(file, 0, 0, POSIX_FADV_DONTNEED)
+        raft_evict(file, 0)
         close(file)
     }
 

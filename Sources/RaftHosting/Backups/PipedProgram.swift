@@ -78,7 +78,7 @@ package struct PipedProgram {
         let arguments: [UnsafeMutablePointer<CChar>?] = command.map { strdup($0) } + [nil]
         defer { for argument in arguments { free(argument) } }
         var process = pid_t()
-        let code = command.isEmpty ? ENOENT : raft_spawn(arguments, environ, streams, &process)
+        let code = command.isEmpty ? ENOENT : raft_spawn(arguments, nil, streams, &process)
         guard code == 0 else {
             let advice = code == ENOENT ? "; install it, or add its folder to PATH" : ""
             throw RaftError(.storage, "cannot start \(name): \(String(cString: strerror(code)))\(advice)")

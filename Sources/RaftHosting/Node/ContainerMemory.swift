@@ -30,7 +30,9 @@ enum ContainerMemory {
         }.min()
     }
 
+    /// Reads a file of /proc or /sys.
     static func lines(_ path: String) -> [String] {
+        guard raft_has(RAFT_PROC_FILES) else { return [] }
         let descriptor = open(path, O_RDONLY | O_CLOEXEC)
         guard descriptor >= 0 else { return [] }
         defer { close(descriptor) }

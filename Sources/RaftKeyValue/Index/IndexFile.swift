@@ -130,6 +130,7 @@ final class IndexFile {
         releaseReader()
         try seals.sync()
         try check(mdb_env_sync(environment, 1), "sync")
+        // LMDB has only called `msync`, which on macOS leaves the pages in the drive's cache.
         guard raft_sync(Self.file(of: environment)) == 0 else {
             throw CleanShutdownMarker.failure("sync", "the key-value state")
         }
@@ -232,8 +233,7 @@ final class IndexFile {
         var before = stat()
         guard fstat(file, &before) == 0 else { throw CleanShutdownMarker.failure("measure", "the key-value state") }
         var code: Int32
-        // `posix_fallocate` returns the error code instead of setting errno.
-        repeat { code = posix_fallocate(file, 0, byteCount) } while code == EINTR
+        repeat { code = raft_allocate(file, Int64(byteCount)) } while code == EINTR
         guard code == 0 else {
             ftruncate(file, before.st_size)
             throw CleanShutdownMarker.failure("reserve \(byteCount) bytes for", "the key-value state", code)

@@ -97,6 +97,8 @@ final class PageSeals {
     func remove() { unlink(path) }
 
     func sync() throws(RaftError) {
-        guard raft_sync(file) == 0 else { throw CleanShutdownMarker.failure("sync", path) }
+        guard raft_sync_mapped(file, memory.baseAddress, memory.count) == 0 else {
+            throw CleanShutdownMarker.failure("sync", path)
+        }
     }
 }

@@ -27,12 +27,7 @@ final class WriteBack: Sendable {
         var writeBack: @Sendable (_ file: Int32, _ offset: Int64, _ length: Int64) -> Int32 = raft_write_back
         /// The number of bytes that this thread has written so far, including through memory maps. A page that changes
         /// several times before it is on the disk counts once.
-        var writtenBytes: @Sendable () -> Int = {
-            var usage = rusage()
-            // 1 is RUSAGE_THREAD, which Glibc does not export.
-            getrusage(1, &usage)
-            return usage.ru_oublock * 512
-        }
+        var writtenBytes: @Sendable () -> Int = { Int(raft_thread_written_bytes()) }
     }
 
     private struct State {

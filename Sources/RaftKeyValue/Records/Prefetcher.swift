@@ -13,13 +13,11 @@ struct Prefetcher {
     /// How far to read ahead if records follow each other.
     private static let aheadBytes = 256 << 10
 
-    /// Whether this thread has read from a disk since the last call.
+    /// Whether this thread may have read from a disk since the last call.
     mutating func isNeeded() -> Bool {
-        var usage = rusage()
-        // 1 is RUSAGE_THREAD, which Glibc does not export.
-        getrusage(1, &usage)
-        defer { readBlockCount = usage.ru_inblock }
-        return usage.ru_inblock != readBlockCount
+        let count = Int(raft_thread_reads())
+        defer { readBlockCount = count }
+        return count != readBlockCount
     }
 
     mutating func fetch(_ location: Location, _ source: Transaction.Source) {

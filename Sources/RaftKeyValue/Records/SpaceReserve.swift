@@ -28,7 +28,7 @@ final class SpaceReserve {
         var (disk, status) = (statvfs(), stat())
         guard fstatvfs(file, &disk) == 0, fstat(file, &status) == 0 else { return }
         let hasRoom = Double(disk.f_bavail) * Double(disk.f_frsize) >= Double(4 * byteCount)
-        isHeld = status.st_size >= byteCount || (hasRoom && posix_fallocate(file, 0, byteCount) == 0)
+        isHeld = status.st_size >= byteCount || (hasRoom && raft_allocate(file, Int64(byteCount)) == 0)
     }
 
     /// - Returns: whether there was space to give up.

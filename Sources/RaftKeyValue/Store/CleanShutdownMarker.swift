@@ -133,7 +133,7 @@ struct CleanShutdownMarker {
 
     /// Identifies the mount of `path` and the boot of the operating system.
     static func currentMountID(of path: String) -> String? {
-        guard let bytes = try? read("/proc/sys/kernel/random/boot_id", maximumBytes: 128),
+        guard raft_has(RAFT_MOUNT_ID), let bytes = try? read("/proc/sys/kernel/random/boot_id", maximumBytes: 128),
             let boot = String(decoding: bytes, as: UTF8.self).split(separator: "\n").first
         else { return nil }
         return withUnsafeTemporaryAllocation(of: CChar.self, capacity: 64) { text in

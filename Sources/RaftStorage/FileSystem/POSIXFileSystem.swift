@@ -84,7 +84,7 @@ public struct POSIXFileSystem: FileSystem {
         guard mkdir(path, 0o700) == 0 else { throw failed("make directory", path) }
     }
 
-    /// Calls `fsync` on the directory, which makes created, removed and renamed files in it durable.
+    /// Syncs the directory, which makes created, removed and renamed files in it durable.
     public func syncDirectory(_ path: String) throws(RaftError) {
         let descriptor = try Self.descriptor(path, O_RDONLY | O_DIRECTORY)
         defer { _ = closeFile(descriptor) }
@@ -175,7 +175,7 @@ private final class POSIXFile: FileHandle, CachedFile, @unchecked Sendable {
         }
     }
 
-    func evict(upTo end: Int) { _ = posix_fadvise(descriptor, 0, off_t(end), POSIX_FADV_DONTNEED) }
+    func evict(upTo end: Int) { raft_evict(descriptor, Int64(end)) }
 
     func tryLock() throws(RaftError) -> Bool {
         while flock(descriptor, LOCK_EX | LOCK_NB) != 0 {

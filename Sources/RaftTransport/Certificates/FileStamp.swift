@@ -18,11 +18,11 @@ struct FileStamp: Hashable, Sendable {
         var information = stat()
         guard stat(path, &information) == 0 else { return nil }
         func nanoseconds(_ time: timespec) -> Int64 { Int64(time.tv_sec) &* 1_000_000_000 &+ Int64(time.tv_nsec) }
-        device = UInt64(information.st_dev)
+        device = UInt64(truncatingIfNeeded: information.st_dev)
         inode = UInt64(information.st_ino)
         size = Int64(information.st_size)
-        mode = information.st_mode & 0o777
-        modified = nanoseconds(information.st_mtim)
-        changed = nanoseconds(information.st_ctim)
+        mode = UInt32(information.st_mode) & 0o777
+        modified = nanoseconds(information.times.modified)
+        changed = nanoseconds(information.times.changed)
     }
 }

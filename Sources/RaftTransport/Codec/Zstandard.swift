@@ -16,7 +16,7 @@ struct Zstandard: Sendable {
     private let isError: IsError
 
     private init?() {
-        guard let library = dlopen("libzstd.so.1", RTLD_NOW), let compress = dlsym(library, "ZSTD_compress"),
+        guard let library = raft_open_library("zstd", 1), let compress = dlsym(library, "ZSTD_compress"),
             let expand = dlsym(library, "ZSTD_decompress"), let isError = dlsym(library, "ZSTD_isError")
         else { return nil }
         self.compress = unsafeBitCast(compress, to: Compress.self)
@@ -79,6 +79,6 @@ extension TLSTransport {
     /// Says that a node with these settings would compress, but cannot; nil otherwise.
     package static func warning(for settings: Configuration) -> String? {
         guard settings.compressesForDistantMembers, Zstandard.shared == nil else { return nil }
-        return "libzstd.so.1 was not found, so nothing is compressed for distant members; install libzstd1"
+        return "libzstd was not found, so nothing is compressed for distant members; install libzstd1 (Homebrew: zstd)"
     }
 }

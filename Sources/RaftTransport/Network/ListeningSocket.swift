@@ -28,7 +28,7 @@ struct ListeningSocket {
             return RaftError(.transport, "cannot listen at \(endpoint): \(String(cString: strerror(error)))\(hint)")
         }
         let family = address.protocol == .inet6 ? AF_INET6 : AF_INET
-        let descriptor = socket(family, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue | SOCK_NONBLOCK.rawValue), 0)
+        let descriptor = raft_socket(family)
         guard descriptor >= 0 else { throw refuse(errno) }
         var on: CInt = 1
         setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &on, socklen_t(MemoryLayout<CInt>.size))

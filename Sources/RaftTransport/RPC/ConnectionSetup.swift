@@ -1,4 +1,5 @@
 package import NIOCore
+internal import RaftPlatform
 
 /// The socket options of the channels at both ends.
 enum ConnectionSetup {
@@ -8,17 +9,18 @@ enum ConnectionSetup {
     /// Writes are already batched here, so the kernel must not wait for more.
     static let noDelay = ChannelOptions.Types.SocketOption(level: .tcp, name: .tcp_nodelay)
 
-    /// Limits the unsent bytes in the kernel's buffer (TCP_NOTSENT_LOWAT, 25 on Linux): a heartbeat cannot overtake
-    /// bytes that the kernel already holds.
-    static let unsentLimit = ChannelOptions.Types.SocketOption(level: .tcp, name: .init(rawValue: 25))
+    /// Limits the unsent bytes in the kernel's buffer: a heartbeat cannot overtake bytes that the kernel already holds.
+    static let unsentLimit = ChannelOptions.Types.SocketOption(
+        level: .tcp, name: .init(rawValue: RAFT_TCP_NOTSENT_LOWAT))
     static let maximumUnsentBytes = 262_144
 
     /// For protocols without pings: the kernel asks a silent side whether it still exists, after 15 seconds and then
-    /// every 5 seconds, and closes the connection after the third question (TCP_KEEPIDLE, TCP_KEEPINTVL and
-    /// TCP_KEEPCNT, which are 4 to 6 on Linux).
+    /// every 5 seconds, and closes the connection after the third question.
     static let keepalive: [(ChannelOptions.Types.SocketOption, SocketOptionValue)] = [
-        (.init(level: .socket, name: .so_keepalive), 1), (.init(level: .tcp, name: .init(rawValue: 4)), 15),
-        (.init(level: .tcp, name: .init(rawValue: 5)), 5), (.init(level: .tcp, name: .init(rawValue: 6)), 3),
+        (.init(level: .socket, name: .so_keepalive), 1),
+        (.init(level: .tcp, name: .init(rawValue: RAFT_TCP_KEEPIDLE)), 15),
+        (.init(level: .tcp, name: .init(rawValue: RAFT_TCP_KEEPINTVL)), 5),
+        (.init(level: .tcp, name: .init(rawValue: RAFT_TCP_KEEPCNT)), 3),
     ]
 }
 
