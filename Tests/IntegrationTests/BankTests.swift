@@ -1,4 +1,5 @@
 import Foundation
+import RaftPlatform
 import TestSupport
 import Testing
 
@@ -6,7 +7,7 @@ import Testing
 struct BankTests {
     @Test("No acknowledged write is lost in any group under kills and power cuts")
     func faults() async throws {
-        let bank = try await Bank(cutsPower: true)
+        let bank = try await Bank(cutsPower: raft_has(RAFT_POWER_CUTS))
         for id in 1...3 { try bank.start(id) }
         for id in 1...3 { try await bank.untilServing(id) }
         for round in 0..<(ProcessInfo.processInfo.environment["RAFT_BANK_ROUNDS"].flatMap { Int($0) } ?? 3) {

@@ -1,4 +1,5 @@
 import Foundation
+import RaftPlatform
 import TestSupport
 import Testing
 
@@ -14,6 +15,10 @@ struct ChaosTests {
                 "chaos", "power", "--cycles", "25", "--seed", "1", "--election-timeout", "400ms", "--timeout",
                 "10s", "--rate", "100", "--least-rate", "0", "--data", directory.path,
             ], environment: ["DROP_UNSYNCED_FORGETS": ".segment"], in: directory.path)
+        guard raft_has(RAFT_POWER_CUTS) else {
+            #expect(ending.code == 2 && ending.errors.contains("only on Linux"))
+            return
+        }
         #expect(ending.code == 1, "\(ending.text)\(ending.errors)")
         #expect(ending.text.contains("run 1 failed, seed 1: "), "\(ending.text)")
     }

@@ -1,5 +1,6 @@
 import Foundation
 import Raft
+import RaftPlatform
 import TestSupport
 import Testing
 
@@ -79,7 +80,7 @@ final class Bank {
         for id in ids {
             let ending = try await hosts.removeValue(forKey: id)?.ending()
             #expect(ending?.errors.contains("Fatal error") != true, "\(ending?.errors.suffix(500) ?? "")")
-            guard losingPower else { continue }
+            guard losingPower, raft_has(RAFT_POWER_CUTS) else { continue }
             _ = try UnsyncedJournal(directory.file("unsynced-\(id)")).cutPower(
                 keptShare: random.next() % 2 == 0 ? 0 : 0.5, random: &random)
         }

@@ -60,12 +60,22 @@ final class DevCluster {
     /// The process id of a node, found by its arguments as an operator would find it.
     func processID(of node: Int) -> Int32? {
         let data = "\(self.data)/node-\(node)"
-        let names = (try? FileManager.default.contentsOfDirectory(atPath: "/proc")) ?? []
-        return names.compactMap { Int32($0) }.first { pid in
-            guard let bytes = FileManager.default.contents(atPath: "/proc/\(pid)/cmdline") else { return false }
-            let words = bytes.split(separator: 0).map { String(decoding: $0, as: UTF8.self) }
-            return words.contains("serve") && words.contains(data)
-        }
+        #if os(Linux)
+            let names = (try? FileManager.default.contentsOfDirectory(atPath: "/proc")) ?? []
+            return names.compactMap { Int32($0) }.first { pid in
+                guard let bytes = FileManager.default.contents(atPath: "/proc/\(pid)/cmdline") else { return false }
+                let words = bytes.split(separator: 0).map { String(decoding: $0, as: UTF8.self) }
+                return words.contains("serve") && words.contains(data)
+            }
+        #else
+            let (search, output) = (Process(), Pipe())
+            search.executableURL = URL(filePath: "/usr/bin/pgrep")
+            search.arguments = ["-f", " serve .*\(data)( |$)"]
+            search.standardOutput = output
+            guard (try? search.run()) != nil else { return nil }
+            let text = String(decoding: output.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
+            return Int32(text.prefix(while: \.isNumber))
+        #endif
     }
 
     struct NodeLine: Decodable {

@@ -120,9 +120,9 @@ struct OffsiteBackupTests {
     func files() throws {
         let file = open(far, O_RDONLY)
         defer { close(file) }
-        var list = ""
-        try PipedProgram(["ls", "-l", "/proc/self/fd"]).run(output: { list += String(decoding: $0, as: UTF8.self) })
-        #expect(list.contains("pipe:") && !list.contains(far))
+        try #require(file > 2)
+        try PipedProgram(["test", "-e", "/dev/fd/1"]).run()
+        try PipedProgram(["test", "!", "-e", "/dev/fd/\(file)"]).run()
     }
 
     @Test("An embedded node refuses to upload plaintext")

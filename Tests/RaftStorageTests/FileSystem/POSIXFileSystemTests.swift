@@ -49,8 +49,9 @@ struct POSIXFileSystemTests {
 
     @Test("A large removed file gives its space back in steps, once no process reads it")
     func removal() throws {
+        let isStepwise = raft_has(RAFT_STEPWISE_REMOVAL)
         // Sees the file without counting as a reader.
-        func watch(_ path: String) -> Int32 { open(path, O_RDONLY | 0o10000000) }
+        func watch(_ path: String) -> Int32 { open(path, isStepwise ? O_RDONLY | 0o10000000 : O_RDONLY) }
         func size(_ file: Int32) -> Int {
             var status = stat()
             return fstat(file, &status) == 0 ? Int(status.st_size) : -1
@@ -68,11 +69,12 @@ struct POSIXFileSystemTests {
             defer { for file in [read, linked, free] { close(file) } }
             for name in ["read", "linked", "free"] { try files.remove("\(path)/\(name)") }
             #expect(try files.list(path) == ["other"])
-            while size(free) > 2 << 20 { usleep(5000) }
+            while isStepwise, size(free) > 2 << 20 { usleep(5000) }
             #expect(try reader.bytes(full - 1..<full + 1) == [7])
             reader.close()
-            while size(read) > 2 << 20 { usleep(5000) }
+            while isStepwise, size(read) > 2 << 20 { usleep(5000) }
             #expect(size(linked) == full)
+            if !isStepwise { #expect(size(read) == full && size(free) == full) }
         }
     }
 
@@ -85,10 +87,11 @@ struct POSIXFileSystemTests {
             let name = path + "/lock"
             let first = try files.open(name, .createOrKeep)
             #expect(try first.tryLock())
-            let copies = try files.list("/proc/self/fd").compactMap { Int32($0) }.filter { descriptor in
-                var target = [CChar](repeating: 0, count: 4096)
-                readlink("/proc/self/fd/\(descriptor)", &target, 4095)
-                return String(decoding: target.prefix { $0 != 0 }.map(UInt8.init), as: UTF8.self) == name
+            var wanted = stat()
+            try #require(stat(name, &wanted) == 0)
+            let copies = try files.list("/dev/fd").compactMap { Int32($0) }.filter { descriptor in
+                var found = stat()
+                return fstat(descriptor, &found) == 0 && (found.st_dev, found.st_ino) == (wanted.st_dev, wanted.st_ino)
             }.map { dup($0) }
             defer { for copy in copies { close(copy) } }
             #expect(copies.count == 1)
@@ -199,7 +202,7 @@ struct POSIXFileSystemTests {
                     }
                 }
                 reader.isStopped.withLock { $0 = true }
-                pthread_join(reading, nil)
+                raft_thread_join(reading)
                 #expect(reader.failure.withLock { $0 } == nil)
                 #expect(reader.readCount.withLock { $0 } > 0)
                 try model.expectHeld(by: store, recovered: false)
@@ -219,14 +222,12 @@ private final class Reader: Sendable {
 
     init(log: SegmentedLog) { self.log = log }
 
-    func start() -> pthread_t {
-        var thread = pthread_t()
-        pthread_create(
-            &thread, nil,
-            { argument in
-                Unmanaged<Reader>.fromOpaque(argument!).takeRetainedValue().run()
-                return nil
-            }, Unmanaged.passRetained(self).toOpaque())
+    func start() -> UInt {
+        var thread: UInt = 0
+        raft_thread_start(0, &thread, Unmanaged.passRetained(self).toOpaque()) { argument in
+            Unmanaged<Reader>.fromOpaque(argument!).takeRetainedValue().run()
+            return nil
+        }
         return thread
     }
 

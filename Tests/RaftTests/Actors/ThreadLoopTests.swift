@@ -33,35 +33,47 @@ struct ThreadLoopTests {
         loop.post(
             Block {
                 var name = [CChar](repeating: 0, count: 64)
-                if let file = fopen("/proc/thread-self/comm", "r") {
-                    fgets(&name, 64, file)
-                    fclose(file)
-                }
+                #if os(Linux)
+                    if let file = fopen("/proc/thread-self/comm", "r") {
+                        fgets(&name, 64, file)
+                        fclose(file)
+                    }
+                #else
+                    pthread_getname_np(pthread_self(), &name, 64)
+                #endif
                 seen.withLock { $0 = String(decoding: name.prefix { $0 > 31 }.map(UInt8.init), as: UTF8.self) }
                 latch.countDown()
             })
         await latch.wait()
         loop.stop()
-        #expect(seen.withLock { $0 } == "raft-certificat")
+        #expect(seen.withLock { $0.prefix(15) == "raft-certificat" } == raft_has(RAFT_THREAD_NAMES))
+    }
+
+    private static var niceness: Int32 {
+        #if os(Linux)
+            getpriority(__priority_which_t(PRIO_PROCESS.rawValue), 0)
+        #else
+            qos_class_self() == QOS_CLASS_UTILITY ? 10 : 0
+        #endif
     }
 
     @Test("A background loop has a lower priority, and the thread that creates it keeps its own")
     func background() async {
-        let own = getpriority(__priority_which_t(PRIO_PROCESS.rawValue), 0)
+        let own = Self.niceness
         let seen = Locked<[Int32]>([])
         let latch = Latch(2)
         for isBackground in [true, false] {
             let loop = ThreadLoop(name: "test", isBackground: isBackground)
             loop.post(
                 Block {
-                    seen.withLock { $0.append(getpriority(__priority_which_t(PRIO_PROCESS.rawValue), 0)) }
+                    seen.withLock { $0.append(Self.niceness) }
                     loop.stop()
                     latch.countDown()
                 })
         }
         await latch.wait()
-        #expect(seen.withLock { $0.sorted() } == [own, min(own + 10, 19)])
-        #expect(getpriority(__priority_which_t(PRIO_PROCESS.rawValue), 0) == own)
+        #expect(seen.withLock { $0.sorted() } == [own, raft_has(RAFT_THREAD_PRIORITIES) ? min(own + 10, 19) : own])
+        #expect(Self.niceness == own)
     }
 
     @Test("Timers run in the order they are due, and never early")

@@ -57,10 +57,13 @@ struct SecureFileTests {
 
     @Test("A write to a full disk, or one that cannot be synced, is an error that names the file")
     func full() throws {
-        let full = open("/dev/full", O_WRONLY | O_CLOEXEC)
-        defer { close(full) }
-        #expect(
-            refusal { try SecureFile.write([1], to: full, "a.pem") } == "cannot write a.pem: No space left on device")
+        #if os(Linux)
+            let full = open("/dev/full", O_WRONLY | O_CLOEXEC)
+            defer { close(full) }
+            #expect(
+                refusal { try SecureFile.write([1], to: full, "a.pem") }
+                    == "cannot write a.pem: No space left on device")
+        #endif
         let nothing = open("/dev/null", O_WRONLY | O_CLOEXEC)
         defer { close(nothing) }
         #expect(refusal { try SecureFile.write([1], to: nothing, "a.pem") } == "cannot sync a.pem: Invalid argument")
