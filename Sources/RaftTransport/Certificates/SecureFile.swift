@@ -45,7 +45,9 @@ enum SecureFile {
         var bytes = [UInt8](repeating: 0, count: Int(information.st_size))
         var count = 0
         while count < bytes.count {
-            let more = bytes.withUnsafeMutableBytes { RaftPlatform.read(file, $0.baseAddress! + count, $0.count - count) }
+            let more = bytes.withUnsafeMutableBytes {
+                RaftPlatform.read(file, $0.baseAddress! + count, $0.count - count)
+            }
             if more < 0 && errno == EINTR { continue }
             guard more >= 0 else { throw refuse("cannot be read: \(String(cString: strerror(errno)))") }
             if more == 0 { break }
