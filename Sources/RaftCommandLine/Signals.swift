@@ -42,6 +42,8 @@ package final class Signals: Sendable {
             requests.withLock { $0.note(signal, at: .now) }
             continuation.yield(signal)
         }
+        // A log that nobody reads any more must not end a server. On Linux, NIO ignores this signal.
+        raft_catch_signal(SIGPIPE)
         var created: [any DispatchSourceSignal] = []
         for signal in signals {
             guard let number = signal.number else { continue }

@@ -1,3 +1,4 @@
+import Raft
 import RaftPlatform
 import Testing
 
@@ -23,6 +24,20 @@ struct LargeStackTests {
     private static func outcomes(hasLargeStack: Bool) -> [Bool] {
         [31, 32, 33, 199, 200, 201, 202].map { survivesCoding(levels: $0, as: .command, hasLargeStack: hasLargeStack) }
             + [survivesCoding(levels: 300, as: .output, hasLargeStack: hasLargeStack)]
+    }
+
+    @Test("The deepest digest fits into the stack of a task on macOS, with room to spare")
+    func digest() throws {
+        var (thread, cost) = (UInt(0), 0)
+        let code = withUnsafeMutablePointer(to: &cost) { cost in
+            let code = raft_thread_start(384 << 10, &thread, cost) { cost in
+                let chain = (1..<150).reduce(Link(nil)) { next, _ in Link(next) }
+                cost?.storeBytes(of: (try? CodedDigest(of: chain, keepsParts: true))?.cost ?? 0, as: Int.self)
+                return nil
+            }
+            return code == 0 ? raft_thread_join(thread) : code
+        }
+        #expect(code == 0 && cost >= 100)
     }
 
     @Test("With half the stack of a task on macOS, the same values are accepted and refused")

@@ -51,7 +51,11 @@ struct CleanShutdownMarker {
         }
         if case .damaged = state { return "the key-value state was damaged" }
         guard case .open(let starts) = state else { return nil }
-        guard let mountID, mount == mountID else {
+        guard let mountID else {
+            return
+                "the key-value state was left open, and this system does not tell whether the machine restarted or the file system was unmounted since"
+        }
+        guard mount == mountID else {
             return "the machine restarted, or the file system was unmounted, before the key-value state was synced"
         }
         if asksKernel, hasLostWrites() {
