@@ -32,6 +32,27 @@ __attribute__((noinline)) uint32_t raft_crc32c_portable(uint32_t crc, const void
 
 #if defined(__x86_64__)
 #include <nmmintrin.h>
+#define FEATURE "sse4.2"
+#define crc32c_u64 _mm_crc32_u64
+#define crc32c_u32 _mm_crc32_u32
+#define crc32c_u8 _mm_crc32_u8
+#define has_instruction __builtin_cpu_supports(FEATURE)
+
+#elif defined(__aarch64__) && (defined(__linux__) || defined(__ARM_FEATURE_CRC32))
+#define FEATURE "crc"
+#define crc32c_u64(c, word) __builtin_arm_crc32cd((uint32_t)(c), word)
+#define crc32c_u32 __builtin_arm_crc32cw
+#define crc32c_u8 __builtin_arm_crc32cb
+#ifdef __linux__
+#include <sys/auxv.h>
+// The instruction is optional in ARMv8.0, which compilers for Linux assume.
+static int has_instruction;
+#else
+#define has_instruction 1
+#endif
+#endif
+
+#ifdef FEATURE
 
 // The instruction can start every cycle, but its result takes three. So three parts of the input are processed in
 // parallel, and their checksums are combined: each of the first two is extended by as many zeros as bytes follow it (V.
@@ -56,7 +77,7 @@ static uint64_t moved(uint32_t behind[4][256], uint64_t c) {
     return behind[0][c & 0xff] ^ behind[1][(c >> 8) & 0xff] ^ behind[2][(c >> 16) & 0xff] ^ behind[3][(c >> 24) & 0xff];
 }
 
-static inline __attribute__((target("sse4.2"), always_inline)) uint64_t crc32c_three(
+static inline __attribute__((target(FEATURE), always_inline)) uint64_t crc32c_three(
     uint64_t c, const uint8_t *p, size_t part, uint32_t behind[4][256]) {
     uint64_t d = 0, e = 0;
     for (size_t n = 0; n < part; n += 8) {
@@ -64,30 +85,30 @@ static inline __attribute__((target("sse4.2"), always_inline)) uint64_t crc32c_t
         memcpy(&words[0], p + n, 8);
         memcpy(&words[1], p + part + n, 8);
         memcpy(&words[2], p + 2 * part + n, 8);
-        c = _mm_crc32_u64(c, words[0]);
-        d = _mm_crc32_u64(d, words[1]);
-        e = _mm_crc32_u64(e, words[2]);
+        c = crc32c_u64(c, words[0]);
+        d = crc32c_u64(d, words[1]);
+        e = crc32c_u64(e, words[2]);
     }
     return moved(behind, moved(behind, c) ^ d) ^ e;
 }
 
-__attribute__((target("sse4.2"))) static uint32_t crc32c_short(uint32_t crc, const uint8_t *p, size_t length) {
+__attribute__((target(FEATURE))) static uint32_t crc32c_short(uint32_t crc, const uint8_t *p, size_t length) {
     uint64_t c = (uint32_t)~crc, words[2];
 #pragma clang loop unroll(disable)
     for (; length >= 16; p += 16, length -= 16) {
         memcpy(words, p, 16);
-        c = _mm_crc32_u64(_mm_crc32_u64(c, words[0]), words[1]);
+        c = crc32c_u64(crc32c_u64(c, words[0]), words[1]);
     }
     if (!length) return ~(uint32_t)c;
     for (uint32_t word; length >= 4; p += 4, length -= 4) {
         memcpy(&word, p, 4);
-        c = _mm_crc32_u32((uint32_t)c, word);
+        c = crc32c_u32((uint32_t)c, word);
     }
-    while (length--) c = _mm_crc32_u8((uint32_t)c, *p++);
+    while (length--) c = crc32c_u8((uint32_t)c, *p++);
     return ~(uint32_t)c;
 }
 
-__attribute__((target("sse4.2"))) static uint32_t crc32c_long(uint32_t crc, const void *bytes, size_t length) {
+__attribute__((target(FEATURE))) static uint32_t crc32c_long(uint32_t crc, const void *bytes, size_t length) {
     const uint8_t *p = bytes;
     uint64_t c = (uint32_t)~crc;
     for (; length >= 3 * long_part; p += 3 * long_part, length -= 3 * long_part)
@@ -100,25 +121,8 @@ __attribute__((target("sse4.2"))) static uint32_t crc32c_long(uint32_t crc, cons
 }
 
 uint32_t raft_crc32c(uint32_t crc, const void *bytes, size_t length) {
-    if (!__builtin_cpu_supports("sse4.2")) return raft_crc32c_portable(crc, bytes, length);
+    if (!has_instruction) return raft_crc32c_portable(crc, bytes, length);
     return length < 3 * least_part ? crc32c_short(crc, bytes, length) : crc32c_long(crc, bytes, length);
-}
-
-#elif defined(__aarch64__) && defined(__ARM_FEATURE_CRC32)
-#include <arm_acle.h>
-
-uint32_t raft_crc32c(uint32_t crc, const void *bytes, size_t length) {
-    const uint8_t *p = bytes;
-    uint32_t c = ~crc;
-    while (length >= 8) {
-        uint64_t word;
-        memcpy(&word, p, 8);
-        c = __crc32cd(c, word);
-        p += 8;
-        length -= 8;
-    }
-    while (length--) c = __crc32cb(c, *p++);
-    return ~c;
 }
 
 #else
@@ -131,7 +135,10 @@ uint32_t raft_crc32c(uint32_t crc, const void *bytes, size_t length) {
 
 __attribute__((constructor)) static void fill_tables(void) {
     fill_table();
-#if defined(__x86_64__)
+#if defined(__aarch64__) && defined(__linux__)
+    has_instruction = (getauxval(AT_HWCAP) & HWCAP_CRC32) != 0;
+#endif
+#ifdef FEATURE
     fill_behind(behind_long, long_part);
     fill_behind(behind_short, short_part);
     fill_behind(behind_least, least_part);
