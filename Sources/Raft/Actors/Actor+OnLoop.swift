@@ -36,6 +36,8 @@ extension Actor {
     ///
     /// Debug builds check each call. Release builds rely on ``Loop/checkActivation()``, because the runtime's check takes
     /// a twelfth of a write's time. See `docs/decisions/calls-between-actors.md`.
+    ///
+    /// `body` must not capture the isolated `self` of another actor: that crashes Debian's Swift 6.2.
     @inline(__always)
     nonisolated func onLoop<Result: Sendable>(_ body: (isolated Self) throws -> Result) rethrows -> Result {
         #if DEBUG

@@ -107,7 +107,7 @@ actor ReplicationManager {
             onFailure: { [self] reason in onLoop { $0.failed(peer, id, reason) } })
         slots[at].slot.stream = stream
         slots[at].slot.address = address
-        stream.onLoop { $0.begin(transport, address: address) }
+        stream.onLoop { [transport] in $0.begin(transport, address: address) }
     }
 
     private func opened(_ peer: NodeID, _ id: StreamID, _ incarnation: Incarnation, _ hello: Hello?) {

@@ -453,12 +453,11 @@ actor Supervisor: Activated {
         messages = []
         postponed = []
         for message in handle.mailbox.close() { refuse(message) }
-        writer.onLoop { writer in
-            writer.close { [self] in
-                // The state machine must not be closed while a snapshot of it is being written.
-                applier.afterBuilds { [self] in applier.close { [self] in closeStores($0) } }
-            }
+        let closeApplier: @Sendable () -> Void = { [self] in
+            // The state machine must not be closed while a snapshot of it is being written.
+            applier.afterBuilds { [self] in applier.close { [self] in closeStores($0) } }
         }
+        writer.onLoop { $0.close(closeApplier) }
     }
 
     private nonisolated func closeStores(_ failure: RaftError?) {
