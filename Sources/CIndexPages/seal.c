@@ -168,6 +168,11 @@ static bool seal_tree_of(walk_t walk, const tree_t *tree, unsigned depth) {
     return has_lists || walk.pages->seals[root].rows == tree->rows || damaged(walk.pages, root);
 }
 
+uint32_t raft_pages_stated_size(const void *meta_page) {
+    const meta_t *meta = meta_page;
+    return meta->magic == 0xBEEFC0DE && meta->version == 1 ? meta->free.pad : 0;
+}
+
 /// Takes the meta page that LMDB would take.
 static bool read_metas(raft_pages *p) {
     if (p->capacity < 2) return damaged(p, 0);
@@ -176,7 +181,7 @@ static bool read_metas(raft_pages *p) {
     const meta_t *meta = (const meta_t *)p->metas[n];
     p->transaction = meta->transaction;
     // LMDB finds the second meta page with the page size of the first.
-    bool is_valid = meta->magic == 0xBEEFC0DE && meta->version == 1 && meta->free.pad == p->page_bytes &&
+    bool is_valid = raft_pages_stated_size(meta) == p->page_bytes &&
                     ((const meta_t *)p->metas[0])->free.pad == p->page_bytes && !meta->tables.flags;
     return (is_valid && (meta->transaction & 1) == n && meta->last_page < p->capacity) || damaged(p, n);
 }

@@ -48,6 +48,9 @@ typedef struct {
 /// The size of `verified`.
 static inline uint64_t raft_pages_verified_words(uint64_t capacity) { return capacity / 64 + capacity / 4096 + 2; }
 
+/// The page size that a meta page states, of which `raft_meta_bytes` are given; 0 if it is no meta page.
+uint32_t raft_pages_stated_size(const void *meta_page);
+
 // Sealing
 
 /// Whether the seals describe any version.

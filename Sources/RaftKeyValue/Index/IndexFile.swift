@@ -251,7 +251,7 @@ final class IndexFile {
     private func usedBytes() throws -> Int {
         var information = MDB_envinfo()
         try check(mdb_env_info(environment, &information), "measure the index")
-        return (information.me_last_pgno + 1) * Int(getpagesize())
+        return (information.me_last_pgno + 1) * PageSeals.pageBytes
     }
 
     /// The size of the pages that hold anything. The keys of leases, which LMDB does not report, count like all keys.

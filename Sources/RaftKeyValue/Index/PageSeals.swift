@@ -40,6 +40,19 @@ final class PageSeals {
         if file >= 0 { close(file) }
     }
 
+    /// The page size of an index, which is that of the machine that created it. Nil unless both meta pages agree on it.
+    static func pageBytes(ofIndex path: String) -> Int? {
+        let index = open(path, O_RDONLY | O_CLOEXEC)
+        guard index >= 0 else { return nil }
+        defer { close(index) }
+        func stated(at offset: Int) -> Int {
+            var meta = [UInt8](repeating: 0, count: Int(raft_meta_bytes))
+            return pread(index, &meta, meta.count, off_t(offset)) == meta.count ? Int(raft_pages_stated_size(meta)) : 0
+        }
+        let size = stated(at: 0)
+        return size > 0 && stated(at: size) == size ? size : nil
+    }
+
     var byteCount: Int { memory.count }
 
     private func unmap() {

@@ -50,6 +50,10 @@ struct CleanShutdownMarker {
             return "the key-value state was incomplete, or was left open by another version"
         }
         if case .damaged = state { return "the key-value state was damaged" }
+        // The checks find the start of a page by rounding an address, and a mapping is aligned only to this machine's pages.
+        if let size = PageSeals.pageBytes(ofIndex: directory + "/" + IndexFile.name), size != PageSeals.pageBytes {
+            return "the key-value state has pages of \(size) bytes, but this machine needs \(PageSeals.pageBytes)"
+        }
         guard case .open(let starts) = state else { return nil }
         guard let mountID else {
             return
