@@ -66,7 +66,7 @@ private enum City: ActorService {
     static func allows(_ call: ActorCall) -> Bool { true }
 }
 
-@Suite("Hosts and clients of replicated actors", .serialized, .timeLimit(.minutes(20)))
+@Suite("Hosts and clients of replicated actors", .loopbackRange, .serialized, .timeLimit(.minutes(20)))
 struct ActorHostTests {
     private let patience = Duration.seconds(200)
     private let lab: RuntimeLab

@@ -36,7 +36,7 @@ private struct Till: Application, Codable {
     }
 }
 
-@Suite("Applications and clients on hosts", .serialized, .timeLimit(.minutes(20)))
+@Suite("Applications and clients on hosts", .loopbackRange, .serialized, .timeLimit(.minutes(20)))
 struct ApplicationHostTests {
     private let patience = Duration.seconds(200)
     private let lab: RuntimeLab

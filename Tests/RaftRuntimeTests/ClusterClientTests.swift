@@ -63,7 +63,7 @@ struct ClusterClientTests {
     init() throws {
         lab = try RuntimeLab(nodes: 1...3)
         // Outgoing connections take no ports of this address.
-        let host = "127.78.0.\(Int.random(in: 1...250))"
+        let host = LoopbackRange.preferring("127.78.0.\(Int.random(in: 1...250))")
         addresses = try (1...4).map { _ in
             let channel = try ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton).bind(
                 host: host, port: 0

@@ -25,7 +25,7 @@ struct DivergenceTests {
     func reported() async throws {
         let lab = try RuntimeLab(nodes: 1...3)
         // No other test uses this address, so its ports stay free.
-        let host = "127.0.0.63"
+        let host = LoopbackRange.preferring("127.0.0.63")
         var (members, channels): ([NodeID: String], [any NIOCore.Channel]) = ([:], [])
         for id in [1, 2, 3] as [NodeID] {
             let bootstrap = ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)

@@ -17,7 +17,7 @@ private struct Heap: StateMachine, Codable {
     }
 }
 
-@Suite("Backups of hosts", .serialized, .timeLimit(.minutes(20)))
+@Suite("Backups of hosts", .loopbackRange, .serialized, .timeLimit(.minutes(20)))
 struct HostBackupTests {
     private typealias Host = RaftHost<Heap>
     private let patience = Duration.seconds(200)

@@ -5,7 +5,7 @@ import RaftTransport
 import TestSupport
 import Testing
 
-@Suite("Embedded nodes and hosts with a listener for members", .serialized, .timeLimit(.minutes(20)))
+@Suite("Embedded nodes and hosts with a listener for members", .loopbackRange, .serialized, .timeLimit(.minutes(20)))
 struct PeerListenerTests {
     private static let patience = Duration.seconds(200)
     /// Each has its own authority.

@@ -4,7 +4,7 @@ import RaftStorage
 import TestSupport
 import Testing
 
-@Suite("The services that nodes and hosts have in common", .live, .timeLimit(.minutes(20)))
+@Suite("The services that nodes and hosts have in common", .loopbackRange, .live, .timeLimit(.minutes(20)))
 struct SharedServicesTests {
     private static let patience = Duration.seconds(200)
     private let lab: RuntimeLab

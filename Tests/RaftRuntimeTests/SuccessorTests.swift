@@ -16,7 +16,7 @@ struct SuccessorTests {
     init() throws {
         lab = try RuntimeLab(nodes: 1...2)
         // Outgoing connections take no ports of this address.
-        let host = "127.78.25.\(Int.random(in: 1...250))"
+        let host = LoopbackRange.preferring("127.78.25.\(Int.random(in: 1...250))")
         let bootstrap = ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
         addresses = try (1...3).map { _ in try bootstrap.bind(host: host, port: 0).wait() }.map { channel in
             let port = channel.localAddress?.port ?? 0

@@ -64,6 +64,11 @@
                 "it needs optimized programs; `.ci/run optimized` runs it")
         }
 
+        /// For tests that need loopback addresses other than 127.0.0.1.
+        public static var loopbackRange: Self {
+            .enabled(if: LoopbackRange.isAvailable, "this system has only one loopback address")
+        }
+
         /// Skips a test unless the program is on the `PATH`.
         public static func needs(program: String) -> Self {
             let folders = ProcessInfo.processInfo.environment["PATH"]?.split(separator: ":") ?? []

@@ -30,7 +30,7 @@ struct ForwardingServiceTests {
     }
 
     /// A loopback address whose ports are not used by outgoing connections.
-    private static let host = "127.77.0.1"
+    private static let host = LoopbackRange.preferring("127.77.0.1")
 
     /// Free ports of that address.
     private func freePorts(_ count: Int) async throws -> [Int] {

@@ -43,7 +43,8 @@ struct LimitTests {
     // MARK: Connections
 
     @Test(
-        "One connection too many from an address is refused with the reason; other addresses and peers are accepted"
+        "One connection too many from an address is refused with the reason; other addresses and peers are accepted",
+        .loopbackRange
     )
     func perAddress() async throws {
         let lab = try AttackLab(limits: limits { $0.maximumConnectionsPerAddress = 3 })
@@ -67,7 +68,9 @@ struct LimitTests {
         await lab.stop()
     }
 
-    @Test("One half-open handshake too many from an address closes that address's oldest one and affects nobody else")
+    @Test(
+        "One half-open handshake too many from an address closes that address's oldest one and affects nobody else",
+        .loopbackRange)
     func handshakesPerAddress() async throws {
         let lab = try AttackLab(limits: limits { $0.maximumHandshakesPerAddress = 2 })
         let other = try await hold(lab, from: "127.0.0.2")
@@ -82,7 +85,7 @@ struct LimitTests {
         await lab.stop()
     }
 
-    @Test("One half-open handshake too many in total closes the oldest of all")
+    @Test("One half-open handshake too many in total closes the oldest of all", .loopbackRange)
     func handshakes() async throws {
         let lab = try AttackLab(limits: limits { $0.maximumHandshakes = 3 })
         var held: [HeldTLS] = []
@@ -94,7 +97,8 @@ struct LimitTests {
     }
 
     @Test(
-        "Too many failed handshakes per second block an address, even for honest clients, but not others and members"
+        "Too many failed handshakes per second block an address, even for honest clients, but not others and members",
+        .loopbackRange
     )
     func failedHandshakes() async throws {
         signal(SIGPIPE, SIG_IGN)

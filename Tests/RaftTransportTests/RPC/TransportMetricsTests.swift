@@ -95,7 +95,7 @@ struct TransportMetricsTests {
         await lab.stop()
     }
 
-    @Test("Connections above a limit and from blocked addresses are counted under their rules")
+    @Test("Connections above a limit and from blocked addresses are counted under their rules", .loopbackRange)
     func limits() async throws {
         signal(SIGPIPE, SIG_IGN)
         let backend = TestMetrics()

@@ -2,6 +2,7 @@ import COpenSSL
 import NIOCore
 import NIOPosix
 import RaftPlatform
+import TestSupport
 import Testing
 
 /// TLS by OpenSSL itself over a blocking socket, with any settings: it acts as a foreign client or an attacker.
@@ -185,7 +186,7 @@ struct RawTLS: Sendable {
 
     /// The address for servers. Nothing else here dials it, such as a client that reconnects to a stopped server whose
     /// port was given to the next listener.
-    static let host = "127.78.0.1"
+    static let host = LoopbackRange.preferring("127.78.0.1")
 
     /// Serves one connection on a new port, which is passed to `body`, and then sends the bytes.
     func serve<Result: Sendable>(_ body: (Int) async throws -> Result) async throws -> Result {
