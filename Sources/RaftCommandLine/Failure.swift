@@ -1,7 +1,12 @@
-internal import FoundationEssentials
 package import Raft
 internal import RaftPlatform
 package import RaftRouting
+
+#if canImport(FoundationEssentials)
+    internal import FoundationEssentials
+#else
+    internal import Foundation
+#endif
 
 /// The error that ends a command: a message and an exit code.
 package struct Failure: Error, Hashable {

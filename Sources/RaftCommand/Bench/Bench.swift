@@ -1,11 +1,16 @@
 internal import ArgumentParser
-internal import FoundationEssentials
 internal import NIOPosix
 internal import Raft
 internal import RaftClient
 internal import RaftHistory
 internal import RaftPlatform
 internal import RaftTransport
+
+#if canImport(FoundationEssentials)
+    internal import FoundationEssentials
+#else
+    internal import Foundation
+#endif
 
 struct Bench: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,4 +1,8 @@
-internal import FoundationEssentials
+#if canImport(FoundationEssentials)
+    internal import FoundationEssentials
+#else
+    internal import Foundation
+#endif
 
 /// All that one machine needs, as a JSON file. It contains private keys.
 struct BundleFile: Codable, Hashable {

@@ -1,7 +1,12 @@
-internal import FoundationEssentials
 internal import Raft
 internal import RaftPlatform
 internal import RaftTransport
+
+#if canImport(FoundationEssentials)
+    internal import FoundationEssentials
+#else
+    internal import Foundation
+#endif
 
 /// The operator's folder: a cluster's authority, certificates, context file and bundles.
 struct BundleFolder {

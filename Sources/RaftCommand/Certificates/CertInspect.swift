@@ -1,7 +1,12 @@
 internal import ArgumentParser
-internal import FoundationEssentials
 internal import Raft
 internal import RaftTransport
+
+#if canImport(FoundationEssentials)
+    internal import FoundationEssentials
+#else
+    internal import Foundation
+#endif
 
 struct CertInspect: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,7 +1,12 @@
 internal import ArgumentParser
-internal import FoundationEssentials
 internal import Raft
 internal import RaftPlatform
+
+#if canImport(FoundationEssentials)
+    internal import FoundationEssentials
+#else
+    internal import Foundation
+#endif
 
 struct Chaos: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,8 +1,13 @@
-internal import FoundationEssentials
 internal import Raft
 internal import RaftClient
 internal import RaftPlatform
 internal import RaftTransport
+
+#if canImport(FoundationEssentials)
+    internal import FoundationEssentials
+#else
+    internal import Foundation
+#endif
 
 /// The nodes of one run, as processes that can be killed, paused and cut off from the network.
 final class ChaosCluster: Sendable {

@@ -1,7 +1,12 @@
-internal import FoundationEssentials
 internal import Raft
 internal import RaftClient
 internal import RaftHistory
+
+#if canImport(FoundationEssentials)
+    internal import FoundationEssentials
+#else
+    internal import Foundation
+#endif
 
 /// One run: a new cluster, and rounds of load with faults. After each round, all faults are healed and the cluster is
 /// checked.

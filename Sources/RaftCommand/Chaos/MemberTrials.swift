@@ -1,6 +1,11 @@
-internal import FoundationEssentials
 internal import Raft
 internal import RaftClient
+
+#if canImport(FoundationEssentials)
+    internal import FoundationEssentials
+#else
+    internal import Foundation
+#endif
 
 /// Runs `raft member` commands against a real cluster while one node is down, and checks that the cluster still accepts
 /// writes: a membership change must never cost the quorum.

@@ -1,5 +1,10 @@
-internal import FoundationEssentials
 internal import Raft
+
+#if canImport(FoundationEssentials)
+    internal import FoundationEssentials
+#else
+    internal import Foundation
+#endif
 
 /// A network namespace for each node, connected by a bridge, so that packets can be dropped without closing
 /// connections.

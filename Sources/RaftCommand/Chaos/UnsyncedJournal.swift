@@ -1,6 +1,11 @@
-internal import FoundationEssentials
 internal import Raft
 internal import RaftPlatform
+
+#if canImport(FoundationEssentials)
+    internal import FoundationEssentials
+#else
+    internal import Foundation
+#endif
 
 /// Reads the journal that the library CDropUnsynced writes about one node's files, and simulates a power cut with it.
 ///

@@ -1,8 +1,13 @@
 internal import ArgumentParser
-internal import FoundationEssentials
 internal import Raft
 internal import RaftServer
 internal import RaftStorage
+
+#if canImport(FoundationEssentials)
+    internal import FoundationEssentials
+#else
+    internal import Foundation
+#endif
 
 struct Recover: ParsableCommand {
     static let configuration = CommandConfiguration(

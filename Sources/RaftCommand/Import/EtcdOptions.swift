@@ -1,10 +1,15 @@
 internal import ArgumentParser
-internal import FoundationEssentials
 internal import NIOPosix
 internal import Raft
 internal import RaftEtcd
 internal import RaftEtcdClient
 internal import RaftTransport
+
+#if canImport(FoundationEssentials)
+    internal import FoundationEssentials
+#else
+    internal import Foundation
+#endif
 
 /// How to reach an etcd cluster.
 struct EtcdOptions: ParsableArguments {

@@ -1,5 +1,10 @@
-internal import FoundationEssentials
 internal import RaftPlatform
+
+#if canImport(FoundationEssentials)
+    internal import FoundationEssentials
+#else
+    internal import Foundation
+#endif
 
 /// Reads and writes files with system calls. Foundation's `FileHandle` would link 40 MB of locale data into the program.
 enum PlainFile {

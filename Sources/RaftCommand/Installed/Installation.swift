@@ -1,8 +1,13 @@
-internal import FoundationEssentials
 internal import Raft
 internal import RaftPlatform
 internal import RaftServer
 internal import RaftStorage
+
+#if canImport(FoundationEssentials)
+    internal import FoundationEssentials
+#else
+    internal import Foundation
+#endif
 
 /// The files of the package's service on one machine.
 struct Installation {

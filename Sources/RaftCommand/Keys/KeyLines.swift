@@ -1,5 +1,10 @@
-internal import FoundationEssentials
 internal import RaftKeyValueModel
+
+#if canImport(FoundationEssentials)
+    internal import FoundationEssentials
+#else
+    internal import Foundation
+#endif
 
 /// Keys as lines of text. Each line is a JSON object with `key` and `value` in base64, as etcd writes them.
 ///

@@ -1,5 +1,10 @@
-internal import FoundationEssentials
 internal import Raft
+
+#if canImport(FoundationEssentials)
+    internal import FoundationEssentials
+#else
+    internal import Foundation
+#endif
 
 /// A JSON document to print. Fields keep their order, and nulls are written.
 indirect enum JSON: Hashable {

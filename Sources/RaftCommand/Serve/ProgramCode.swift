@@ -1,5 +1,10 @@
-internal import FoundationEssentials
 internal import RaftPlatform
+
+#if canImport(FoundationEssentials)
+    internal import FoundationEssentials
+#else
+    internal import Foundation
+#endif
 
 /// Keeps the program and its libraries in memory.
 ///

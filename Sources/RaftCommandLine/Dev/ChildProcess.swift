@@ -1,5 +1,10 @@
-internal import FoundationEssentials
 internal import RaftPlatform
+
+#if canImport(FoundationEssentials)
+    internal import FoundationEssentials
+#else
+    internal import Foundation
+#endif
 
 /// A child process that can detect the end of this process: its standard input is a pipe that only this process holds
 /// open.

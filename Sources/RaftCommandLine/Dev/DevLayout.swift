@@ -1,7 +1,12 @@
 internal import ArgumentParser
-internal import FoundationEssentials
 internal import Raft
 internal import RaftTransport
+
+#if canImport(FoundationEssentials)
+    internal import FoundationEssentials
+#else
+    internal import Foundation
+#endif
 
 /// Sets up and launches a cluster on this machine, for `raft dev`, `raft chaos` and the integration tests.
 package struct DevLayout {

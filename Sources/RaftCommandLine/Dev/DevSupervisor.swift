@@ -1,5 +1,10 @@
-internal import FoundationEssentials
 internal import RaftPlatform
+
+#if canImport(FoundationEssentials)
+    internal import FoundationEssentials
+#else
+    internal import Foundation
+#endif
 
 /// Starts the nodes of a `dev` command, restarts them when they end, and stops them all.
 ///

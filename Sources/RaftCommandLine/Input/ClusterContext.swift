@@ -1,7 +1,12 @@
-internal import FoundationEssentials
 internal import Raft
 internal import RaftPlatform
 package import RaftTransport
+
+#if canImport(FoundationEssentials)
+    internal import FoundationEssentials
+#else
+    internal import Foundation
+#endif
 
 /// A context file: the addresses of a cluster's nodes, and the certificates for its clients.
 package struct ClusterContext: Codable, Hashable {

@@ -1,7 +1,12 @@
 internal import Dispatch
-internal import FoundationEssentials
 internal import Raft
 internal import RaftPlatform
+
+#if canImport(FoundationEssentials)
+    internal import FoundationEssentials
+#else
+    internal import Foundation
+#endif
 
 /// Unbuffered standard input, output and error. Colour is used only on a terminal.
 package enum Console {

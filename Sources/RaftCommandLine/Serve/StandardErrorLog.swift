@@ -1,5 +1,10 @@
-package import FoundationEssentials
 package import Logging
+
+#if canImport(FoundationEssentials)
+    package import FoundationEssentials
+#else
+    package import Foundation
+#endif
 
 /// Logs to standard error, one line for each event: time, level, message and metadata.
 package struct StandardErrorLog: LogHandler {

@@ -1,6 +1,11 @@
-internal import FoundationEssentials
 internal import Raft
 internal import RaftClient
+
+#if canImport(FoundationEssentials)
+    internal import FoundationEssentials
+#else
+    internal import Foundation
+#endif
 
 /// Three voters and a standby, on unequal disks and with permissions, that must get over damage by themselves. After the
 /// set-up it only starts processes that have ended, as a service manager would.

@@ -1,6 +1,11 @@
-internal import FoundationEssentials
 internal import Raft
 internal import RaftPlatform
+
+#if canImport(FoundationEssentials)
+    internal import FoundationEssentials
+#else
+    internal import Foundation
+#endif
 
 /// Damages one file of a data directory.
 enum FileDamage: String, CaseIterable {
