@@ -37,7 +37,10 @@ package enum WakeupBatch {
     /// Holds the batch of each thread that has used one.
     private static let key: pthread_key_t = {
         var key = pthread_key_t()
-        let failure = pthread_key_create(&key) { Unmanaged<WakeUps>.fromOpaque($0!).release() }
+        // The pointer is optional in Glibc, but not in Darwin.
+        let failure = pthread_key_create(&key) {
+            Unmanaged<WakeUps>.fromOpaque(($0 as UnsafeMutableRawPointer?)!).release()
+        }
         precondition(failure == 0, "no thread-local storage is left: error \(failure)")
         return key
     }()

@@ -31,7 +31,7 @@ package final class LineFile: @unchecked Sendable {
         guard reader >= 0 else { return false }
         defer { RaftPlatform.close(reader) }
         var last: UInt8 = 0
-        return pread(reader, &last, 1, byteCount - 1) == 1 && last != UInt8(ascii: "\n")
+        return pread(reader, &last, 1, off_t(byteCount - 1)) == 1 && last != UInt8(ascii: "\n")
     }
 
     private static func open(_ path: String, of contents: String) throws(RaftError) -> CInt {

@@ -200,7 +200,7 @@ final class RecordFiles {
     func complete(_ file: File) {
         guard let descriptor = file.descriptor else { return }
         // A refused command or a failed write may have left bytes behind the end.
-        ftruncate(descriptor, file.contents.byteCount)
+        ftruncate(descriptor, off_t(file.contents.byteCount))
         close(descriptor)
         file.descriptor = nil
         active[Int(file.kind.rawValue)] = nil
@@ -246,7 +246,7 @@ final class RecordFiles {
         try bytes.withUnsafeBytes { bytes in
             while done < bytes.count {
                 done += try reserve.retrying("write", path(of: file)) {
-                    pwrite(descriptor, bytes.baseAddress! + done, bytes.count - done, start + done)
+                    pwrite(descriptor, bytes.baseAddress! + done, bytes.count - done, off_t(start + done))
                 }
             }
         }
@@ -303,7 +303,7 @@ final class RecordFiles {
             (file.isChanged, file.replaced) = (false, [])
             if let committed = file.committed {
                 file.contents = committed
-                truncate(path(of: file), committed.byteCount)
+                truncate(path(of: file), off_t(committed.byteCount))
             } else {
                 all[file.number] = nil
                 delete(file)

@@ -44,7 +44,7 @@ final class Spool {
     func take<Result>(_ count: Int, _ body: (Bytes) throws -> Result) throws -> Result {
         while buffer.count - bufferOffset < count {
             var more = [UInt8](repeating: 0, count: Self.bufferBytes)
-            let found = more.withUnsafeMutableBytes { pread(file ?? -1, $0.baseAddress, $0.count, fileOffset) }
+            let found = more.withUnsafeMutableBytes { pread(file ?? -1, $0.baseAddress, $0.count, off_t(fileOffset)) }
             guard found > 0 else { throw CleanShutdownMarker.failure("read", path, found == 0 ? EIO : errno) }
             fileOffset += found
             buffer.removeFirst(bufferOffset)

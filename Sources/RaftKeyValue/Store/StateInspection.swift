@@ -55,7 +55,7 @@ package enum StateInspection: Equatable, Sendable {
         let file = open(path, O_RDONLY | O_CLOEXEC)
         guard file >= 0 else { throw CleanShutdownMarker.failure("open", path) }
         defer { close(file) }
-        let byteCount = lseek(file, 0, SEEK_END)
+        let byteCount = Int(lseek(file, 0, SEEK_END))
         return byteCount > 0 ? try FileMapping(file, path: path, byteCount: byteCount, isInspection: true) : nil
     }
 }

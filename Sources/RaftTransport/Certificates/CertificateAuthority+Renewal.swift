@@ -69,7 +69,7 @@ extension CertificateAuthority {
         lists.append(list)
         var text = ""
         for list in lists { text += try list.pem() }
-        try SecureFile.replace([(file, text, mode)])
+        try SecureFile.replace([(file, text, .init(mode))])
         return RevocationSummary(list)
     }
 

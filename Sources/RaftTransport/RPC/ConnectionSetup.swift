@@ -12,7 +12,7 @@ enum ConnectionSetup {
     /// Limits the unsent bytes in the kernel's buffer: a heartbeat cannot overtake bytes that the kernel already holds.
     static let unsentLimit = ChannelOptions.Types.SocketOption(
         level: .tcp, name: .init(rawValue: RAFT_TCP_NOTSENT_LOWAT))
-    static let maximumUnsentBytes = 262_144
+    static let maximumUnsentBytes: SocketOptionValue = 262_144
 
     /// For protocols without pings: the kernel asks a silent side whether it still exists, after 15 seconds and then
     /// every 5 seconds, and closes the connection after the third question.
