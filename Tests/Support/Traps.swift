@@ -17,7 +17,10 @@
         let name = NSRegularExpression.escapedPattern(for: id.nameComponents.joined(separator: "/"))
         let (process, directory) = (Process(), try TemporaryDirectory())
         process.executableURL = Bundle.main.executableURL
-        process.arguments = ["--testing-library", "swift-testing", "--filter", "^\(id.moduleName)\\.\(name)"]
+        process.arguments =
+            TestProgram.bundleArguments + [
+                "--testing-library", "swift-testing", "--filter", "^\(id.moduleName)\\.\(name)",
+            ]
         process.environment = ProcessInfo.processInfo.environment.merging([
             variable: directory.file("reached"), "SWIFT_BACKTRACE": "enable=no",
         ]) { $1 }

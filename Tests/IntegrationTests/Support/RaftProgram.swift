@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 
 /// Runs the `raft` program that was built beside these tests.
 enum RaftProgram {
@@ -8,7 +9,7 @@ enum RaftProgram {
     static func path(of program: String) -> String {
         let folder =
             ProcessInfo.processInfo.environment["RAFT_PROGRAMS"]
-            ?? Bundle.main.executableURL!.deletingLastPathComponent().path
+            ?? TestProgram.folder
         return program.hasPrefix("/") ? program : "\(folder)/\(program)"
     }
 

@@ -74,7 +74,7 @@ struct AuthorisationTests {
     }
 
     /// The error of one call, or nil if it was answered.
-    private func outcome(_ method: Method, _ connection: RPCConnection) async -> RPCStatus? {
+    private func outcome(_ method: RaftTransport.Method, _ connection: RPCConnection) async -> RPCStatus? {
         if method.name.hasSuffix("/Link") || method.name.contains("/Watch") {
             let end = StreamEnd()
             // Bytes that are no valid request.

@@ -22,7 +22,7 @@ struct SecureFileTests {
         #expect(
             refusal { _ = try SecureFile.read(large, .authority) }
                 == "CA file \(large) has 1048577 bytes; at most 1048576 are read")
-        #expect(truncate(large, SecureFile.maximumListBytes + 1) == 0)
+        #expect(truncate(large, off_t(SecureFile.maximumListBytes + 1)) == 0)
         #expect(refusal { _ = try SecureFile.read(large, .list) }.hasSuffix("at most 67108864 are read"))
         let below = authority.caFile + "/x.pem"
         #expect(
