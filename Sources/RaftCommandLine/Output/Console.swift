@@ -91,6 +91,8 @@ package enum Console {
     /// Otherwise the next file or socket to be opened would get the stream's descriptor, and be read or written by
     /// mistake.
     package static func holdStandardStreams() {
+        // A client expects EPIPE when its reader has gone. Only on Linux does NIO ignore this signal for it.
+        raft_catch_signal(SIGPIPE)
         for stream in [Int32(0), 1, 2] where fcntl(stream, F_GETFD) < 0 {
             // `open` returns the lowest free descriptor, which is this one. Opened in the wrong direction, it fails on
             // use like a closed stream.
