@@ -1,0 +1,2 @@
+// ArgumentParser takes its lock from this module.
+@_exported import Darwin
