@@ -28,7 +28,9 @@ extension EtcdConnection {
     /// Reads all users and roles, whatever their names are. Needs the role `root`.
     package func usersAndRoles(timeout: Duration) async throws(RPCStatus) -> AccessRules {
         /// Each of these answers has a list in its second field.
-        func list(_ method: String, of name: String = "") async throws(RPCStatus) -> [ArraySlice<UInt8>] {
+        nonisolated(nonsending) func list(_ method: String, of name: String = "") async throws(RPCStatus)
+            -> [ArraySlice<UInt8>]
+        {
             var request = WireWriter()
             request.put(1, name)
             var items: [ArraySlice<UInt8>] = []

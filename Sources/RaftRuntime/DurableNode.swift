@@ -36,9 +36,13 @@ final class DurableNode<Machine: StateMachine>: Sendable {
         _ configure: (inout Configuration) -> Void
     ) async throws(RaftError) -> DurableNode {
         if let application = Machine.self as? any Application.Type { throw application.needsHost }
-        // A recovery uses the machine first, and is done with it before the node gets it.
+        // A recovery uses the machine first, and is done with it before the node gets it. Closures repeat the
+        // modifier, because Swift 6.2 forgets that of a captured value.
         nonisolated(unsafe) let machine = machine
-        let host = try await makeHost(settings, options, configure) { machine }
+        let host = try await makeHost(settings, options, configure) {
+            nonisolated(unsafe) let machine = machine
+            return machine
+        }
         do throws(RaftError) {
             let member = try host.makeNode(
                 machine, host.checkingReplay(StateFingerprint.of), members: settings.members.configuration)
@@ -55,7 +59,10 @@ final class DurableNode<Machine: StateMachine>: Sendable {
     ) async throws(RaftError) -> (DurableNode, ApplicationNode<Hosted>) where Machine == HostedApplication<Hosted> {
         // The closure is called once, and nothing else refers to the application.
         nonisolated(unsafe) let machine = HostedApplication(application)
-        let host = try await makeHost(settings, options, configure) { machine }
+        let host = try await makeHost(settings, options, configure) {
+            nonisolated(unsafe) let machine = machine
+            return machine
+        }
         do throws(RaftError) {
             var made: NodeHost.Member<Machine>?
             let node = try ApplicationNode<Hosted>(
@@ -63,6 +70,7 @@ final class DurableNode<Machine: StateMachine>: Sendable {
                 logger: settings.logger
             ) {
                 configuration throws(RaftError) in
+                nonisolated(unsafe) let machine = machine
                 let member = try host.makeNode(
                     machine, configuration, members: settings.members.configuration)
                 made = member

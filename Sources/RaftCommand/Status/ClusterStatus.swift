@@ -128,45 +128,46 @@ struct ClusterStatus: Hashable {
     }
 
     var json: JSON {
-        .object(
-            [
-                .init("cluster", .string(cluster)), .init("leader", .number(leader)), .init("term", .number(term)),
-                .init("mayFail", failureTolerance.map { $0 < 0 ? .null : .number(UInt64($0)) } ?? .null),
-                .init("differing", .array(differing.map { .number($0) })),
-                .init(
-                    "nodes",
-                    .array(
-                        nodes.map { node in
-                            .object([
-                                .init("id", .number(node.id)), .init("address", .string(node.address)),
-                                .init("role", .string(node.status?.role)),
-                                .init("term", .number(node.status?.term.rawValue)),
-                                .init("last", .number(node.status?.last.index.rawValue)),
-                                .init("commit", .number(node.status?.commit.rawValue)),
-                                .init("applied", .number(node.status?.applied.rawValue)),
-                                .init("snapshot", .number(node.status?.snapshot.rawValue)),
-                                .init("reachable", .bool(node.status != nil)),
-                                .init("diskFull", node.status.map { .bool($0.logShortage != nil) } ?? .null),
-                                .init(
-                                    "certificateDaysLeft",
-                                    .number(node.status?.certificates.map { UInt64(clamping: $0.daysLeft) })),
-                                .init(
-                                    "backupSecondsAgo",
-                                    .number(
-                                        node.status?.backups?.newest.map { UInt64(clamping: $0.age.components.seconds) }
-                                    )
-                                ),
-                                .init("backupProblem", .string(node.status?.backups?.problem)),
-                                .init("noLeaderReason", .string(node.status?.noLeaderReason)),
-                                .init("unavailableReason", .string(node.status?.unavailableReason)),
-                                .init("release", .string(node.status?.release)),
-                            ])
-                        })),
-                .init("repairs", .array((leading?.repairs ?? []).map { .string($0) })),
-                .init("space", space?.json ?? .null),
-                .init("permissions", permissions?.json ?? .null),
-                .init("copies", leading?.copies?.json ?? .null),
-            ] + (leading?.application?.fields ?? []))
+        let mayFail: UInt64? = failureTolerance.flatMap { UInt64(exactly: $0) }
+        let repairs: [String] = leading?.repairs ?? []
+        let fields: [JSON.Field] = [
+            .init("cluster", .string(cluster)), .init("leader", .number(leader)), .init("term", .number(term)),
+            .init("mayFail", .number(mayFail)),
+            .init("differing", .array(differing.map { .number($0) })),
+            .init("nodes", .array(nodes.map(Self.json(of:)))),
+            .init("repairs", .array(repairs.map { .string($0) })),
+            .init("space", space?.json ?? .null),
+            .init("permissions", permissions?.json ?? .null),
+            .init("copies", leading?.copies?.json ?? .null),
+        ]
+        return .object(fields + (leading?.application?.fields ?? []))
+    }
+
+    private static func json(of node: Node) -> JSON {
+        .object([
+            .init("id", .number(node.id)), .init("address", .string(node.address)),
+            .init("role", .string(node.status?.role)),
+            .init("term", .number(node.status?.term.rawValue)),
+            .init("last", .number(node.status?.last.index.rawValue)),
+            .init("commit", .number(node.status?.commit.rawValue)),
+            .init("applied", .number(node.status?.applied.rawValue)),
+            .init("snapshot", .number(node.status?.snapshot.rawValue)),
+            .init("reachable", .bool(node.status != nil)),
+            .init("diskFull", node.status.map { .bool($0.logShortage != nil) } ?? .null),
+            .init(
+                "certificateDaysLeft",
+                .number(node.status?.certificates.map { UInt64(clamping: $0.daysLeft) })),
+            .init(
+                "backupSecondsAgo",
+                .number(
+                    node.status?.backups?.newest.map { UInt64(clamping: $0.age.components.seconds) }
+                )
+            ),
+            .init("backupProblem", .string(node.status?.backups?.problem)),
+            .init("noLeaderReason", .string(node.status?.noLeaderReason)),
+            .init("unavailableReason", .string(node.status?.unavailableReason)),
+            .init("release", .string(node.status?.release)),
+        ])
     }
 
     var table: Table {

@@ -9,7 +9,7 @@ extension ClusterAdministration {
         of trace: TraceID, at endpoint: String, now: () -> Duration, timeout: Duration
     ) async throws(RaftClientError) -> (node: NodeID, spans: [RecordedSpan]) {
         let request = ReadTraceRequest(trace: trace).encoded()
-        func ask() async throws(RaftClientError) -> ReadTraceResponse {
+        nonisolated(nonsending) func ask() async throws(RaftClientError) -> ReadTraceResponse {
             try await router.ask(endpoint, ClientMethods.readTrace, request, timeout) { bytes throws(RPCStatus) in
                 try ReadTraceResponse(decoding: bytes, of: trace)
             }

@@ -70,7 +70,8 @@ extension CallRouter {
         let timeout = timeout ?? options.timeout
         let begun = failed?.begun ?? clock.now
         let deadline = begun + withinBudget(timeout)
-        func attempt(_ place: NodeFinder.Place, now: Duration) async throws(RPCStatus) {
+        // Without the modifier, Swift 6.2 runs a local function on the global executor.
+        nonisolated(nonsending) func attempt(_ place: NodeFinder.Place, now: Duration) async throws(RPCStatus) {
             let isRepeatable = isRead || isExactlyOnce
             let left = deadline - now
             let request = place.forwards ? ClientMethods.forwarding(request) : request

@@ -42,7 +42,10 @@ extension NodeParts {
         // The closure is called once, and nothing else refers to the application.
         nonisolated(unsafe) let machine = HostedApplication(application)
         return try ApplicationNode(configuration, on: loops.loop, wallClock: wallClock, logger: logger, watch: watch) {
-            configuration throws(RaftError) in try makeNode(machine, configuration)
+            configuration throws(RaftError) in
+            // Swift 6.2 forgets the modifier of a captured value.
+            nonisolated(unsafe) let machine = machine
+            return try makeNode(machine, configuration)
         }
     }
 }

@@ -23,7 +23,7 @@ package struct Validity: Hashable, Sendable {
     /// The number of warning levels reached, from 0 to 4 at the end. The first lies after the points at which issuers
     /// usually renew: from half of the lifetime to five sixths.
     func level(now: Int64) -> Int {
-        let hours: [Int64] = kind == .list ? [24, 6, 1] : [30 * 24, 7 * 24, 24]
+        let hours: [Int64] = kind == .list ? [24, 6, 1] : [720, 168, 24]
         let limits = zip(hours, [8, 16, 32] as [Int64]).map { min($0 * 3600, lifetime / $1) } + [0]
         return limits.count { end - now <= $0 }
     }
