@@ -36,11 +36,10 @@ final class DurableNode<Machine: StateMachine>: Sendable {
         _ configure: (inout Configuration) -> Void
     ) async throws(RaftError) -> DurableNode {
         if let application = Machine.self as? any Application.Type { throw application.needsHost }
-        // A recovery uses the machine first, and is done with it before the node gets it. Closures repeat the
-        // modifier, because Swift 6.2 forgets that of a captured value.
+        // A recovery uses the machine first, and is done with it before the node gets it.
         nonisolated(unsafe) let machine = machine
         let host = try await makeHost(settings, options, configure) {
-            nonisolated(unsafe) let machine = machine
+            nonisolated(unsafe) let machine = machine  // As above; Swift 6.2 forgets it in a closure.
             return machine
         }
         do throws(RaftError) {
@@ -60,7 +59,7 @@ final class DurableNode<Machine: StateMachine>: Sendable {
         // The closure is called once, and nothing else refers to the application.
         nonisolated(unsafe) let machine = HostedApplication(application)
         let host = try await makeHost(settings, options, configure) {
-            nonisolated(unsafe) let machine = machine
+            nonisolated(unsafe) let machine = machine  // As above; Swift 6.2 forgets it in a closure.
             return machine
         }
         do throws(RaftError) {
@@ -70,7 +69,7 @@ final class DurableNode<Machine: StateMachine>: Sendable {
                 logger: settings.logger
             ) {
                 configuration throws(RaftError) in
-                nonisolated(unsafe) let machine = machine
+                nonisolated(unsafe) let machine = machine  // As above; Swift 6.2 forgets it in a closure.
                 let member = try host.makeNode(
                     machine, configuration, members: settings.members.configuration)
                 made = member
