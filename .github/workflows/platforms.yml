@@ -35,9 +35,9 @@ jobs:
       - name: Select the newest Xcode 26, which has Swift 6.2 or later
         run: sudo xcode-select --switch "$(printf '%s\n' /Applications/Xcode_26*.app | sort -V | tail -n 1)"
       - run: brew install pkgconf openssl@3 protobuf-c lmdb sqlite
-      - run: swift test
+      - run: ulimit -n 10240 && swift test
         env:
-          RAFT_TEST_TARGETS: PaperTests,RaftApplicationTests,RaftCodableTests
+          RAFT_TEST_TARGETS: RaftPlatformTests,RaftTests,PaperTests,RaftStorageTests,RaftCodableTests,RaftApplicationTests,RaftSimulationTests,RaftTransportTests,RaftClientTests,RaftKeyValueTests,RaftRuntimeTests,ExamplesTests
       - run: swift build --product raft
       - run: .ci/checks/dev-cluster .build/debug/raft
 
