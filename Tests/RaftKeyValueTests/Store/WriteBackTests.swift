@@ -1,5 +1,6 @@
 import Foundation
 import Raft
+import RaftPlatform
 import TestSupport
 import Testing
 
@@ -115,9 +116,9 @@ struct WriteBackTests {
         let system = WriteBack.System()
         let (file, pipe) = (try #require(FileHandle(forUpdatingAtPath: path)), Pipe())
         withExtendedLifetime((file, pipe)) {
-            #expect(system.writeBack(file.fileDescriptor, 0, 1 << 20) == 0)
+            #expect(system.writeBack(file.fileDescriptor, 0, 1 << 20) == (raft_has(RAFT_WRITE_BACK) ? 0 : 1))
             #expect(system.writeBack(pipe.fileHandleForReading.fileDescriptor, 0, 1 << 20) == 1)
-            #expect(system.writeBack(-1, 0, 1 << 20) == -1)
+            #expect(system.writeBack(-1, 0, 1 << 20) == (raft_has(RAFT_WRITE_BACK) ? -1 : 1))
         }
     }
 
