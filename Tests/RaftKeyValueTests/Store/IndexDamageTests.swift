@@ -131,7 +131,10 @@ struct IndexDamageTests {
             let start = changed[below(changed.count)]
             return (start, older[start..<start + page])
         case .misplacedPage: return (written[below(written.count)] * page, index[start..<start + page])
-        case .emptySector: return (start + 512 * below(page / 512), Data(count: 512))
+        case .emptySector:
+            // The middle of a large page is mostly unused.
+            let sector = below(8)
+            return (start + (sector == 0 ? 0 : page - 512 * (8 - sector)), Data(count: 512))
         }
     }
 
@@ -205,8 +208,11 @@ struct IndexDamageTests {
         #expect(try inspect().hasPrefix("damaged"))
         try copy(withSeals: withSeals)
         let index = try read("copy", IndexFile.name)
-        let start = try #require(index.range(of: Data(Self.key(20)))).lowerBound / Self.page * Self.page
-        try overwrite(IndexFile.name, at: start + 12, with: Data([index[start + 12] - 2]))
+        // Which copies of the key's page are free depends on the page size.
+        for start in stride(from: 0, to: index.count, by: Self.page)
+        where index[start..<start + Self.page].range(of: Data(Self.key(20))) != nil {
+            try overwrite(IndexFile.name, at: start + 12, with: Data([index[start + 12] &- 2]))
+        }
         #expect(try inspect().hasPrefix("damaged"))
         unlink(directory.file("copy/" + CleanShutdownMarker.name))
         #expect(try inspect().hasPrefix("unused"))
