@@ -117,9 +117,7 @@ struct Chaos: AsyncParsableCommand {
     }
 
     func run() async throws {
-        guard let executable = ChildProcess.ownProgram else {
-            throw Failure(.refused, "cannot find the path of this program; start it by its full path")
-        }
+        let executable = try ChildProcess.ownProgram()
         var settings = ChaosCluster.Settings(executable: executable)
         settings.nodeCount = nodes
         settings.electionTimeout = electionTimeout.duration

@@ -13,9 +13,11 @@ package struct ChildProcess {
     /// The write end of the child's standard input.
     private let lifeline: Int32
 
-    /// The path of this executable, or nil if it cannot be found.
-    package static var ownProgram: String? {
-        guard let path = raft_program_path(CommandLine.arguments.first ?? "") else { return nil }
+    /// The path of this executable.
+    package static func ownProgram() throws(Failure) -> String {
+        guard let path = raft_program_path(CommandLine.arguments.first ?? "") else {
+            throw Failure(.refused, "cannot find the path of this program; start it by its full path")
+        }
         defer { free(path) }
         return String(cString: path)
     }

@@ -36,9 +36,7 @@ package final class DevSupervisor<Cluster: SupervisedCluster> {
     private let post: AsyncStream<Event>.Continuation
 
     package init(_ cluster: Cluster, restarts: Bool) throws(Failure) {
-        guard let executable = ChildProcess.ownProgram else {
-            throw Failure(.refused, "cannot find the path of this program; start it by its full path")
-        }
+        let executable = try ChildProcess.ownProgram()
         self.cluster = cluster
         self.executable = executable
         self.restarts = restarts
