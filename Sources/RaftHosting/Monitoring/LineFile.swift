@@ -66,13 +66,9 @@ package final class LineFile: @unchecked Sendable {
 
     /// - Returns: whether the lines are durable, or have gone to a pipe or terminal.
     func sync() -> Bool {
-        if !isNameDurable {
-            let name = path.lastIndex(of: "/").map { String(path[...$0]) } ?? "."
-            let folder = RaftPlatform.open(name, O_RDONLY | O_CLOEXEC)
-            isNameDurable = folder >= 0 && raft_sync(folder) == 0
-            if folder >= 0 { RaftPlatform.close(folder) }
-        }
-        return raft_sync_data(file) == 0 || errno == EINVAL
+        guard raft_sync_data(file) == 0 else { return errno == EINVAL }
+        if !isNameDurable { isNameDurable = syncFolder(of: path) == nil }
+        return isNameDurable
     }
 
     /// Renames the file to `….1`, which replaces the previous one, and continues in a new one.

@@ -79,7 +79,7 @@ extension CertificateAuthority {
     /// The old certificate may come from another authority, and may have expired.
     ///
     /// - Throws: `RaftError.Code.transport` when the old certificate has no identity, or a file cannot be used. Both
-    ///   files are unchanged then, unless replacing the second one failed, which the error states.
+    ///   files are unchanged then, unless replacing the second one or the last sync failed, which the error states.
     public func renew(
         certificate certificateFile: String, key keyFile: String, validity: Duration = .seconds(365 * 86_400)
     ) throws(RaftError) -> CertificateInfo {

@@ -88,16 +88,15 @@ enum SecureFile {
             throw error
         }
         for file in files {
-            let slash = file.path.lastIndex(of: "/")
-            let folder = slash.map { String(file.path[..<$0]) } ?? "."
-            let descriptor = open(folder.isEmpty ? "/" : folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-            guard descriptor >= 0 else { continue }
-            raft_sync(descriptor)
-            close(descriptor)
+            guard let error = syncFolder(of: file.path) else { continue }
+            throw RaftError(
+                .transport,
+                "\(file.path) is replaced, but a power cut could undo that: cannot sync its folder: \(String(cString: strerror(error))); check the disk, and try again"
+            )
         }
     }
 
-    /// Creates a file, writes it and syncs it. Fails if the file already exists.
+    /// Creates a file, writes it and syncs it with its name. Fails if the file already exists.
     ///
     /// - Parameter model: a file whose owner and mode the new one gets if root creates it, so that its node can read it.
     static func create(_ path: String, _ text: String, mode: mode_t, like model: String? = nil) throws(RaftError) {
@@ -122,6 +121,9 @@ enum SecureFile {
                 throw RaftError(.transport, "cannot keep the owner of \(model): \(String(cString: strerror(errno)))")
             }
             try write(Array(text.utf8), to: file, path)
+            if let error = syncFolder(of: path) {
+                throw RaftError(.transport, "cannot sync the folder of \(path): \(String(cString: strerror(error)))")
+            }
         } catch {
             unlink(path)
             throw error

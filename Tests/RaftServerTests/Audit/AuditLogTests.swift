@@ -12,6 +12,19 @@ import Testing
 
 @Suite("The audit log", .live, .timeLimit(.minutes(20)))
 struct AuditLogTests {
+    @Test("Lines are durable only if the name of their file is", arguments: [true, false])
+    func durableName(keepsFolder: Bool) throws {
+        let lab = try ServiceLab()
+        defer { withExtendedLifetime(lab) {} }
+        let folder = lab.directory.file("audit")
+        try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: false)
+        let file = try LineFile(folder + "/audit.jsonl", of: "records", logger: Logger(label: "test"))
+        defer { file.close() }
+        if !keepsFolder { try FileManager.default.removeItem(atPath: folder) }
+        #expect(file.write(Array("{}\n".utf8)))
+        #expect(file.sync() == keepsFolder)
+    }
+
     @Test("Administrative actions and refusals are recorded with their caller, address and certificate")
     func records() async throws {
         let lab = try ServiceLab()

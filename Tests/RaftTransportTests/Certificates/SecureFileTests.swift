@@ -69,6 +69,15 @@ struct SecureFileTests {
         #expect(refusal { try SecureFile.write([1], to: nothing, "a.pem") } == "cannot sync a.pem: Invalid argument")
     }
 
+    @Test("A replacement whose folder cannot be synced is an error")
+    func unsyncedFolder() throws {
+        // The file replaces the link by which its folder is reached.
+        try #require(symlink(".", authority.path("link")) == 0)
+        let path = authority.path("link/link")
+        let text = refusal { try SecureFile.replace([(path, "x", 0o600)]) }
+        #expect(text.hasPrefix("\(path) is replaced, but a power cut could undo that: cannot sync its folder: "))
+    }
+
     @Test("No file is created in a missing folder, and no set of files is half replaced")
     func unwritable() throws {
         let nowhere = authority.path("no/x.pem")
