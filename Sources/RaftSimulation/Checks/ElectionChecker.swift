@@ -17,8 +17,8 @@ final class ElectionChecker {
         /// The durable index, and since when it has been behind the end of the log without an advance.
         var durable: LogIndex = 0
         var behindSince: Int64?
-        /// Whether no other voter has told it that it holds its whole log.
-        var isAheadOfVoters = false
+        /// Since when it knows that another voter holds its whole log; nil while none does.
+        var matchedSince: Int64?
         /// Since when every check has found a problem, and the time of the last check.
         var wrongSince: Int64?
         var lookedAt: Int64
@@ -222,7 +222,7 @@ final class ElectionChecker {
         if watches[node] == nil { watches[node] = watch(node, from: now) }
         watches[node]!.take(status, now: now, isJoining: joining.contains(node))
         watches[node]!.knowsCommitInTerm = knowsCommitInTerm
-        watches[node]!.isAheadOfVoters = isAheadOfVoters
+        watches[node]!.matchedSince = isAheadOfVoters ? nil : watches[node]!.matchedSince ?? now
         if status.role == .leader, let configuration = status.configuration,
             let violation = election(status, configuration)
         {
@@ -303,12 +303,13 @@ extension ElectionChecker.Watch {
             id == node || now - max(heard[id] ?? 0, since, configuredAt) <= patience
         }
         if !isHeard { return "it has not heard from a quorum for more than \(limits.maximumTimeout / 1_000_000) ms" }
-        let factor: Int64 = isAheadOfVoters ? 4 : 1
         if configuration.voters.count > 1, let since = behindSince,
-            now - since > limits.late(max(limits.minimumTimeout, own.minimumTimeout) * factor),
-            let slow = pace.longestWrite(pausedUntil: pausedUntil), now - since > limits.late(slow * factor)
+            let slow = pace.longestWrite(pausedUntil: pausedUntil)
         {
-            return "its disk has not responded for \((now - since) / 1_000_000) ms"
+            let limit = max(limits.minimumTimeout, own.minimumTimeout, slow)
+            if now - since > limits.late(limit * 4) || now - max(since, matchedSince ?? now) > limits.late(limit) {
+                return "its disk has not responded for \((now - since) / 1_000_000) ms"
+            }
         }
         // One transfer may follow another without a pause, so allow the time of two.
         if let successor, now - passesSince > limits.late(limits.minimumTimeout * 2) {

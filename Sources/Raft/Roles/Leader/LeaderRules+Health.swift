@@ -10,12 +10,16 @@ extension LeaderRules {
                 && peer.state == .replicate
                 && isNearEnd(peer, state)
             progress[at].contact.noteSteady(isSteady, now: state.now)
-            if peer.presence.storedIndex >= state.log.last.index
-                || state.now - peer.contact.answeredAt >= state.timing.electionTimeout.lowerBound
-            {
-                progress[at].presence.restart(now: state.now)
-            }
+            let holdsAll = peer.presence.storedIndex >= state.log.last.index
+            let isSilent = state.now - peer.contact.answeredAt >= state.timing.electionTimeout.lowerBound
+            if !holdsAll, isSilent || isLate(peer, state) { progress[at].presence.stalledAt = state.now }
+            if holdsAll || isSilent { progress[at].presence.restart(now: state.now) }
         }
+    }
+
+    private func isLate(_ peer: Progress, _ state: borrowing NodeState) -> Bool {
+        // It may have had nothing to store for one heartbeat interval of that time.
+        state.now - peer.presence.advancedAt > state.timing.heartbeatInterval + state.longestWrite / 4
     }
 
     /// Whether the peer holds all but the latest entries. Under load a distant peer lacks everything that is on its way, so
@@ -27,12 +31,13 @@ extension LeaderRules {
 
     /// Whether another voter may do better than this leader, whose log write takes too long. Members that share a disk stall
     /// together, and an election would only add to that. So while no other voter stores anything either, it waits longer.
+    /// A voter that has just stalled itself is no better: its write may only have ended a moment earlier.
     func hasBetterDisk(afterWaiting age: Duration, _ state: borrowing NodeState) -> Bool {
         guard let configuration = state.membership.current, !configuration.isSoleVoter(state.me) else { return false }
         let (now, last, limit) = (state.now, state.log.last.index, state.longestWrite)
         return age > limit * 4
             || progress.contains { peer in
-                configuration.isVoter(peer.peer)
+                configuration.isVoter(peer.peer) && peer.presence.stalledAt.map { now - $0 >= limit } ?? true
                     && (peer.presence.storedIndex >= last || now - peer.presence.advancedAt < limit / 2)
             }
     }

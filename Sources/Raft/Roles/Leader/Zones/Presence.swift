@@ -8,6 +8,8 @@ struct Presence: Sendable {
     private var snapshot: (id: SnapshotID, offset: UInt64)?
     /// When it last stored something new, had nothing to store, or was silent.
     private(set) var advancedAt: Instant
+    /// When it was last seen to be late with entries.
+    var stalledAt: Instant?
 
     init(now: Instant) { advancedAt = now }
 
