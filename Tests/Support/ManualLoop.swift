@@ -32,6 +32,7 @@ public final class ManualLoop: Loop, @unchecked Sendable {
     public func isIsolatingCurrentContext() -> Bool? { true }
 
     public var isIdle: Bool { units.isEmpty }
+    package var waitingTimerCount: Int { timers.count }
 
     /// Runs the unit that was posted first, if there is one.
     public func runOne() {

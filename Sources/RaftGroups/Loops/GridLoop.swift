@@ -4,6 +4,8 @@ package import Raft
 /// underneath has few timers.
 package final class GridLoop: Loop {
     private static let step = Duration.milliseconds(10)
+    /// From this many steps on, a timer first waits on a coarser grid.
+    private static let distantStepCount: Int64 = 1024
 
     private let base: any Loop
     let arrivals: Arrivals
@@ -17,7 +19,20 @@ package final class GridLoop: Loop {
     package func after(_ delay: Duration, _ unit: any Activated) {
         guard delay >= Self.step * 2, delay < .seconds(1 << 24) else { return base.after(delay, unit) }
         let now = base.now
-        let slot = Int64((now + delay).attoseconds / Self.step.attoseconds) + 1
+        place(unit, at: Self.slot(of: now + delay) + 1, now: now)
+    }
+
+    private static func slot(of time: Instant) -> Int64 { Int64(time.attoseconds / step.attoseconds) }
+
+    /// Distant timers would each have a slot of their own, and the loop underneath may check each of its timers every second.
+    private func place(_ unit: any Activated, at slot: Int64, now: Instant) {
+        let distance = slot - Self.slot(of: now)
+        guard distance >= Self.distantStepCount else { return add(unit, to: slot, now: now) }
+        let shift = Int64.bitWidth - 1 - distance.leadingZeroBitCount
+        add(Block { [self] in place(unit, at: slot, now: base.now) }, to: (slot >> shift) << shift, now: now)
+    }
+
+    private func add(_ unit: any Activated, to slot: Int64, now: Instant) {
         let isFirst = timers.withLock { timers in
             guard timers[slot]?.append(unit) == nil else { return false }
             timers[slot] = [unit]
@@ -25,7 +40,7 @@ package final class GridLoop: Loop {
         }
         guard isFirst else { return }
         base.after(
-            Self.step * slot - now,
+            max(Self.step * slot - now, .zero),
             Block { [self] in for unit in timers.withLock({ $0.removeValue(forKey: slot) }) ?? [] { unit.activate() } })
     }
 
