@@ -60,12 +60,15 @@ package final class GroupServer<Machine: StateMachine>: Sendable {
             server: shared.server, peerServer: shared.listeners.peers, routes: shared.routes,
             admitted: settings.acceptsUnlistedHosts ? nil : Set(hosts.keys), loop: loop, limits: settings.options.limits
         )
-        let apply = WorkerPool(name: "raft-apply", threadCount: 4, timers: loop)
-        let reads = WorkerPool(name: "raft-reads", threadCount: 2, timers: loop)
+        // Each replica keeps a timer on its loop of the first pool.
+        let timers = GridLoop(loop)
+        let apply = WorkerPool(name: "raft-apply", threadCount: 4, timers: timers)
+        let reads = WorkerPool(name: "raft-reads", threadCount: 2, timers: timers)
         let builds = WorkerPool(
-            name: "raft-builds", threadCount: 2, isBackground: true, deadline: .seconds(30), timers: loop)
+            name: "raft-builds", threadCount: 2, isBackground: true, deadline: .seconds(30), timers: timers)
         shared.resources.onClose { [disk] in
             for pool in [apply, reads, builds] { pool.stop() }
+            timers.end()
             disk.stop()
         }
         let loops = GroupHost<Machine>.Loops(
