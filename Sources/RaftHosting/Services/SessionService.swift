@@ -2,7 +2,7 @@ package import Raft
 internal import RaftProtocol
 package import RaftTransport
 
-/// Implements the methods of Protos/client.proto for sessions.
+/// Implements the methods for sessions. Their messages are in Protos/calls.proto.
 package struct SessionService<Machine: StateMachine>: Sendable where Machine.Output: ReplicatedOutput {
     /// Fails a call about a session, or lets it proceed. For a registration, the session is nil, and `proceed` gets its owner.
     package typealias Admission =

@@ -4,7 +4,7 @@ internal import RaftCodable
 internal import RaftHosting
 internal import RaftTransport
 
-/// Implements the methods of Protos/client.proto for a program's own state machine.
+/// Implements the methods for a program's own state machine. Their messages are in Protos/calls.proto.
 struct MachineService<Machine: StateMachine>: Sendable {
     typealias Propose =
         @Sendable (
