@@ -24,9 +24,17 @@ jobs:
     timeout-minutes: ${{ inputs.long && 300 || 90 }}
     container:
       image: swift:6.3-bookworm
-      options: --init
+      # The package is installed in namespaces of its own, and `raft chaos damage` mounts disks.
+      options: --init --privileged
+    env:
+      # A step that lacks a program or a privilege fails.
+      RAFT_NO_SKIPS: 1
     steps:
-      - run: apt-get update && apt-get install -y curl git perl procps python3 xz-utils
+      - run: apt-get update && apt-get install -y curl git libzstd1 perl procps python3 python3-pip xz-utils
+      - name: Install micromamba, which fetches Kubernetes
+        uses: mamba-org/setup-micromamba@v3
+        with:
+          init-shell: none
       - uses: actions/checkout@v4
         with:
           # The upgrade builds the last release.

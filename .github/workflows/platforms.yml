@@ -17,9 +17,12 @@ jobs:
     timeout-minutes: 90
     container:
       image: swift:6.3-bookworm
-      options: --init
+      # `raft chaos damage` mounts disks.
+      options: --init --privileged
+    env:
+      RAFT_NO_SKIPS: 1
     steps:
-      - run: apt-get update && apt-get install -y curl git perl procps python3 xz-utils
+      - run: apt-get update && apt-get install -y curl git libzstd1 perl procps python3 xz-utils
       - uses: actions/checkout@v4
       - run: git config --global --add safe.directory '*'
       - run: .ci/run cluster tests
