@@ -1,6 +1,7 @@
 /// Writes a protobuf message. Fields with their default value are left out, as proto3 asks for.
 ///
-/// For frequent and large messages: protobuf-c needs five times as many instructions, and copies each key of a range twice.
+/// For frequent and large messages of clients: protobuf-c needs five times as many instructions, and copies each key of a
+/// range twice. Messages between members always go through protobuf-c.
 /// Inlinable, so that a field's tag is a constant.
 @usableFromInline
 package struct WireWriter {
@@ -31,11 +32,9 @@ package struct WireWriter {
         if !text.isEmpty { put(element: field, text.utf8) }
     }
 
-    package mutating func put(packed field: UInt32, _ numbers: [UInt64]) {
-        put(field, numbers.reduce(into: [UInt8]()) { Varint.write($1, to: &$0) })
+    package mutating func put(packed field: UInt32, _ ids: [NodeID]) {
+        put(field, ids.reduce(into: [UInt8]()) { Varint.write($1.rawValue, to: &$0) })
     }
-
-    package mutating func put(packed field: UInt32, _ ids: [NodeID]) { put(packed: field, ids.map(\.rawValue)) }
 
     /// Appends one element of a repeated field, or a member of a oneof. It is written even if it is empty.
     @inlinable package mutating func put(element field: UInt32, _ value: some Collection<UInt8>) {

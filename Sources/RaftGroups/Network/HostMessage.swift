@@ -16,7 +16,7 @@ package enum HostMessage: Sendable {
     indirect case answer(id: UInt64, Result<GroupReport, RaftError>)
 
     /// Roughly the size on the wire.
-    var byteCount: Int {
+    package var byteCount: Int {
         switch self {
         case .request(_, .append(let append)): 96 + append.byteCount
         case .request(_, .snapshot(let piece)): 1024 + piece.bytes.count

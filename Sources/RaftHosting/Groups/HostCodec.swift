@@ -5,181 +5,178 @@ internal import RaftGroups
 internal import RaftProtocol
 internal import RaftTransport
 
-/// Encodes and decodes the messages of Protos/host.proto.
+/// Encodes and decodes the messages of Protos/host.proto with protobuf-c.
 enum HostCodec {
     private static let maximumTextBytes = 1024
-    private static let maximumPlainCount = 4096
 
     static func encode(_ messages: [HostMessage], _ compressor: RequestCompressor = .init()) -> [UInt8] {
-        var batch: [UInt8] = []
-        batch.reserveCapacity(messages.count * 128)
-        for message in messages where !encodePlain(message, into: &batch) {
-            let (kind, id, body) = parts(of: message, compressor)
-            begin(kind, id, bodyBytes: body.count, in: &batch)
-            batch += body
+        // One buffer holds all bodies, and one array all structs, so that a message costs no allocation.
+        var bodies: [UInt8] = []
+        bodies.reserveCapacity(messages.reduce(0) { $0 + $1.byteCount })
+        var blank = Raft__Host__V1__Message()
+        raft__host__v1__message__init(&blank)
+        var fields = messages.map { message in
+            var field = blank
+            let start = bodies.count
+            (field.kind, field.id) = appendBody(of: message, to: &bodies, compressor)
+            field.body.len = bodies.count - start
+            return field
         }
-        return batch
-    }
-
-    /// Writes a message up to its body. By hand, because the packer would copy each body once more.
-    private static func begin(_ kind: Raft__Host__V1__Kind, _ id: UInt64, bodyBytes: Int, in batch: inout [UInt8]) {
-        var head = PlainWriter()
-        head.put(1, UInt64(kind.rawValue))
-        head.put(2, id)
-        head.begin(3, byteCount: bodyBytes)
-        batch.append(1 << 3 | 2)
-        Varint.write(UInt64(head.count + bodyBytes), to: &batch)
-        head.append(to: &batch)
-    }
-
-    /// Returns false, and writes nothing, unless it is a message of an ordinary write.
-    private static func encodePlain(_ message: HostMessage, into batch: inout [UInt8]) -> Bool {
-        switch message {
-        case .request(let link, .append(let append)):
-            let count = append.byteCount
-            guard let head = PlainAppend.head(of: append, entryBytes: count) else { return false }
-            begin(RAFT__HOST__V1__KIND__REQUEST, link, bodyBytes: head.count + count, in: &batch)
-            head.append(to: &batch)
-            for entries in append.entries { entries.append(to: &batch) }
-        case .reply(let link, .append(let reply)):
-            guard let body = PlainAppend.encode(reply) else { return false }
-            begin(RAFT__HOST__V1__KIND__REPLY, link, bodyBytes: body.count, in: &batch)
-            body.append(to: &batch)
-        default: return false
-        }
-        return true
-    }
-
-    private static func parts(of message: HostMessage, _ compressor: RequestCompressor) -> (
-        Raft__Host__V1__Kind, UInt64, [UInt8]
-    ) {
-        var body = WireWriter()
-        switch message {
-        case .request(let link, let request): return (RAFT__HOST__V1__KIND__REQUEST, link, compressor.encode(request))
-        case .reply(let link, let reply): return (RAFT__HOST__V1__KIND__REPLY, link, PeerBytes.encode(reply))
-        case .open(let link, let hello): return (RAFT__HOST__V1__KIND__OPEN, link, PeerBytes.encode(hello))
-        case .opened(let link, let hello): return (RAFT__HOST__V1__KIND__OPENED, link, PeerBytes.encode(hello))
-        case .credit(let count): return (RAFT__HOST__V1__KIND__CREDIT, UInt64(clamping: count), [])
-        case .beat(let beat):
-            body.put(1, beat.address)
-            body.put(2, beat.zone ?? "")
-            body.put(3, UInt64(clamping: beat.leaderCount))
-            body.put(4, beat.isDraining)
-            body.put(5, beat.isStalled)
-            body.put(packed: 6, beat.unreachable)
-            if let disk = beat.disk {
-                body.put(7, disk.id)
-                body.put(8, disk.run)
-                body.put(9, disk.openedAt)
-                body.put(10, disk.position)
+        return ProtobufCodec.lending(bodies) { bodies in
+            fields.withUnsafeMutableBufferPointer { fields in
+                var next = bodies.data
+                var pointers = fields.indices.map { position in
+                    fields[position].body.data = next
+                    next? += fields[position].body.len
+                    return fields.baseAddress?.advanced(by: position)
+                }
+                return pointers.withUnsafeMutableBufferPointer { pointers in
+                    var batch = Raft__Host__V1__Batch()
+                    raft__host__v1__batch__init(&batch)
+                    (batch.messages, batch.n_messages) = (pointers.baseAddress, pointers.count)
+                    return ProtobufCodec.encode(batch)
+                }
             }
-            body.put(11, beat.outdatedRun)
-            body.put(12, beat.hasStalledGroup)
-            body.put(15, UInt64(clamping: beat.groupCount))
-            body.put(155, beat.generation.id)
-            body.put(packed: 156, beat.generation.superseded)
-            return (RAFT__HOST__V1__KIND__BEAT, 0, body.bytes)
-        case .close(let link, let end):
-            body.put(1, UInt64(end.kind.rawValue))
-            body.put(2, end.reason.cut(toBytes: maximumTextBytes))
-            return (RAFT__HOST__V1__KIND__CLOSE, link, body.bytes)
-        case .ask(let id, let group, let request): return (RAFT__HOST__V1__KIND__ASK, id, encode(request, group))
-        case .answer(let id, .failure(let error)):
-            body.put(1, error.code.description)
-            body.put(2, error.message.cut(toBytes: maximumTextBytes))
-            return (RAFT__HOST__V1__KIND__ANSWER, id, body.bytes)
-        case .answer(let id, .success(let report)):
-            body.put(3, UInt64(report.knowledge.rawValue))
-            body.put(4, report.incarnation.rawValue)
-            body.put(5, report.founding?.encoded ?? [])
-            body.put(6, report.configuration?.encoded ?? [])
-            body.put(7, report.leader?.rawValue ?? 0)
-            body.put(8, report.isDone)
-            body.put(9, report.generation ?? 0)
-            body.put(10, report.last.term.rawValue)
-            body.put(11, report.last.index.rawValue)
-            body.put(12, (report.stopReason ?? "").cut(toBytes: maximumTextBytes))
-            body.put(13, report.isStarting)
-            body.put(packed: 14, report.ended)
-            var memory = WireWriter()
-            memory.put(1, report.claim.promised)
-            memory.put(2, report.claim.accepted)
-            memory.put(3, report.claim.founding?.encoded ?? [])
-            memory.put(packed: 4, report.met.map(\.rawValue))
-            memory.put(5, report.isRecovering)
-            body.put(15, memory.bytes)
-            return (RAFT__HOST__V1__KIND__ANSWER, id, body.bytes)
         }
     }
 
-    private static func encode(_ request: GroupRequest, _ group: String) -> [UInt8] {
-        var body = WireWriter()
-        body.put(1, group)
+    /// Returns the kind and the id of the message.
+    private static func appendBody(
+        of message: HostMessage, to bytes: inout [UInt8], _ compressor: RequestCompressor
+    ) -> (Raft__Host__V1__Kind, UInt64) {
+        switch message {
+        case .request(let link, let request):
+            compressor.encode(request, to: &bytes)
+            return (RAFT__HOST__V1__KIND__REQUEST, link)
+        case .reply(let link, let reply):
+            PeerCodec.encode(reply, to: &bytes)
+            return (RAFT__HOST__V1__KIND__REPLY, link)
+        case .open(let link, let hello):
+            bytes += PeerCodec.encode(hello)
+            return (RAFT__HOST__V1__KIND__OPEN, link)
+        case .opened(let link, let hello):
+            bytes += PeerCodec.encode(hello)
+            return (RAFT__HOST__V1__KIND__OPENED, link)
+        case .credit(let count): return (RAFT__HOST__V1__KIND__CREDIT, UInt64(clamping: count))
+        case .beat(let beat):
+            bytes += packed { fields(of: beat, in: $0) }
+            return (RAFT__HOST__V1__KIND__BEAT, 0)
+        case .close(let link, let end):
+            bytes += packed { fields(of: end, in: $0) }
+            return (RAFT__HOST__V1__KIND__CLOSE, link)
+        case .ask(let id, let group, let request):
+            bytes += packed { fields(of: request, for: group, in: $0) }
+            return (RAFT__HOST__V1__KIND__ASK, id)
+        case .answer(let id, let result):
+            bytes += packed { fields(of: result, in: $0) }
+            return (RAFT__HOST__V1__KIND__ANSWER, id)
+        }
+    }
+
+    private static func packed<Fields>(_ fields: (borrowing MessageArena) -> Fields) -> [UInt8] {
+        let arena = MessageArena(budget: .max)
+        defer { withExtendedLifetime(arena) {} }
+        return ProtobufCodec.encode(fields(arena))
+    }
+
+    private static func fields(of beat: HostBeat, in arena: borrowing MessageArena) -> Raft__Host__V1__Beat {
+        var body = Raft__Host__V1__Beat()
+        raft__host__v1__beat__init(&body)
+        (body.address, body.zone) = (arena.string(beat.address), arena.string(beat.zone ?? ""))
+        (body.leader_count, body.group_count) = (UInt32(clamping: beat.leaderCount), UInt32(clamping: beat.groupCount))
+        (body.is_draining, body.is_stalled) = (beat.isDraining ? 1 : 0, beat.isStalled ? 1 : 0)
+        (body.unreachable, body.n_unreachable) = list(beat.unreachable.map(\.rawValue), in: arena)
+        if let disk = beat.disk {
+            (body.disk, body.run, body.opened_at, body.position) = (disk.id, disk.run, disk.openedAt, disk.position)
+        }
+        body.outdated_run = beat.outdatedRun
+        body.has_stalled_group = beat.hasStalledGroup ? 1 : 0
+        body.generation = beat.generation.id
+        (body.superseded, body.n_superseded) = list(beat.generation.superseded, in: arena)
+        return body
+    }
+
+    private static func fields(of end: LinkEnd, in arena: borrowing MessageArena) -> Raft__Host__V1__Close {
+        var body = Raft__Host__V1__Close()
+        raft__host__v1__close__init(&body)
+        body.kind = UInt32(end.kind.rawValue)
+        body.reason = arena.string(end.reason.cut(toBytes: maximumTextBytes))
+        return body
+    }
+
+    private static func fields(
+        of request: GroupRequest, for group: String, in arena: borrowing MessageArena
+    ) -> Raft__Host__V1__Question {
+        var body = Raft__Host__V1__Question()
+        raft__host__v1__question__init(&body)
+        body.group = arena.string(group)
         switch request {
-        case .inquire: body.put(element: 2, 1)
+        case .inquire: body.kind = 1
         // 0.3.0 ends the connection at an unknown kind, but answers these two as inquiries.
         case .claim(let ballot, let founding):
-            body.put(element: 2, 1)
-            body.put(3, founding?.encoded ?? [])
-            body.put(7, ballot)
+            (body.kind, body.ballot, body.founding) = (1, ballot, arena.bytes(founding?.encoded ?? []))
         case .supersede(let generations):
-            body.put(element: 2, 1)
-            body.put(packed: 8, generations)
-        case .confirm: body.put(element: 2, 2)
-        case .found(let founding):
-            body.put(element: 2, 3)
-            body.put(3, founding.encoded)
-        case .campaign: body.put(element: 2, 4)
+            body.kind = 1
+            (body.generations, body.n_generations) = list(generations, in: arena)
+        case .confirm: body.kind = 2
+        case .found(let founding): (body.kind, body.founding) = (3, arena.bytes(founding.encoded))
+        case .campaign: body.kind = 4
         case .join(let replaced, let move):
-            body.put(element: 2, 5)
-            body.put(4, replaced?.rawValue ?? 0)
-            body.put(5, move?.source.rawValue ?? 0)
-            body.put(packed: 8, move.map { [$0.generation] } ?? [])
-            body.put(packed: 9, move?.others ?? [])
+            (body.kind, body.replaced) = (5, replaced?.rawValue ?? 0)
+            if let move {
+                body.source = move.source.rawValue
+                (body.generations, body.n_generations) = list([move.generation], in: arena)
+                (body.voters, body.n_voters) = list(move.others.map(\.rawValue), in: arena)
+            }
         case .move(let source, let target):
-            body.put(element: 2, 6)
-            body.put(5, source.rawValue)
-            body.put(6, target.rawValue)
-        case .end: body.put(element: 2, 7)
+            (body.kind, body.source, body.target) = (6, source.rawValue, target.rawValue)
+        case .end: body.kind = 7
         case .bury(let lineage):
-            body.put(element: 2, 8)
-            body.put(packed: 8, lineage)
-        case .catchUp: body.put(element: 2, 9)
+            body.kind = 8
+            (body.generations, body.n_generations) = list(lineage, in: arena)
+        case .catchUp: body.kind = 9
         }
-        return body.bytes
+        return body
+    }
+
+    private static func fields(
+        of result: Result<GroupReport, RaftError>, in arena: borrowing MessageArena
+    ) -> Raft__Host__V1__Answer {
+        var body = Raft__Host__V1__Answer()
+        raft__host__v1__answer__init(&body)
+        switch result {
+        case .failure(let error):
+            body.code = arena.string(error.code.description)
+            body.message = arena.string(error.message.cut(toBytes: maximumTextBytes))
+        case .success(let report):
+            (body.knowledge, body.incarnation) = (UInt32(report.knowledge.rawValue), report.incarnation.rawValue)
+            body.founding = arena.bytes(report.founding?.encoded ?? [])
+            body.configuration = arena.bytes(report.configuration?.encoded ?? [])
+            (body.leader, body.generation) = (report.leader?.rawValue ?? 0, report.generation ?? 0)
+            (body.is_done, body.is_starting) = (report.isDone ? 1 : 0, report.isStarting ? 1 : 0)
+            (body.last_term, body.last_index) = (report.last.term.rawValue, report.last.index.rawValue)
+            body.stop_reason = arena.string((report.stopReason ?? "").cut(toBytes: maximumTextBytes))
+            (body.ended, body.n_ended) = list(report.ended, in: arena)
+            var memory = Raft__Host__V1__Memory()
+            raft__host__v1__memory__init(&memory)
+            (memory.promised, memory.accepted) = (report.claim.promised, report.claim.accepted)
+            memory.claimed = arena.bytes(report.claim.founding?.encoded ?? [])
+            (memory.met, memory.n_met) = list(report.met.map(\.rawValue), in: arena)
+            memory.is_recovering = report.isRecovering ? 1 : 0
+            body.memory = arena.one(memory)
+        }
+        return body
+    }
+
+    private static func list(_ numbers: [UInt64], in arena: borrowing MessageArena) -> (
+        UnsafeMutablePointer<UInt64>?, Int
+    ) {
+        (arena.list(numbers), numbers.count)
     }
 
     // MARK: Decoding
 
     static func decode(_ bytes: [UInt8], heardHello: ([UInt8]) -> Void = { _ in }) throws(RPCStatus) -> [HostMessage] {
-        if let messages = bytes.withUnsafeBytes({ decodePlain($0, heardHello) }) { return messages }
-        return try unpack(bytes, heardHello)
-    }
-
-    /// Nil unless the batch is intact, and written as ``encode(_:_:)`` does.
-    private static func decodePlain(_ bytes: UnsafeRawBufferPointer, _ heardHello: ([UInt8]) -> Void) -> [HostMessage]?
-    {
-        var (batch, messages) = (PlainReader(bytes), [HostMessage]())
-        messages.reserveCapacity(min(bytes.count / 32, 512))
-        while !batch.isComplete {
-            var fields = PlainReader(UnsafeRawBufferPointer(batch.bytes(1)))
-            let (number, id, body) = (fields.number(1), fields.number(2), fields.bytes(3))
-            guard fields.isComplete, body.baseAddress != nil, messages.count < maximumPlainCount else { return nil }
-            let kind = Raft__Host__V1__Kind(UInt32(clamping: number))
-            if kind == RAFT__HOST__V1__KIND__REQUEST, let append = PlainAppend.request(UnsafeRawBufferPointer(body)) {
-                messages.append(.request(link: id, .append(append)))
-            } else if kind == RAFT__HOST__V1__KIND__REPLY, let reply = PlainAppend.reply(UnsafeRawBufferPointer(body)) {
-                messages.append(.reply(link: id, .append(reply)))
-            } else {
-                if kind == RAFT__HOST__V1__KIND__OPENED { heardHello(Array(body)) }
-                guard let message = try? decode(kind, id, Array(body)) else { return nil }
-                messages.append(message)
-            }
-        }
-        return messages
-    }
-
-    static func unpack(_ bytes: [UInt8], _ heardHello: ([UInt8]) -> Void) throws(RPCStatus) -> [HostMessage] {
         // A batch has at most a few thousand messages.
         try ProtobufCodec.decode(bytes, budget: bytes.count + (1 << 20), unpack: raft__host__v1__batch__unpack) {
             batch throws(RPCStatus) in
@@ -187,25 +184,27 @@ enum HostCodec {
             messages.reserveCapacity(batch.pointee.n_messages)
             for case let message? in UnsafeBufferPointer(start: batch.pointee.messages, count: batch.pointee.n_messages)
             {
-                let (kind, body) = (message.pointee.kind, ProtobufCodec.bytes(message.pointee.body))
-                if kind == RAFT__HOST__V1__KIND__OPENED { heardHello(body) }
+                let (kind, field) = (message.pointee.kind, message.pointee.body)
+                let body = UnsafeBufferPointer(start: field.data, count: field.len)
+                if kind == RAFT__HOST__V1__KIND__OPENED { heardHello(Array(body)) }
                 messages.append(try decode(kind, message.pointee.id, body))
             }
             return messages
         }
     }
 
-    private static func decode(_ kind: Raft__Host__V1__Kind, _ id: UInt64, _ body: [UInt8]) throws(RPCStatus)
+    private static func decode(_ kind: Raft__Host__V1__Kind, _ id: UInt64, _ body: UnsafeBufferPointer<UInt8>)
+        throws(RPCStatus)
         -> HostMessage
     {
         switch kind {
-        case RAFT__HOST__V1__KIND__REQUEST: return .request(link: id, try PeerBytes.request(body))
-        case RAFT__HOST__V1__KIND__REPLY: return .reply(link: id, try PeerBytes.reply(body))
-        case RAFT__HOST__V1__KIND__OPEN: return .open(link: id, try PeerBytes.hello(body))
-        case RAFT__HOST__V1__KIND__OPENED: return .opened(link: id, try PeerBytes.hello(body))
+        case RAFT__HOST__V1__KIND__REQUEST: return .request(link: id, try PeerCodec.decodeRequest(in: body))
+        case RAFT__HOST__V1__KIND__REPLY: return .reply(link: id, try PeerCodec.decodeReply(in: body))
+        case RAFT__HOST__V1__KIND__OPEN: return .open(link: id, try PeerCodec.decodeHello(Array(body)))
+        case RAFT__HOST__V1__KIND__OPENED: return .opened(link: id, try PeerCodec.decodeHello(Array(body)))
         case RAFT__HOST__V1__KIND__CREDIT: return .credit(Int(clamping: id))
         case RAFT__HOST__V1__KIND__BEAT:
-            return try ProtobufCodec.decode(body, budget: 65_536, unpack: raft__host__v1__beat__unpack) {
+            return try ProtobufCodec.decode(in: body, budget: 65_536, unpack: raft__host__v1__beat__unpack) {
                 let zone = ProtobufCodec.string($0.pointee.zone)
                 var beat = HostBeat(address: ProtobufCodec.string($0.pointee.address), zone: zone.isEmpty ? nil : zone)
                 (beat.leaderCount, beat.isDraining) = (Int($0.pointee.leader_count), $0.pointee.is_draining != 0)
@@ -223,17 +222,18 @@ enum HostCodec {
                 return .beat(beat)
             }
         case RAFT__HOST__V1__KIND__CLOSE:
-            return try ProtobufCodec.decode(body, budget: 8192, unpack: raft__host__v1__close__unpack) {
+            return try ProtobufCodec.decode(in: body, budget: 8192, unpack: raft__host__v1__close__unpack) {
                 let kind = LinkEnd.Kind(rawValue: UInt8(clamping: $0.pointee.kind)) ?? .ordinary
                 return .close(link: id, LinkEnd(ProtobufCodec.string($0.pointee.reason), kind))
             }
         case RAFT__HOST__V1__KIND__ASK:
-            return try ProtobufCodec.decode(body, unpack: raft__host__v1__question__unpack) {
+            return try ProtobufCodec.decode(in: body, budget: 1 << 20, unpack: raft__host__v1__question__unpack) {
                 question throws(RPCStatus) in
                 .ask(id: id, group: ProtobufCodec.string(question.pointee.group), try request(question.pointee))
             }
         case RAFT__HOST__V1__KIND__ANSWER:
-            return try ProtobufCodec.decode(body, unpack: raft__host__v1__answer__unpack) { answer throws(RPCStatus) in
+            return try ProtobufCodec.decode(in: body, budget: 1 << 20, unpack: raft__host__v1__answer__unpack) {
+                answer throws(RPCStatus) in
                 .answer(id: id, try result(answer.pointee))
             }
         default: throw unknown("message")

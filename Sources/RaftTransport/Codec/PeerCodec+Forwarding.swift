@@ -12,7 +12,7 @@ extension PeerCodec {
     /// One year, the maximum timeout.
     private static let maximumMilliseconds: UInt64 = 366 * 86_400_000
 
-    static func encode(_ forward: ForwardRequest) -> [UInt8] {
+    static func encode(_ forward: ForwardRequest, to bytes: inout [UInt8]) {
         let arena = MessageArena(budget: 4096)
         var body = Raft__Peer__V1__ForwardRequest()
         raft__peer__v1__forward_request__init(&body)
@@ -32,10 +32,9 @@ extension PeerCodec {
         body.identity = arena.string(forward.caller?.identity ?? "")
         body.method = arena.string(forward.caller?.method ?? "")
         if let trace = forward.trace { body.trace = arena.string(trace.text) }
-        var bytes = envelope(body, as: RAFT__PEER__V1__PEER_REQUEST__BODY_FORWARD, reserve: forward.payload.count + 8)
-        beginEntries(forward.payload.count, in: &bytes)
-        bytes.append(contentsOf: forward.payload)
-        return bytes
+        pack(&body, as: RAFT__PEER__V1__PEER_REQUEST__BODY_FORWARD, entryBytes: forward.payload.count, to: &bytes)
+        withExtendedLifetime(arena) {}
+        bytes += forward.payload
     }
 
     /// Rounds up, so that a short remaining time does not become zero.
@@ -48,7 +47,7 @@ extension PeerCodec {
     }
 
     static func decode(
-        _ body: Raft__Peer__V1__ForwardRequest, payload: ArraySlice<UInt8>
+        _ body: Raft__Peer__V1__ForwardRequest, payload: [UInt8]
     ) throws(RPCStatus) -> ForwardRequest {
         let kind: ForwardRequest.Kind
         switch body.kind {
@@ -70,19 +69,19 @@ extension PeerCodec {
             onlyInTerm: body.has_term != 0 ? Term(body.only_in_term) : nil,
             timeout: body.has_timeout != 0
                 ? .milliseconds(Int64(min(body.timeout_milliseconds, maximumMilliseconds))) : nil,
-            caller: caller, payload: Array(payload))
+            caller: caller, payload: payload)
         request.trace = TraceContext(text: ProtobufCodec.string(body.trace))
         return request
     }
 
-    static func encode(_ forward: ForwardReply) -> [UInt8] {
+    static func encode(_ forward: ForwardReply, to bytes: inout [UInt8]) {
         let arena = MessageArena(budget: 8192)
         var body = Raft__Peer__V1__ForwardReply()
         raft__peer__v1__forward_reply__init(&body)
         body.id = forward.id
         var output: [UInt8] = []
         switch forward.result {
-        case .success(let bytes): output = bytes
+        case .success(let result): output = result
         case .failure(let error):
             body.code = arena.string("\(error.code)")
             body.message = arena.string(error.message.cut(toBytes: maximumTextBytes))
@@ -93,10 +92,11 @@ extension PeerCodec {
             body.leader_id = error.leader?.id.rawValue ?? 0
             body.leader_address = arena.string(error.leader?.address ?? "")
         }
-        return output.withUnsafeMutableBufferPointer { output in
-            body.output = ProtobufCBinaryData(len: output.count, data: output.baseAddress)
-            return envelope(body, as: RAFT__PEER__V1__PEER_REPLY__BODY_FORWARD)
+        ProtobufCodec.lending(output) { output in
+            body.output = output
+            pack(&body, as: RAFT__PEER__V1__PEER_REPLY__BODY_FORWARD, to: &bytes)
         }
+        withExtendedLifetime(arena) {}
     }
 
     static func decode(_ body: Raft__Peer__V1__ForwardReply) throws(RPCStatus) -> ForwardReply {

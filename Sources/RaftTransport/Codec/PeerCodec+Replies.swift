@@ -1,10 +1,16 @@
 internal import CProtobufC
 internal import CRaftProtos
-internal import Raft
+package import Raft
 
 /// Replies and the hello.
 extension PeerCodec {
     static func encode(_ reply: PeerReply) -> [UInt8] {
+        var bytes: [UInt8] = []
+        encode(reply, to: &bytes)
+        return bytes
+    }
+
+    package static func encode(_ reply: PeerReply, to bytes: inout [UInt8]) {
         switch reply {
         case .vote(let vote):
             var body = Raft__Peer__V1__VoteReply()
@@ -14,7 +20,7 @@ extension PeerCodec {
             body.wall_clock = vote.wallClock
             body.term = vote.term.rawValue
             body.is_granted = vote.isGranted ? 1 : 0
-            return envelope(body, as: RAFT__PEER__V1__PEER_REPLY__BODY_VOTE)
+            pack(&body, as: RAFT__PEER__V1__PEER_REPLY__BODY_VOTE, to: &bytes)
         case .append(let append):
             var body = Raft__Peer__V1__AppendReply()
             raft__peer__v1__append_reply__init(&body)
@@ -32,7 +38,7 @@ extension PeerCodec {
                 body.hint_index = hint.index.rawValue
             case .rejected: body.outcome = RAFT__PEER__V1__APPEND_OUTCOME__REJECTED
             }
-            return envelope(body, as: RAFT__PEER__V1__PEER_REPLY__BODY_APPEND)
+            pack(&body, as: RAFT__PEER__V1__PEER_REPLY__BODY_APPEND, to: &bytes)
         case .heartbeat(let heartbeat):
             var body = Raft__Peer__V1__HeartbeatReply()
             raft__peer__v1__heartbeat_reply__init(&body)
@@ -56,11 +62,11 @@ extension PeerCodec {
             body.takes_passed_on = heartbeat.takesPassedOn ? 1 : 0
             var zone = heartbeat.zone.map { Array($0.utf8CString) } ?? []
             var reached = heartbeat.reached.map(\.rawValue)
-            return zone.withUnsafeMutableBufferPointer { zone in
+            zone.withUnsafeMutableBufferPointer { zone in
                 if !zone.isEmpty { body.zone = zone.baseAddress }
-                return reached.withUnsafeMutableBufferPointer { reached in
+                reached.withUnsafeMutableBufferPointer { reached in
                     (body.reached, body.n_reached) = (reached.baseAddress, reached.count)
-                    return envelope(body, as: RAFT__PEER__V1__PEER_REPLY__BODY_HEARTBEAT)
+                    pack(&body, as: RAFT__PEER__V1__PEER_REPLY__BODY_HEARTBEAT, to: &bytes)
                 }
             }
         case .snapshot(let snapshot):
@@ -80,7 +86,7 @@ extension PeerCodec {
                 body.position = index.rawValue
             case .unable: body.outcome = RAFT__PEER__V1__SNAPSHOT_OUTCOME__SNAPSHOT_UNABLE
             }
-            return envelope(body, as: RAFT__PEER__V1__PEER_REPLY__BODY_SNAPSHOT)
+            pack(&body, as: RAFT__PEER__V1__PEER_REPLY__BODY_SNAPSHOT, to: &bytes)
         case .readIndex(let answer):
             var body = Raft__Peer__V1__ReadIndexReply()
             raft__peer__v1__read_index_reply__init(&body)
@@ -88,23 +94,33 @@ extension PeerCodec {
             body.id = answer.id
             body.has_index = answer.index == nil ? 0 : 1
             body.index = answer.index?.rawValue ?? 0
-            return envelope(body, as: RAFT__PEER__V1__PEER_REPLY__BODY_READ_INDEX)
-        case .forward(let forward): return encode(forward)
+            pack(&body, as: RAFT__PEER__V1__PEER_REPLY__BODY_READ_INDEX, to: &bytes)
+        case .forward(let forward): encode(forward, to: &bytes)
         }
+    }
+
+    /// Appends a `PeerReply` around the generated message `body`.
+    static func pack(
+        _ body: UnsafeMutableRawPointer, as kind: Raft__Peer__V1__PeerReply__BodyCase, to bytes: inout [UInt8]
+    ) {
+        var envelope = Raft__Peer__V1__PeerReply()
+        raft__peer__v1__peer_reply__init(&envelope)
+        // The cases of a oneof share one pointer.
+        (envelope.body_case, envelope.vote) = (kind, body.assumingMemoryBound(to: Raft__Peer__V1__VoteReply.self))
+        ProtobufCodec.pack(&envelope, to: &bytes)
     }
 
     /// The tag of `PeerReply.forward`: field 6, length-delimited.
     private static let forwardTag: UInt8 = 6 << 3 | 2
 
     static func decodeReply(_ bytes: [UInt8]) throws(RPCStatus) -> PeerReply {
-        if let append = bytes.withUnsafeBytes(PlainAppend.reply) { return .append(append) }
-        return try unpackReply(bytes)
+        try bytes.withUnsafeBufferPointer(decodeReply(in:))
     }
 
-    static func unpackReply(_ bytes: [UInt8]) throws(RPCStatus) -> PeerReply {
+    package static func decodeReply(in bytes: UnsafeBufferPointer<UInt8>) throws(RPCStatus) -> PeerReply {
         // The budget grows with the message: a command's output can be long. It is unpacked only once.
         let budget = bytes.first == forwardTag ? budget + bytes.count : budget
-        return try ProtobufCodec.decode(bytes, budget: budget, unpack: raft__peer__v1__peer_reply__unpack) {
+        return try ProtobufCodec.decode(in: bytes, budget: budget, unpack: raft__peer__v1__peer_reply__unpack) {
             envelope throws(RPCStatus) in
             switch envelope.pointee.body_case {
             case RAFT__PEER__V1__PEER_REPLY__BODY_VOTE:
@@ -185,7 +201,7 @@ extension PeerCodec {
         }
     }
 
-    static func encode(_ hello: Hello, superseded: [UInt8] = []) -> [UInt8] {
+    package static func encode(_ hello: Hello, superseded: [UInt8] = []) -> [UInt8] {
         let arena = MessageArena(budget: 4096)
         var message = Raft__Peer__V1__Hello()
         raft__peer__v1__hello__init(&message)
@@ -223,7 +239,7 @@ extension PeerCodec {
         return list ?? []
     }
 
-    static func decodeHello(_ bytes: [UInt8]) throws(RPCStatus) -> Hello {
+    package static func decodeHello(_ bytes: [UInt8]) throws(RPCStatus) -> Hello {
         try ProtobufCodec.decode(bytes, budget: budget, unpack: raft__peer__v1__hello__unpack) {
             message throws(RPCStatus) in
             let message = message.pointee

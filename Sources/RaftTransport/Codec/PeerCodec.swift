@@ -1,25 +1,27 @@
 internal import CProtobufC
 internal import CRaftProtos
-internal import Raft
+package import Raft
 
-/// Encodes and decodes the messages between peers. Every error states its reason. No message can make the process trap,
-/// or use more memory than its own size plus ``budget``.
-enum PeerCodec {
+/// Encodes and decodes the messages between peers with protobuf-c. Every error states its reason. No message can make
+/// the process trap, or use more memory than its own size plus ``budget``.
+package enum PeerCodec {
     /// The maximum memory of an unpacked message in bytes, not counting its entries.
     static let budget = 16_384
 
     // MARK: Requests
 
-    /// The tag of `PeerRequest.entries`: field 15, length-delimited.
-    private static let entriesTag: UInt8 = 15 << 3 | 2
-    /// The tag of `PeerRequest.expanded_bytes`: field 14, a number.
-    private static let expandedBytesTag: UInt8 = 14 << 3
     /// The tag of `PeerRequest.snapshot`: field 5, length-delimited.
     private static let snapshotTag: UInt8 = 5 << 3 | 2
 
     /// - Parameter compress: Returns the compressed form of entries or of a piece of a snapshot, or nil to send them as they
     ///   are.
     static func encode(_ request: PeerRequest, compress: (([UInt8]) -> [UInt8]?)? = nil) -> [UInt8] {
+        var bytes: [UInt8] = []
+        encode(request, to: &bytes, compress: compress)
+        return bytes
+    }
+
+    static func encode(_ request: PeerRequest, to bytes: inout [UInt8], compress: (([UInt8]) -> [UInt8]?)? = nil) {
         switch request {
         case .vote(let vote):
             var body = Raft__Peer__V1__VoteRequest()
@@ -31,10 +33,10 @@ enum PeerCodec {
             body.last_log_index = vote.lastLog.index.rawValue
             body.round = vote.round
             body.is_transfer = vote.isTransfer ? 1 : 0
-            return envelope(body, as: RAFT__PEER__V1__PEER_REQUEST__BODY_VOTE)
+            pack(&body, as: RAFT__PEER__V1__PEER_REQUEST__BODY_VOTE, to: &bytes)
         case .append(let append):
             guard !append.passOn.isEmpty || !append.traced.isEmpty else {
-                return encode(append, passOn: nil, traced: nil, compress)
+                return encode(append, passOn: nil, traced: nil, to: &bytes, compress)
             }
             let arena = MessageArena(budget: append.passOn.count * 128 + append.traced.count * 1024)
             let neighbours = arena.repeated(
@@ -54,9 +56,9 @@ enum PeerCodec {
                     field.trace = arena.string(entry.span.text)
                     return field
                 })
-            return encode(append, passOn: neighbours, traced: traced, compress)
+            encode(append, passOn: neighbours, traced: traced, to: &bytes, compress)
+            withExtendedLifetime(arena) {}
         case .snapshot(let snapshot):
-            var manifest = snapshot.manifest.encoded
             var body = Raft__Peer__V1__SnapshotRequest()
             raft__peer__v1__snapshot_request__init(&body)
             body.term = snapshot.term.rawValue
@@ -65,18 +67,15 @@ enum PeerCodec {
             body.offset = snapshot.offset
             body.checksum = snapshot.checksum
             body.carrier = snapshot.carrier?.rawValue ?? 0
-            var bytes = manifest.withUnsafeMutableBufferPointer { manifest in
-                body.manifest = ProtobufCBinaryData(len: manifest.count, data: manifest.baseAddress)
-                return envelope(
-                    body, as: RAFT__PEER__V1__PEER_REQUEST__BODY_SNAPSHOT, reserve: snapshot.bytes.count + 8)
+            let compressed = snapshot.bytes.isEmpty ? nil : compress?(snapshot.bytes)
+            let piece = compressed ?? snapshot.bytes
+            ProtobufCodec.lending(snapshot.manifest.encoded) { manifest in
+                body.manifest = manifest
+                pack(
+                    &body, as: RAFT__PEER__V1__PEER_REQUEST__BODY_SNAPSHOT, entryBytes: piece.count,
+                    expandedBytes: compressed == nil ? 0 : snapshot.bytes.count, to: &bytes)
             }
-            if let compress, !snapshot.bytes.isEmpty, let compressed = compress(snapshot.bytes) {
-                appendCompressed(compressed, of: snapshot.bytes.count, to: &bytes)
-                return bytes
-            }
-            beginEntries(snapshot.bytes.count, in: &bytes)
-            bytes.append(contentsOf: snapshot.bytes)
-            return bytes
+            bytes += piece
         case .heartbeat(let heartbeat):
             var body = Raft__Peer__V1__HeartbeatRequest()
             raft__peer__v1__heartbeat_request__init(&body)
@@ -96,9 +95,9 @@ enum PeerCodec {
             body.snapshot_stream = heartbeat.snapshotFor?.stream.rawValue ?? 0
             body.snapshot_least = heartbeat.snapshotFor?.least.rawValue ?? 0
             let stored = heartbeat.stored.flatMap { [$0.node.rawValue, $0.incarnation.rawValue, $0.index.rawValue] }
-            return stored.withUnsafeBufferPointer { stored in
+            stored.withUnsafeBufferPointer { stored in
                 (body.stored, body.n_stored) = (UnsafeMutablePointer(mutating: stored.baseAddress), stored.count)
-                return envelope(body, as: RAFT__PEER__V1__PEER_REQUEST__BODY_HEARTBEAT)
+                pack(&body, as: RAFT__PEER__V1__PEER_REQUEST__BODY_HEARTBEAT, to: &bytes)
             }
         case .timeoutNow(let timeout):
             var body = Raft__Peer__V1__TimeoutNowRequest()
@@ -107,7 +106,7 @@ enum PeerCodec {
             body.leader = timeout.leader.rawValue
             body.last_log_term = timeout.lastLog.term.rawValue
             body.last_log_index = timeout.lastLog.index.rawValue
-            return envelope(body, as: RAFT__PEER__V1__PEER_REQUEST__BODY_TIMEOUT_NOW)
+            pack(&body, as: RAFT__PEER__V1__PEER_REQUEST__BODY_TIMEOUT_NOW, to: &bytes)
         case .readIndex(let question):
             var body = Raft__Peer__V1__ReadIndexRequest()
             raft__peer__v1__read_index_request__init(&body)
@@ -116,8 +115,8 @@ enum PeerCodec {
             body.id = question.id
             body.may_use_lease = question.mayUseLease ? 1 : 0
             body.incarnation = question.incarnation?.rawValue ?? 0
-            return envelope(body, as: RAFT__PEER__V1__PEER_REQUEST__BODY_READ_INDEX)
-        case .forward(let forward): return encode(forward)
+            pack(&body, as: RAFT__PEER__V1__PEER_REQUEST__BODY_READ_INDEX, to: &bytes)
+        case .forward(let forward): encode(forward, to: &bytes)
         }
     }
 
@@ -128,8 +127,8 @@ enum PeerCodec {
         _ append: AppendRequest,
         passOn neighbours: UnsafeMutablePointer<UnsafeMutablePointer<Raft__Peer__V1__Neighbour>?>?,
         traced: UnsafeMutablePointer<UnsafeMutablePointer<Raft__Peer__V1__TracedEntry>?>?,
-        _ compress: (([UInt8]) -> [UInt8]?)?
-    ) -> [UInt8] {
+        to bytes: inout [UInt8], _ compress: (([UInt8]) -> [UInt8]?)?
+    ) {
         var body = Raft__Peer__V1__AppendRequest()
         raft__peer__v1__append_request__init(&body)
         body.term = append.term.rawValue
@@ -145,67 +144,50 @@ enum PeerCodec {
         body.n_traced = append.traced.count
         body.traced = traced
         let count = append.byteCount
-        var bytes = envelope(body, as: RAFT__PEER__V1__PEER_REQUEST__BODY_APPEND, reserve: count + 8)
+        let kind = RAFT__PEER__V1__PEER_REQUEST__BODY_APPEND
         if let compress, count > 0, let compressed = compress(append.entries.flatMap(\.bytes)) {
-            appendCompressed(compressed, of: count, to: &bytes)
-            return bytes
+            pack(&body, as: kind, entryBytes: compressed.count, expandedBytes: count, to: &bytes)
+            bytes += compressed
+        } else {
+            pack(&body, as: kind, entryBytes: count, to: &bytes)
+            for batch in append.entries { batch.append(to: &bytes) }
         }
-        beginEntries(count, in: &bytes)
-        for batch in append.entries { bytes.append(contentsOf: batch.bytes) }
+    }
+
+    /// Appends a `PeerRequest` around the generated message `body`. The caller then appends `entryBytes` of entries.
+    static func pack(
+        _ body: UnsafeMutableRawPointer, as kind: Raft__Peer__V1__PeerRequest__BodyCase, entryBytes: Int = 0,
+        expandedBytes: Int = 0, to bytes: inout [UInt8]
+    ) {
+        var envelope = Raft__Peer__V1__PeerRequest()
+        raft__peer__v1__peer_request__init(&envelope)
+        // The cases of a oneof share one pointer.
+        (envelope.body_case, envelope.vote) = (kind, body.assumingMemoryBound(to: Raft__Peer__V1__VoteRequest.self))
+        envelope.expanded_bytes = UInt32(clamping: expandedBytes)
+        ProtobufCodec.pack(&envelope, to: &bytes, reserve: EntriesField.maximumHeadBytes + entryBytes)
+        EntriesField.begin(byteCount: entryBytes, in: &bytes)
+    }
+
+    /// Returns a copy of the entries as they were before they were compressed, if they were.
+    private static func expanded(_ entries: UnsafeBufferPointer<UInt8>, to count: UInt32) throws(RPCStatus) -> [UInt8] {
+        guard count > 0 else { return Array(entries) }
+        guard count <= TransportLimits.hardMessageBytes else { throw refuse("\(count) bytes of compressed entries") }
+        guard let bytes = Zstandard.shared?.expanded(ArraySlice(entries), to: Int(count)) else {
+            throw refuse("compressed entries that cannot be read")
+        }
         return bytes
     }
 
-    /// Packs a `PeerRequest` or `PeerReply` around a generated message. The case of a oneof is its field's number.
-    static func envelope<Body>(_ body: Body, as field: some RawRepresentable<UInt32>, reserve: Int = 0) -> [UInt8] {
-        withUnsafePointer(to: body) { pointer in
-            let base = UnsafeRawPointer(pointer).assumingMemoryBound(to: ProtobufCMessage.self)
-            let size = protobuf_c_message_get_packed_size(base)
-            var writer = WireWriter(capacity: size + reserve + 8)
-            writer.put(element: field.rawValue, repeatElement(0, count: size))
-            _ = writer.bytes.withUnsafeMutableBufferPointer {
-                protobuf_c_message_pack(base, $0.baseAddress! + $0.count - size)
-            }
-            return writer.bytes
-        }
-    }
-
-    /// Begins the entries field by hand: a tag and a length, followed by the bytes. The protobuf packer would copy the
-    /// entries once more.
-    static func beginEntries(_ count: Int, in bytes: inout [UInt8]) {
-        guard count > 0 else { return }
-        bytes.append(entriesTag)
-        Varint.write(UInt64(count), to: &bytes)
-    }
-
-    private static func appendCompressed(_ compressed: [UInt8], of count: Int, to bytes: inout [UInt8]) {
-        bytes.append(expandedBytesTag)
-        Varint.write(UInt64(count), to: &bytes)
-        beginEntries(compressed.count, in: &bytes)
-        bytes.append(contentsOf: compressed)
-    }
-
-    /// Returns the entries as they were before they were compressed, if they were.
-    private static func expanded(_ entries: ArraySlice<UInt8>, to count: UInt32) throws(RPCStatus) -> ArraySlice<UInt8>
-    {
-        guard count > 0 else { return entries }
-        guard count <= TransportLimits.hardMessageBytes else { throw refuse("\(count) bytes of compressed entries") }
-        guard let bytes = Zstandard.shared?.expanded(entries, to: Int(count)) else {
-            throw refuse("compressed entries that cannot be read")
-        }
-        return bytes[...]
-    }
-
     static func decodeRequest(_ bytes: [UInt8]) throws(RPCStatus) -> PeerRequest {
-        if let append = bytes.withUnsafeBytes(PlainAppend.request) { return .append(append) }
-        return try unpackRequest(bytes)
+        try bytes.withUnsafeBufferPointer(decodeRequest(in:))
     }
 
-    static func unpackRequest(_ bytes: [UInt8]) throws(RPCStatus) -> PeerRequest {
-        let split = try splitEntries(bytes)
+    package static func decodeRequest(in bytes: UnsafeBufferPointer<UInt8>) throws(RPCStatus) -> PeerRequest {
+        let split = try EntriesField.split(bytes)
         // The budget grows with the message: a snapshot's manifest names every member, so it can be long. It is
         // unpacked only once.
         let budget = split.body.first == snapshotTag ? budget + split.body.count : budget
-        return try ProtobufCodec.decode(split.body, budget: budget, unpack: raft__peer__v1__peer_request__unpack) {
+        return try ProtobufCodec.decode(in: split.body, budget: budget, unpack: raft__peer__v1__peer_request__unpack) {
             envelope throws(RPCStatus) in
             let kind = envelope.pointee.body_case
             let carriesEntries =
@@ -266,14 +248,14 @@ enum PeerCodec {
                 return .snapshot(try decodeSnapshot(body, piece: piece))
             case RAFT__PEER__V1__PEER_REQUEST__BODY_FORWARD:
                 guard let body = envelope.pointee.forward?.pointee else { throw refuse("no body") }
-                return .forward(try decode(body, payload: split.entries))
+                return .forward(try decode(body, payload: Array(split.entries)))
             default: throw refuse("a request of an unknown kind; the peer may be of a newer version")
             }
         }
     }
 
     private static func decodeSnapshot(
-        _ body: Raft__Peer__V1__SnapshotRequest, piece: ArraySlice<UInt8>
+        _ body: Raft__Peer__V1__SnapshotRequest, piece: [UInt8]
     ) throws(RPCStatus) -> SnapshotRequest {
         let manifest: SnapshotManifest
         do throws(RaftError) {
@@ -286,13 +268,15 @@ enum PeerCodec {
         }
         var request = SnapshotRequest(
             term: Term(body.term), leader: try node(body.leader), stream: StreamID(rawValue: body.stream),
-            manifest: manifest, offset: body.offset, checksum: body.checksum, bytes: Array(piece))
+            manifest: manifest, offset: body.offset, checksum: body.checksum, bytes: piece)
         if body.carrier != 0 { request.carrier = NodeID(body.carrier) }
         return request
     }
 
     /// - Parameter entries: The only copy of them: these bytes go to the log and to disk unchanged.
-    static func batches(_ entries: [UInt8], after previous: LogID, in term: Term) throws(RPCStatus) -> [EntryBatch] {
+    private static func batches(_ entries: [UInt8], after previous: LogID, in term: Term) throws(RPCStatus)
+        -> [EntryBatch]
+    {
         guard !entries.isEmpty else { return [] }
         let batch: EntryBatch
         do throws(MalformedRecords) { batch = try EntryBatch(parsing: entries) } catch {
@@ -305,11 +289,11 @@ enum PeerCodec {
     }
 
     private static func decodeAppend(
-        _ body: Raft__Peer__V1__AppendRequest, entries: ArraySlice<UInt8>
+        _ body: Raft__Peer__V1__AppendRequest, entries: [UInt8]
     ) throws(RPCStatus) -> AppendRequest {
         let term = Term(body.term)
         let previous = logID(body.previous_term, body.previous_index)
-        let batches = try batches(Array(entries), after: previous, in: term)
+        let batches = try batches(entries, after: previous, in: term)
         var request = AppendRequest(
             term: term, leader: try node(body.leader), stream: StreamID(rawValue: body.stream),
             sequence: body.sequence, previous: previous, leaderCommit: LogIndex(body.leader_commit), entries: batches)
@@ -327,38 +311,6 @@ enum PeerCodec {
             request.traced.append(TracedEntry(index: LogIndex(field.index), span: span))
         }
         return request
-    }
-
-    /// Splits off the entries at the end, so that the unpacker neither copies them nor counts them against the budget.
-    static func splitEntries(
-        _ bytes: [UInt8]
-    ) throws(RPCStatus) -> (body: ArraySlice<UInt8>, entries: ArraySlice<UInt8>) {
-        var position = 0
-        while position < bytes.count {
-            let start = position
-            let tag = try varint(bytes, &position)
-            switch tag & 7 {
-            case 0: _ = try varint(bytes, &position)
-            case 1: position += 8
-            case 5: position += 4
-            case 2:
-                let count = try varint(bytes, &position)
-                guard count <= UInt64(bytes.count - position) else { throw refuse("a field reaches past the end") }
-                if tag == UInt64(entriesTag) {
-                    guard position + Int(count) == bytes.count else { throw refuse("entries are not the last field") }
-                    return (bytes[..<start], bytes[position...])
-                }
-                position += Int(count)
-            default: throw refuse("wire type \(tag & 7)")
-            }
-            guard position <= bytes.count else { throw refuse("a field reaches past the end") }
-        }
-        return (bytes[...], bytes[bytes.count...])
-    }
-
-    private static func varint(_ bytes: [UInt8], _ position: inout Int) throws(RPCStatus) -> UInt64 {
-        guard let value = Varint.read(bytes, at: &position) else { throw refuse("an incomplete or overlong number") }
-        return value
     }
 
     // MARK: Helpers

@@ -19,13 +19,15 @@ public enum ProtobufCodec {
         >?,
         _ body: (UnsafePointer<Message>) throws(RPCStatus) -> Result
     ) throws(RPCStatus) -> Result {
-        try decode(bytes[...], budget: budget, unpack: unpack, body)
+        try bytes.withUnsafeBufferPointer { bytes throws(RPCStatus) in
+            try decode(in: bytes, budget: budget, unpack: unpack, body)
+        }
     }
 
     // Inlinable because only the caller knows the types. The part that is the same for all types is in `unpacked`.
     @inlinable
-    static func decode<Message, Result>(
-        _ bytes: ArraySlice<UInt8>, budget: Int,
+    package static func decode<Message, Result>(
+        in bytes: UnsafeBufferPointer<UInt8>, budget: Int,
         unpack: (UnsafeMutablePointer<ProtobufCAllocator>?, Int, UnsafePointer<UInt8>?) -> UnsafeMutablePointer<
             Message
         >?,
@@ -47,15 +49,14 @@ public enum ProtobufCodec {
     /// Unpacks a message of any type and passes it to `body`.
     @usableFromInline
     static func unpacked(
-        _ bytes: ArraySlice<UInt8>, budget: Int,
+        _ bytes: UnsafeBufferPointer<UInt8>, budget: Int,
         _ unpack: (UnsafeMutablePointer<ProtobufCAllocator>?, Int, UnsafePointer<UInt8>?) -> UnsafeMutableRawPointer?,
         _ body: (UnsafeMutableRawPointer) -> Void
     ) throws(RPCStatus) {
         var refusal: RPCStatus?
         Arena.with(budget: budget) { arena in
             var allocator = ProtobufCAllocator(alloc: Arena.callback, free: { _, _ in }, allocator_data: arena)
-            let message = bytes.withUnsafeBufferPointer { unpack(&allocator, $0.count, $0.baseAddress) }
-            if let message { return body(message) }
+            if let message = unpack(&allocator, bytes.count, bytes.baseAddress) { return body(message) }
             let problem = arena.pointee.isExceeded ? "needs more than \(budget) bytes of memory" : "cannot be parsed"
             refusal = RPCStatus(.invalidArgument, "the message \(problem)")
         }
@@ -72,6 +73,25 @@ public enum ProtobufCodec {
             return [UInt8](unsafeUninitializedCapacity: size + reserve) { buffer, count in
                 count = size == 0 ? 0 : protobuf_c_message_pack(base, buffer.baseAddress)
             }
+        }
+    }
+
+    /// Appends the packed bytes of a generated message, and keeps capacity for `reserve` more bytes.
+    static func pack(_ message: UnsafeRawPointer, to bytes: inout [UInt8], reserve: Int = 0) {
+        let base = message.assumingMemoryBound(to: ProtobufCMessage.self)
+        let (start, size) = (bytes.count, protobuf_c_message_get_packed_size(base))
+        let needed = start + size + reserve
+        // `reserveCapacity` grows to the exact size, which would copy a batch again for each message in it.
+        if needed > bytes.capacity { bytes.reserveCapacity(max(needed, 2 * start)) }
+        bytes.append(contentsOf: repeatElement(0, count: size))
+        bytes.withUnsafeMutableBufferPointer { _ = protobuf_c_message_pack(base, $0.baseAddress?.advanced(by: start)) }
+    }
+
+    /// Lends `bytes` as a field of an outgoing message, without a copy. The field is valid only during the call.
+    @inlinable
+    package static func lending<Result>(_ bytes: [UInt8], _ body: (ProtobufCBinaryData) -> Result) -> Result {
+        bytes.withUnsafeBufferPointer {
+            body(ProtobufCBinaryData(len: $0.count, data: UnsafeMutablePointer(mutating: $0.baseAddress)))
         }
     }
 

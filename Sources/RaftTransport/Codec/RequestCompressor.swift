@@ -12,13 +12,13 @@ package struct RequestCompressor: Sendable {
         isUnderstood = isUnderstood ?? PeerCodec.takesCompressed(hello: bytes)
     }
 
-    package func encode(_ request: PeerRequest) -> [UInt8] {
+    package func encode(_ request: PeerRequest, to bytes: inout [UInt8]) {
         let count = request.longWayByteCount
         guard count > 0, isUnderstood == true, let zstandard = Zstandard.shared,
             gauge.withLock({ $0.isWorthTrying(count) })
-        else { return PeerCodec.encode(request) }
-        return PeerCodec.encode(request) { bytes in
-            let compressed = zstandard.compressed(bytes)
+        else { return PeerCodec.encode(request, to: &bytes) }
+        PeerCodec.encode(request, to: &bytes) { entries in
+            let compressed = zstandard.compressed(entries)
             gauge.withLock { $0.note(hasSaved: compressed != nil) }
             return compressed
         }

@@ -142,14 +142,3 @@ package final class HostWire: Sendable {
         transport.probe(host, at: address, refused: refused)
     }
 }
-
-/// The messages between nodes, as hosts carry them.
-package enum PeerBytes {
-    package static func encode(_ reply: PeerReply) -> [UInt8] { PeerCodec.encode(reply) }
-    package static func encode(_ hello: Hello) -> [UInt8] { PeerCodec.encode(hello) }
-    package static func request(_ bytes: [UInt8]) throws(RPCStatus) -> PeerRequest {
-        try PeerCodec.decodeRequest(bytes)
-    }
-    package static func reply(_ bytes: [UInt8]) throws(RPCStatus) -> PeerReply { try PeerCodec.decodeReply(bytes) }
-    package static func hello(_ bytes: [UInt8]) throws(RPCStatus) -> Hello { try PeerCodec.decodeHello(bytes) }
-}

@@ -6,7 +6,7 @@ package enum TraceField {
     package static func adding(_ span: TraceContext, to request: [UInt8]) -> [UInt8] {
         let text = span.text
         var request = request
-        PeerCodec.beginEntries(text.utf8.count, in: &request)
+        EntriesField.begin(byteCount: text.utf8.count, in: &request)
         request.append(contentsOf: text.utf8)
         return request
     }
@@ -14,10 +14,12 @@ package enum TraceField {
     /// Splits a request that ends with the field. Returns nil for any other.
     static func split(_ request: [UInt8]) -> (request: [UInt8], span: TraceContext)? {
         // Nearly every other request already differs here, so that its fields need not be examined.
-        guard request.count > TraceContext.length, request[request.count - 3] == UInt8(ascii: "-"),
-            let parts = try? PeerCodec.splitEntries(request),
-            let text = String(validating: parts.entries, as: UTF8.self), let span = TraceContext(text: text)
-        else { return nil }
-        return (Array(parts.body), span)
+        guard request.count > TraceContext.length, request[request.count - 3] == UInt8(ascii: "-") else { return nil }
+        return request.withUnsafeBufferPointer { request in
+            guard let parts = try? EntriesField.split(request),
+                let text = String(validating: parts.entries, as: UTF8.self), let span = TraceContext(text: text)
+            else { return nil }
+            return (Array(parts.body), span)
+        }
     }
 }

@@ -7,7 +7,15 @@ import Testing
 
 @Suite("The messages between hosts")
 struct HostCodecTests {
-    private static func samples() throws -> [HostMessage] {
+    static func manifest() throws -> SnapshotManifest {
+        SnapshotManifest(
+            id: SnapshotID(builder: Incarnation(rawValue: 5), number: 7), last: LogID(term: 3, index: 9),
+            configuration: try ClusterConfiguration(voters: [.init(id: 1, address: "a:1")]),
+            configurationID: LogID(term: 0, index: 1), bootstrap: 9, byteCount: 3, checksum: 1)
+    }
+
+    /// One message of each kind.
+    static func samples() throws -> [HostMessage] {
         let founding = try ClusterConfiguration(voters: [.init(id: 1, address: "a:1"), .init(id: 2, address: "b:2")])
         let hello = Hello(
             cluster: "test/g", node: 1, incarnation: Incarnation(rawValue: 7), bootstrap: 3, configuration: .zero)
@@ -15,11 +23,13 @@ struct HostCodecTests {
         (beat.isStalled, beat.unreachable, beat.outdatedRun) = (true, [2, 300], 5)
         beat.disk = DiskState(id: 1, run: .max, openedAt: 3, position: 4)
         beat.generation = HostGeneration(id: 1 << 48, superseded: [.max, 3])
-        (beat.leaderCount, beat.isDraining) = (12, true)
+        (beat.leaderCount, beat.isDraining, beat.groupCount, beat.hasStalledGroup) = (12, true, 32, true)
         var report = GroupReport(.replica, Incarnation(rawValue: 9))
         (report.founding, report.configuration, report.leader, report.isDone) = (founding, founding, 2, true)
         (report.isStarting, report.ended, report.met) = (true, [.max, 1], [hello.incarnation])
         (report.claim.promised, report.claim.accepted, report.claim.founding) = (5, 4, founding)
+        (report.generation, report.last, report.stopReason) = (6, LogID(term: 7, index: 8), "why")
+        report.isRecovering = true
         var heartbeat = HeartbeatRequest(
             term: 3, leader: 1, stream: StreamID(rawValue: 4), round: 5, commit: 6, leaderCommit: 7)
         heartbeat.rests = true
@@ -35,9 +45,28 @@ struct HostCodecTests {
             .move(from: 1, to: 2), .end, .bury([]), .bury([.max, 2]), .supersede([3]), .claim(ballot: 4, nil),
             .claim(ballot: .max, founding), .join(replacing: nil, for: Move(of: 7, from: 1, beside: [1, 2])), .catchUp,
         ]
-        return requests.map { .ask(id: 1, group: "g", $0) } + [
-            .beat(beat), .open(link: 2, hello), .opened(link: 3, hello), .request(link: 4, .heartbeat(heartbeat)),
-            .request(link: 300, .append(append)), .reply(link: .max, .append(reply)),
+        let snapshot = try manifest()
+        let peerRequests: [PeerRequest] = [
+            .heartbeat(heartbeat), .append(append),
+            .vote(VoteRequest(phase: .vote, term: 3, candidate: 1, lastLog: snapshot.last, round: 2)),
+            .timeoutNow(TimeoutNowRequest(term: 3, leader: 1, lastLog: snapshot.last)),
+            .readIndex(ReadIndexRequest(term: 3, asker: 2, id: 4)),
+            .forward(ForwardRequest(sender: 2, id: 4, kind: .command, payload: [1, 2])),
+            .snapshot(
+                SnapshotRequest(
+                    term: 3, leader: 1, stream: append.stream, manifest: snapshot, offset: 0, checksum: 2, bytes: [1])),
+        ]
+        let peerReplies: [PeerReply] = [
+            .append(reply), .vote(VoteReply(phase: .vote, round: 2, term: 3, isGranted: true)),
+            .heartbeat(HeartbeatReply(term: 3, stream: append.stream, round: 5, isRejected: false)),
+            .readIndex(ReadIndexReply(term: 3, id: 4, index: 5)), .forward(ForwardReply(id: 4, result: .success([3]))),
+            .snapshot(SnapshotReply(term: 3, stream: append.stream, snapshot: snapshot.id, outcome: .unable)),
+        ]
+        var messages: [HostMessage] = requests.map { .ask(id: 1, group: "g", $0) }
+        messages += peerRequests.map { .request(link: 300, $0) }
+        messages += peerReplies.map { .reply(link: .max, $0) }
+        return messages + [
+            .beat(beat), .open(link: 2, hello), .opened(link: 3, hello),
             .close(link: 5, LinkEnd("why", .groupDeleted)), .credit(6), .answer(id: 7, .success(report)),
             .answer(id: 8, .failure(RaftError(.notLeader, "no", outcome: .unknown))),
         ]
@@ -46,8 +75,14 @@ struct HostCodecTests {
     @Test("Every kind arrives as it was sent")
     func roundTrip() throws {
         let samples = try Self.samples()
-        #expect(try HostCodec.unpack(HostCodec.encode(samples)) { _ in }.map { "\($0)" } == samples.map { "\($0)" })
         #expect(try HostCodec.decode(HostCodec.encode(samples)).map { "\($0)" } == samples.map { "\($0)" })
+    }
+
+    @Test("The largest batch of small messages fits into the reader's budget")
+    func largeBatch() throws {
+        let reply = AppendReply(term: 3, stream: StreamID(rawValue: 4), sequence: 2, outcome: .accepted(through: 1))
+        let messages = (1...4096).map { HostMessage.reply(link: $0, .append(reply)) }
+        #expect(try HostCodec.decode(HostCodec.encode(messages)).count == messages.count)
     }
 
     @Test(

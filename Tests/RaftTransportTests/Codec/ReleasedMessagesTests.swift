@@ -4,8 +4,8 @@ import Testing
 
 @testable import RaftTransport
 
-/// `Tests/Compatibility/Protos` has the schemas of the first release, and messages between members that were encoded with them.
-@Suite("Messages of the first release")
+/// `Tests/Compatibility/Protos` has the schemas of the last release, and messages between members that the first one encoded.
+@Suite("Messages of the releases")
 struct ReleasedMessagesTests {
     // This file is four levels below the package's root.
     private static let root = (0..<4).reduce(URL(filePath: #filePath)) { path, _ in path.deletingLastPathComponent() }
@@ -28,7 +28,9 @@ struct ReleasedMessagesTests {
         return fields
     }
 
-    @Test("Every field keeps its name, type and number", arguments: ["raft", "client", "admin", "storage"])
+    @Test(
+        "Every field keeps its name, type and number",
+        arguments: ["admin", "calls", "client", "etcd", "host", "raft", "storage"])
     func schema(name: String) throws {
         let released = try Self.fields(of: "Tests/Compatibility/Protos/\(name).proto")
         #expect(!released.isEmpty)
