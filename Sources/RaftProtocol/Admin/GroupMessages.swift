@@ -24,12 +24,12 @@ package struct InGroupRequest: Hashable, MappedMessage {
         field(&generation, &message.generation)
     }
 
-    /// Sets ``generation`` in an encoded request.
+    /// Sets ``generation`` in an encoded request. Protobuf merges messages that follow each other.
     package static func adding(generation: UInt64, to request: [UInt8]) -> [UInt8] {
         guard generation != 0 else { return request }
-        var writer = WireWriter()
-        writer.put(155, generation)
-        return request + writer.bytes
+        var addition = format.blank
+        addition.generation = generation
+        return request + addition.encoded()
     }
 }
 

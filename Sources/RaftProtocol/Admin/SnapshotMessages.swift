@@ -53,10 +53,13 @@ package struct ReadSnapshotRequest: Hashable, MappedMessage {
 extension SnapshotPiece {
     /// `raft.admin.v1.ReadSnapshotResponse`. The offset is not encoded: the client knows it from its request.
     package func encoded() -> [UInt8] {
-        var writer = WireWriter(capacity: bytes.count + 1024)
-        writer.put(1, manifest.encoded)
-        writer.put(2, bytes)
-        return writer.bytes
+        var message = emptyMessage(raft__admin__v1__read_snapshot_response__init)
+        return ProtobufCodec.lending(manifest.encoded) { manifest in
+            ProtobufCodec.lending(bytes) { content in
+                (message.manifest, message.content) = (manifest, content)
+                return ProtobufCodec.encode(message)
+            }
+        }
     }
 
     package init(decoding response: [UInt8], at offset: UInt64) throws(RPCStatus) {

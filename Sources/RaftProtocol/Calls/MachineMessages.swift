@@ -3,7 +3,7 @@ internal import CRaftProtos
 package import Raft
 package import RaftTransport
 
-// The messages for a program's own state machine in Protos/calls.proto.
+// The messages for a program's own state machine in Protos/calls.proto. Hosts also send them to each other.
 
 package struct ProposeRequest: Hashable, Sendable {
     package var command: [UInt8]
@@ -15,11 +15,20 @@ package struct ProposeRequest: Hashable, Sendable {
     }
 
     package func encoded() -> [UInt8] {
-        var writer = WireWriter(capacity: command.count + 48)
-        writer.put(1, command)
-        writer.put(2, session)
-        writer.put(11, forwards)
-        return writer.bytes
+        var (message, fields) = (Raft__Client__V1__ProposeRequest(), Raft__Client__V1__SessionRequest())
+        raft__client__v1__propose_request__init(&message)
+        message.forward = forwards ? 1 : 0
+        if let session {
+            raft__client__v1__session_request__init(&fields)
+            (fields.session, fields.sequence) = (session.session.rawValue, session.sequence)
+            fields.lowest_unanswered = session.lowestUnanswered
+        }
+        return withUnsafeMutablePointer(to: &fields) { fields in
+            ProtobufCodec.lending(command) { command in
+                (message.command, message.session) = (command, session == nil ? nil : fields)
+                return ProtobufCodec.encode(message)
+            }
+        }
     }
 
     package init(decoding bytes: [UInt8]) throws(RPCStatus) {
@@ -38,9 +47,12 @@ package struct ProposeResponse: Hashable, Sendable {
     package init(output: [UInt8]) { self.output = output }
 
     package func encoded() -> [UInt8] {
-        var writer = WireWriter(capacity: output.count + 8)
-        writer.put(1, output)
-        return writer.bytes
+        var message = Raft__Client__V1__ProposeResponse()
+        raft__client__v1__propose_response__init(&message)
+        return ProtobufCodec.lending(output) { output in
+            message.output = output
+            return ProtobufCodec.encode(message)
+        }
     }
 
     package init(decoding bytes: [UInt8]) throws(RPCStatus) {
@@ -66,13 +78,17 @@ package struct AskRequest: Hashable, Sendable {
 
     package func encoded() -> [UInt8] {
         let consistency = Consistency(consistency)
-        var writer = WireWriter(capacity: query.count + known.count + 64)
-        writer.put(1, name)
-        writer.put(2, query)
-        writer.put(3, UInt64(consistency.wire.rawValue))
-        writer.put(4, consistency.bound)
-        writer.put(5, known)
-        return writer.bytes
+        var message = Raft__Client__V1__AskRequest()
+        raft__client__v1__ask_request__init(&message)
+        (message.consistency, message.bound) = (consistency.wire, consistency.bound)
+        return name.withCString { name in
+            ProtobufCodec.lending(query) { query in
+                ProtobufCodec.lending(known) { known in
+                    (message.name, message.query, message.known) = (UnsafeMutablePointer(mutating: name), query, known)
+                    return ProtobufCodec.encode(message)
+                }
+            }
+        }
     }
 
     package init(decoding bytes: [UInt8]) throws(RPCStatus) {
@@ -98,10 +114,13 @@ package struct AskResponse: Hashable, Sendable {
     }
 
     package func encoded() -> [UInt8] {
-        var writer = WireWriter(capacity: answer.count + 24)
-        writer.put(1, answer)
-        writer.put(2, index.rawValue)
-        return writer.bytes
+        var message = Raft__Client__V1__AskResponse()
+        raft__client__v1__ask_response__init(&message)
+        message.index = index.rawValue
+        return ProtobufCodec.lending(answer) { answer in
+            message.answer = answer
+            return ProtobufCodec.encode(message)
+        }
     }
 
     package init(decoding bytes: [UInt8]) throws(RPCStatus) {

@@ -4,7 +4,7 @@ package import RaftTransport
 
 /// A message that pairs its properties with the fields of a generated struct once, for both encoding and decoding.
 ///
-/// The messages of every read and write avoid this generic code, and use `WireWriter`.
+/// The messages of every read and write avoid this generic code.
 package protocol MappedMessage: Sendable {
     associatedtype Fields
     static var format: MessageFormat<Self, Fields> { get }
