@@ -187,7 +187,8 @@ public final class TLSTransport: Transport, @unchecked Sendable {
             sender: node, id: 0, kind: .command, onlyInTerm: nil, timeout: nil,
             caller: ForwardedCaller(identity: (principal ?? tls.principal).uri, method: method.name), payload: request)
         let passed = PeerConnection.Call(
-            request: PeerCodec.encode(forwarded), deadline: .now() + timeout.timeAmount, completion: completion)
+            request: PeerCodec.encode(.forward(forwarded)), deadline: .now() + timeout.timeAmount,
+            completion: completion)
         connections.eventLoop.execute { [self] in
             guard let connection = connection(to: peer, at: address, connections) else {
                 return completion(.failure(unreachable))
