@@ -17,8 +17,8 @@ struct ServeOptionsTests {
     private func configuration(
         _ arguments: [String], environment: [String: String] = [:]
     ) throws -> ServerConfiguration {
-        let serve = try #require(try RaftCommand.parseAsRoot(["serve"] + arguments) as? Serve)
-        return try serve.options.configuration { environment[$0] }
+        let serve = try #require(try RaftCommand.parseAsRoot(["serve"] + arguments) as? ServeOptions)
+        return try serve.configuration { environment[$0] }
     }
 
     private func failure(_ arguments: [String], environment: [String: String] = [:]) -> Failure? {
@@ -318,13 +318,13 @@ struct ServeOptionsTests {
     func startLine() throws {
         var configuration = try configuration(Self.complete)
         #expect(
-            Serve.startLine(configuration, port: 7002)
+            ServeOptions.startLine(configuration, port: 7002)
                 == "node 2 of cluster prod listens on 127.0.0.1:7002; election timeout 1 s to 2 s, heartbeat 100 ms, until the cluster has derived its timers"
         )
         let bounded = try self.configuration(Self.complete + ["--heartbeat", "200ms", "--min-election-timeout", "3s"])
-        #expect(Serve.startLine(bounded, port: 1).hasSuffix("election timeout 3 s to 6 s, heartbeat 200 ms"))
+        #expect(ServeOptions.startLine(bounded, port: 1).hasSuffix("election timeout 3 s to 6 s, heartbeat 200 ms"))
         configuration.listen = "[::1]:0"
-        #expect(Serve.startLine(configuration, port: 9).contains("listens on [::1]:9;"))
+        #expect(ServeOptions.startLine(configuration, port: 9).contains("listens on [::1]:9;"))
     }
 
     @Test("A variable that is neither true nor false is refused")

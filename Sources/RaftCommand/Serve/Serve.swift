@@ -4,8 +4,10 @@ internal import Raft
 internal import RaftServer
 internal import RaftTransport
 
-struct Serve: AsyncParsableCommand {
+/// `raft serve`.
+extension ServeOptions: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
+        commandName: "serve",
         abstract: "Run one node of a cluster until SIGTERM or SIGINT.",
         discussion: """
             Each setting can be given as a flag or as the environment variable in brackets; the flag has precedence. The \
@@ -20,17 +22,15 @@ struct Serve: AsyncParsableCommand {
             \(Failure.exitCodeHelp)
             """)
 
-    @OptionGroup var options: ServeOptions
-
     func run() async throws {
-        let configuration = try options.configuration()
+        let configuration = try configuration()
         LoggingSystem.bootstrap { _ in StandardErrorLog() }
         let logger = Logger(label: "raft")
-        for warning in ServeOptions.misspelled(Console.variableNames) {
+        for warning in Self.misspelled(Console.variableNames) {
             logger.warning("\(warning)")
         }
         if let warning = DataHandover.warning(serving: configuration.data) { logger.warning("\(warning)") }
-        let signals = Signals([.terminate, .interrupt, .hangUp], endOfInput: options.stopOnEOF)
+        let signals = Signals([.terminate, .interrupt, .hangUp], endOfInput: stopOnEOF)
         let running = Locked<(service: NodeService?, isStopping: Bool)>((nil, false))
         let stopping = Task {
             for await signal in signals.events {

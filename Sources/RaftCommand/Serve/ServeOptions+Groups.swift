@@ -120,7 +120,6 @@ extension ServeOptions {
     }
 
     struct Storage: ParsableArguments {
-        @OptionGroup var backups: BackupFlags
         @Option(
             help: ArgumentHelp(
                 "The maximum rate at which to send a snapshot to one member, in bytes per second. Default: no limit.  [RAFT_SNAPSHOT_RATE]",
@@ -173,7 +172,6 @@ extension ServeOptions {
             help: ArgumentHelp(
                 "The maximum number of concurrent watches. Default: 20000.  [RAFT_MAX_WATCHES]", valueName: "n"))
         var maxWatches: String?
-        @OptionGroup var connections: ConnectionFlags
     }
 
     struct Monitoring: ParsableArguments {

@@ -4,6 +4,9 @@ internal import RaftServer
 internal import RaftTransport
 
 /// The settings of `raft serve`. Each comes from its flag or, without the flag, from its environment variable.
+///
+/// A debug build of ArgumentParser validates a group again for each level above it, which multiplies the time of a parse
+/// by four or five. So no group contains another, and this type is the command itself.
 struct ServeOptions: ParsableArguments {
     @OptionGroup(title: "Node options") var node: Node
     @OptionGroup(title: "First start") var start: FirstStart
@@ -11,8 +14,10 @@ struct ServeOptions: ParsableArguments {
     @OptionGroup(title: "A separate listener for members") var peers: PeerFlags
     @OptionGroup(title: "Timers") var timers: Timers
     @OptionGroup(title: "While the node leads") var leading: Leading
+    @OptionGroup(title: "Backups, snapshots and history") var backups: BackupFlags
     @OptionGroup(title: "Backups, snapshots and history") var storage: Storage
     @OptionGroup(title: "Limits") var bounds: Limits
+    @OptionGroup(title: "Limits") var connections: ConnectionFlags
     @OptionGroup(title: "Monitoring") var monitoring: Monitoring
     @Flag(help: "Stop when standard input is closed, so that the node ends with the program that started it.")
     var stopOnEOF = false
@@ -79,7 +84,7 @@ struct ServeOptions: ParsableArguments {
             configuration.maximumRejoinCount = count
         }
         configuration.health = values.optional(monitoring.health, "--health")
-        configuration.backup = try storage.backups.settings(values, isWitness: configuration.isWitness)
+        configuration.backup = try backups.settings(values, isWitness: configuration.isWitness)
         configuration.promotesLearners = try values.flag(leading.promoteLearners, "--promote-learners")
         let valueSizes = 1...ServerConfiguration.largestMaximumValueBytes
         if let count = try values.integer(bounds.maxValueBytes, "--max-value-bytes", valueSizes) {
@@ -106,15 +111,15 @@ struct ServeOptions: ParsableArguments {
         {
             configuration.maximumSnapshotBytes = count
         }
-        try bounds.connections.set(&configuration.limits, values)
+        try connections.set(&configuration.limits, values)
         return configuration
     }
 
+    private static let withoutFlags = Result { try parse([]) }.mapError { Failure(.usage, message(for: $0)) }
+
     /// The configuration of a node that is started without flags.
     static func configuration(of variables: @escaping (String) -> String?) throws(Failure) -> ServerConfiguration {
-        let options: ServeOptions
-        do { options = try parse([]) } catch { throw Failure(.usage, message(for: error)) }
-        return try options.configuration(environment: variables)
+        try withoutFlags.get().configuration(environment: variables)
     }
 
     /// Sets the time-outs and intervals that were given, and checks that the heartbeat fits the election timeout.

@@ -60,8 +60,8 @@ struct KubernetesTests {
         let environment = try environment(of: member, isFirstStart: isFirstStart)
         #expect(container["command"][0] == .string("raft"))
         let serve = try #require(
-            try RaftCommand.parseAsRoot(Array(container["command"].strings.dropFirst())) as? Serve)
-        return try serve.options.configuration { environment[$0] }
+            try RaftCommand.parseAsRoot(Array(container["command"].strings.dropFirst())) as? ServeOptions)
+        return try serve.configuration { environment[$0] }
     }
 
     @Test(
