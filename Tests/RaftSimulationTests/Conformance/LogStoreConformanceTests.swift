@@ -114,6 +114,7 @@ private final class BrokenStore: LogStore {
         /// The operations received while the disk was full.
         var kept: [LogOperation] = []
         var isWriting = false
+        var hasReadDuringWrite = false
     }
 
     private let check: LogStoreConformance.Check
@@ -183,9 +184,11 @@ private final class BrokenStore: LogStore {
         wanted += votes.reversed().map { .hardState($0) }
         guard check == .readsBesideWrites else { return try inner.write(wanted) }
         state.withLock { $0.isWriting = true }
-        let before = state.withLock { $0.readCount }
-        // Waits until a read has happened, or gives up.
-        for _ in 0..<100_000 where state.withLock({ $0.readCount }) == before { sched_yield() }
+        // Waits until a read has met a write, or gives up.
+        for _ in 0..<100_000 {
+            if state.withLock({ $0.hasReadDuringWrite }) { break }
+            sched_yield()
+        }
         try inner.write(wanted)
         state.withLock { $0.isWriting = false }
     }
@@ -193,6 +196,7 @@ private final class BrokenStore: LogStore {
     func read(from first: LogIndex, through last: LogIndex, maximumBytes: Int) throws -> EntryBatch {
         let now = state.withLock { state in
             state.readCount += 1
+            if state.isWriting { state.hasReadDuringWrite = true }
             return state
         }
         switch check {

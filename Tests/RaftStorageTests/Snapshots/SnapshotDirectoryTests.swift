@@ -10,6 +10,8 @@ struct SnapshotDirectoryTests {
         (0..<count).map { UInt8(truncatingIfNeeded: $0 &* 31 &+ $0 >> 8) }
     }
 
+    private static let crashedStates = (state(70_000), state(90_000))
+
     private static func manifest(_ index: UInt64, _ state: [UInt8], number: UInt64 = 7) throws -> SnapshotManifest {
         SnapshotManifest(
             id: SnapshotID(builder: Incarnation(rawValue: 5), number: number),
@@ -74,7 +76,7 @@ struct SnapshotDirectoryTests {
         for seed in 0..<10 as Range<UInt64> {
             var generator = SeededGenerator(seed: seed)
             let disk = SimulatedFileSystem()
-            let (first, second) = (Self.state(70_000), Self.state(90_000))
+            let (first, second) = Self.crashedStates
             let old = try Self.manifest(8, first)
             let new = try Self.manifest(12, second, number: 8)
             let (directory, store, _) = try Self.open(disk)
