@@ -8,6 +8,8 @@ import Testing
 final class ServedCluster {
     let directory: TemporaryDirectory
     let addresses: [Int: String]
+    /// The program of the nodes that are started next. A service of actors has the same flags as `raft serve`.
+    var program = "raft"
     private(set) var programs: [Int: RunningProgram] = [:]
     private let layout: DevLayout
     private let electionTimeout: Duration
@@ -83,7 +85,7 @@ final class ServedCluster {
         _ id: Int, data: String, _ options: [String], openFiles: Int? = nil
     ) throws -> RunningProgram {
         try RaftProgram.start(
-            layout.serveArguments(id, data: file(data)) + options,
+            layout.serveArguments(id, data: file(data)) + options, program: program,
             environment: [
                 "RAFT_ELECTION_TIMEOUT": "\(Int(electionTimeout / .milliseconds(1)))ms",
                 "RAFT_HEARTBEAT": "\(Int(electionTimeout / .milliseconds(8)))ms",

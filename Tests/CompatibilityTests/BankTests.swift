@@ -3,6 +3,8 @@ import RaftPlatform
 import TestSupport
 import Testing
 
+@testable import IntegrationTests
+
 @Suite("The bank on hosts of many groups, as processes", .long, .processes, .serialized, .timeLimit(.minutes(30)))
 struct BankTests {
     @Test("No acknowledged write is lost in any group under kills and power cuts")

@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import IntegrationTests
+
 @Suite("The job queue, as processes", .long, .processes, .serialized, .timeLimit(.minutes(20)))
 struct JobQueueTests {
     @Test("While leaders and workers are killed, no job is lost or held by two workers, and each notice arrives")

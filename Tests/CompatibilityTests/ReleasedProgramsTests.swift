@@ -2,8 +2,10 @@ import Foundation
 import TestSupport
 import Testing
 
-/// The programs of Tests/Compatibility/Programs, which were written against the released version.
-@Suite("Programs written against the released version run", .processes, .timeLimit(.minutes(20)))
+@testable import IntegrationTests
+
+/// The programs of Tests/Compatibility/Programs, which were written against a release.
+@Suite("Programs written against a release run", .processes, .timeLimit(.minutes(20)))
 struct ReleasedProgramsTests {
     @Test(
         arguments: [
@@ -21,5 +23,16 @@ struct ReleasedProgramsTests {
             [], program: "Released\(program)", environment: ["TMPDIR": directory.path], in: directory.path)
         #expect(ending.code == 0, "\(ending.errors)")
         for line in lines { #expect(ending.text.contains(line), "\(ending.text)\(ending.errors)") }
+    }
+
+    @Test("An effect of one actor brings money to another")
+    func actors() async throws {
+        let hosts = try await ServedCluster.ofActors("ReleasedActorBank", count: 1)
+        try await hosts.bootstrap([1])
+        try await hosts.untilEveryGroupLeads()
+        #expect(try await hosts.call(["deposit", "ann", "10"]) == "done(balance: 10)\n")
+        #expect(try await hosts.call(["transfer", "ann", "bob", "3"]) == "sent(balance: 7)\n")
+        try await eventually("the money has arrived") { try await hosts.call(["balance", "bob"]) == "3\n" }
+        try await hosts.stop(1)
     }
 }

@@ -4,6 +4,7 @@ import RaftPlatform
 import TestSupport
 import Testing
 
+@testable import IntegrationTests
 @testable import RaftCommand
 
 /// The hosts of the bank of 0.3.0, which places its own groups, with what an operator has.
@@ -18,11 +19,11 @@ final class Bank {
     private var started: [RunningProgram] = []
     private var random = RandomSource(seed: 1)
 
-    init(cutsPower: Bool = false) async throws {
+    init(hostCount: Int = 4, cutsPower: Bool = false) async throws {
         (directory, self.cutsPower) = (try TemporaryDirectory(), cutsPower)
-        addresses = try Ports.free(4).map { "127.0.0.1:\($0)" }
+        addresses = try Ports.free(hostCount).map { "127.0.0.1:\($0)" }
         try await raft("cert ca --name test")
-        for id in 1...4 { try await raft("cert issue --cluster bank --role peer --name \(id)") }
+        for id in 1...hostCount { try await raft("cert issue --cluster bank --role peer --name \(id)") }
         try await raft("cert issue --cluster bank --role admin --name ops")
         try ClusterContext(
             cluster: "bank", endpoints: Array(addresses.prefix(3)), ca: "ca.pem", client: nil,

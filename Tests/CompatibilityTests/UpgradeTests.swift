@@ -2,9 +2,11 @@ import Foundation
 import TestSupport
 import Testing
 
-/// `.ci/checks/upgrade` does the same for the server.
+@testable import IntegrationTests
+
+/// `.ci/checks/upgrade` does the same for the server, and `.ci/campaigns/actors --from` for a service of actors.
 @Suite(
-    "Upgrading embedded nodes from the last release and back, under load", .processes, .serialized,
+    "Upgrading embedded nodes from a release and back, under load", .processes, .serialized,
     .timeLimit(.minutes(20)),
     .needs(variable: "RAFT_OLD_PROGRAMS", from: ".ci/run upgrade"))
 struct UpgradeTests {

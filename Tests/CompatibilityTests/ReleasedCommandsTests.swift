@@ -1,6 +1,8 @@
 import TestSupport
 import Testing
 
+@testable import IntegrationTests
+
 /// Scripts that were written for the released version: its commands, their exit codes, and the fields of their JSON.
 @Suite(
     "Commands of the released version give the same exit codes and fields", .long, .processes, .timeLimit(.minutes(20)))
