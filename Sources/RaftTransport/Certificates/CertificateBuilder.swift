@@ -26,7 +26,8 @@ struct CertificateBuilder {
         serial[0] = (serial[0] & 0x7f) | 0x40
         let number = BN_bin2bn(serial, 16, nil)
         defer { BN_free(number) }
-        let subject = X509_get_subject_name(pointer)
+        guard let subject = X509_NAME_new() else { throw Self.failure("a certificate") }
+        defer { X509_NAME_free(subject) }
         guard X509_set_version(pointer, 2) == 1,
             BN_to_ASN1_INTEGER(number, X509_get_serialNumber(pointer)) != nil,
             X509_time_adj_ex(X509_getm_notBefore(pointer), 0, Int(notBefore), nil) != nil,
@@ -34,7 +35,7 @@ struct CertificateBuilder {
                 X509_getm_notAfter(pointer), Int32(clamping: notAfter / 86_400), Int(notAfter % 86_400), nil) != nil,
             X509_NAME_add_entry_by_txt(subject, field, Self.utf8Text, common, Int32(common.count), -1, 0)
                 == 1,
-            X509_set_pubkey(pointer, key.pointer) == 1
+            X509_set_subject_name(pointer, subject) == 1, X509_set_pubkey(pointer, key.pointer) == 1
         else { throw Self.failure("a certificate") }
     }
 

@@ -157,8 +157,7 @@ final class RevocationList: @unchecked Sendable {
 
     /// The number of the list, which increases with each new list of an authority; zero if it has none.
     var number: Int64 {
-        guard let extensions = X509_CRL_get_ext_d2i(pointer, NID_crl_number, nil, nil) else { return 0 }
-        let number = extensions.assumingMemoryBound(to: ASN1_INTEGER.self)
+        guard let number = raft_crl_number(pointer) else { return 0 }
         defer { ASN1_INTEGER_free(number) }
         var value: Int64 = 0
         return ASN1_INTEGER_get_int64(&value, number) == 1 ? value : 0
@@ -168,7 +167,7 @@ final class RevocationList: @unchecked Sendable {
         guard let value = ASN1_INTEGER_new() else { return false }
         defer { ASN1_INTEGER_free(value) }
         return ASN1_INTEGER_set_int64(value, number) == 1
-            && X509_CRL_add1_ext_i2d(pointer, NID_crl_number, value, 0, 0) == 1
+            && X509_CRL_add1_ext_i2d(pointer, NID_crl_number, UnsafeMutableRawPointer(value), 0, 0) == 1
     }
 
     func pem() throws(RaftError) -> String {

@@ -82,19 +82,19 @@ final class X509Certificate: @unchecked Sendable {
         return names
     }
 
-    static func octets(_ string: UnsafePointer<ASN1_STRING>?) -> UnsafeBufferPointer<UInt8> {
+    static func octets(_ string: raft_asn1_string?) -> UnsafeBufferPointer<UInt8> {
         guard let string, let data = ASN1_STRING_get0_data(string) else {
             return UnsafeBufferPointer(start: nil, count: 0)
         }
         return UnsafeBufferPointer(start: data, count: Int(ASN1_STRING_length(string)))
     }
 
-    private static func text(_ string: UnsafePointer<ASN1_STRING>?) -> String {
+    private static func text(_ string: raft_asn1_string?) -> String {
         let bytes = octets(string)
         return bytes.allSatisfy { (0x20..<0x7f).contains($0) } ? String(decoding: bytes, as: UTF8.self) : ""
     }
 
-    private static func address(_ string: UnsafePointer<ASN1_STRING>?) -> String {
+    private static func address(_ string: raft_asn1_string?) -> String {
         let bytes = octets(string)
         guard bytes.count == 4 || bytes.count == 16 else { return "" }
         var text = [CChar](repeating: 0, count: Int(INET6_ADDRSTRLEN))
@@ -184,7 +184,7 @@ final class X509Certificate: @unchecked Sendable {
     var notBefore: Int64 { Self.seconds(X509_get0_notBefore(pointer)) }
     var notAfter: Int64 { Self.seconds(X509_get0_notAfter(pointer)) }
 
-    static func seconds(_ time: UnsafePointer<ASN1_TIME>?) -> Int64 {
+    static func seconds(_ time: raft_asn1_time?) -> Int64 {
         var parts = tm()
         guard ASN1_TIME_to_tm(time, &parts) == 1 else { return 0 }
         return Int64(timegm(&parts))
@@ -193,8 +193,8 @@ final class X509Certificate: @unchecked Sendable {
     /// Compares the validity period with the wall clock, as the handshake does: negative before it, 0 within it,
     /// positive after it.
     var validityNow: Int {
-        if X509_cmp_time(X509_get0_notBefore(pointer), nil) > 0 { return -1 }
-        return X509_cmp_time(X509_get0_notAfter(pointer), nil) < 0 ? 1 : 0
+        if raft_compare_with_now(X509_get0_notBefore(pointer)) > 0 { return -1 }
+        return raft_compare_with_now(X509_get0_notAfter(pointer)) < 0 ? 1 : 0
     }
 
     /// The SHA-256 hash of the certificate, in hex.

@@ -39,8 +39,8 @@ final class CheckedLists: Sendable {
 
     /// Nil unless the list is current.
     private static func question(_ list: OpaquePointer?, _ context: OpaquePointer?) -> Question? {
-        guard X509_cmp_time(X509_CRL_get0_lastUpdate(list), nil) < 0,
-            X509_CRL_get0_nextUpdate(list).map({ X509_cmp_time($0, nil) > 0 }) ?? true,
+        guard raft_compare_with_now(X509_CRL_get0_lastUpdate(list)) < 0,
+            X509_CRL_get0_nextUpdate(list).map({ raft_compare_with_now($0) > 0 }) ?? true,
             let certificate = X509_STORE_CTX_get_current_cert(context),
             let issuer = X509_STORE_CTX_get0_current_issuer(context), X509_up_ref(issuer) == 1
         else { return nil }

@@ -15,7 +15,7 @@ final class HostTLSSession: TLSRecords, @unchecked Sendable {
         } else {
             var name = Array(host.utf8CString)
             guard SSL_ctrl(ssl, SSL_CTRL_SET_TLSEXT_HOSTNAME, Int(TLSEXT_NAMETYPE_host_name), &name) == 1,
-                SSL_set1_host(ssl, host) == 1
+                X509_VERIFY_PARAM_set1_host(SSL_get0_param(ssl), host, 0) == 1
             else { return nil }
         }
     }

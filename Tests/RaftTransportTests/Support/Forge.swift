@@ -101,9 +101,11 @@ enum Forge {
         let certificate = try #require(X509_new())
         X509_set_version(certificate, 2)
         ASN1_INTEGER_set_int64(X509_get_serialNumber(certificate), .random(in: 1 ... .max))
-        let name = X509_get_subject_name(certificate)
+        let name = X509_NAME_new()
+        defer { X509_NAME_free(name) }
         let text = Array(subject.utf8)
         X509_NAME_add_entry_by_txt(name, "CN", 0x1000, text, Int32(text.count), -1, 0)
+        X509_set_subject_name(certificate, name)
         X509_set_issuer_name(certificate, issuer.map { X509_get_subject_name($0.certificate) } ?? name)
         X509_time_adj_ex(X509_getm_notBefore(certificate), 0, notBefore, nil)
         X509_time_adj_ex(X509_getm_notAfter(certificate), 0, notAfter, nil)
