@@ -122,34 +122,40 @@ final class TLSSession: TLSRecords, @unchecked Sendable {
         SSL_get_ex_data(ssl, 0).map { Unmanaged<TLSSession>.fromOpaque($0).takeUnretainedValue() }
     }
 
-    /// The server's ALPN callback. Selects the first offered protocol that is served, or sends a fatal alert when there
-    /// is none.
+    /// The server's ALPN callback. Sends a fatal alert if none of the offered protocols is served.
     static let selectProtocol: SSL_CTX_alpn_select_cb_func = { ssl, out, outCount, offered, offeredCount, _ in
-        guard let session = TLSSession.of(ssl), let offered, let out, let outCount else {
+        guard let ssl, let session = TLSSession.of(ssl), let offered, let out, let outCount else {
             return SSL_TLSEXT_ERR_ALERT_FATAL
         }
-        let all = UnsafeBufferPointer(start: offered, count: Int(offeredCount))
-        var position = 0
-        while position < all.count {
-            let count = Int(all[position])
-            guard count > 0, position + 1 + count <= all.count else { break }
-            let name = UnsafeBufferPointer(rebasing: all[(position + 1)..<(position + 1 + count)])
-            let candidate = ApplicationProtocol(name: String(decoding: name, as: UTF8.self))
-            if session.policy.serves(candidate) {
-                guard let ssl, allows(ssl, candidate, session.material) else {
-                    session.refusal = TLSRefusal(
-                        .tls, "TLS older than 1.3 is not allowed for \(candidate.name), which members use")
-                    return SSL_TLSEXT_ERR_ALERT_FATAL
-                }
-                session.applicationProtocol = candidate
-                out.pointee = name.baseAddress
-                outCount.pointee = UInt8(count)
-                return SSL_TLSEXT_ERR_OK
-            }
-            position += 1 + count
+        guard let (chosen, name) = session.choose(UnsafeBufferPointer(start: offered, count: Int(offeredCount))) else {
+            session.refusal = TLSRefusal(.protocol, "the client offered no protocol (ALPN) that is served here")
+            return SSL_TLSEXT_ERR_ALERT_FATAL
         }
-        session.refusal = TLSRefusal(.protocol, "the client offered no protocol (ALPN) that is served here")
-        return SSL_TLSEXT_ERR_ALERT_FATAL
+        guard allows(ssl, chosen, session.material) else {
+            session.refusal = TLSRefusal(
+                .tls, "TLS older than 1.3 is not allowed for \(chosen.name), which members use")
+            return SSL_TLSEXT_ERR_ALERT_FATAL
+        }
+        session.applicationProtocol = chosen
+        out.pointee = name.baseAddress
+        outCount.pointee = UInt8(name.count)
+        return SSL_TLSEXT_ERR_OK
+    }
+
+    /// Chooses HTTP/2 if it is served, and otherwise the client's first protocol that is. Go's gRPC appends `h2` to the
+    /// protocols that a program has named, and then speaks nothing else. The choice is the server's (RFC 7301 §3.2).
+    private func choose(_ offered: UnsafeBufferPointer<UInt8>) -> (ApplicationProtocol, UnsafeBufferPointer<UInt8>)? {
+        var first: (ApplicationProtocol, UnsafeBufferPointer<UInt8>)?
+        var rest = offered[...]
+        while let count = rest.popFirst().map(Int.init), count > 0, count <= rest.count {
+            let name = UnsafeBufferPointer(rebasing: rest.prefix(count))
+            rest = rest.dropFirst(count)
+            let candidate = ApplicationProtocol(name: String(decoding: name, as: UTF8.self))
+            guard first == nil || candidate == .http2, policy.serves(candidate) else { continue }
+            if candidate == .http2 { return (candidate, name) }
+            first = (candidate, name)
+        }
+        return first
     }
 
     /// The verification callback for each certificate: applies OpenSSL's result first, then this module's own checks of

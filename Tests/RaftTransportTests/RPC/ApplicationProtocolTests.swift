@@ -63,4 +63,26 @@ struct ApplicationProtocolTests {
         #expect(answer.protocolName == "other/1")
         #expect(String(decoding: answer.bytes, as: UTF8.self) == "raft://test/client/alice goodbye")
     }
+
+    @Test("The server chooses HTTP/2 wherever a client lists it, and otherwise the first protocol that it serves")
+    func preference() async throws {
+        signal(SIGPIPE, SIG_IGN)
+        let lab = try AttackLab()
+        func chosen(from offer: [UInt8]) async throws -> String? {
+            var raw = try client(lab, .client)
+            raw.alpn = offer
+            return try await raw.connect(to: lab.port).protocolName
+        }
+        func serve(_ name: String) {
+            lab.server.serve(protocol: name, to: [.client]) { _, channel in channel.close(promise: nil) }
+        }
+        for name in ["http/1.1", "other/1"] { serve(name) }
+        var names = [try await chosen(from: RawTLS.protocols("h2", "other/1", "http/1.1"))]
+        serve("h2")
+        names.append(try await chosen(from: RawTLS.protocols("http/1.1", "h2")))
+        names.append(try await chosen(from: RawTLS.protocols("h2", "http/1.1")))
+        names.append(try await chosen(from: RawTLS.protocols("h3", "http/1.1", "other/1")))
+        #expect(names == ["other/1", "h2", "h2", "http/1.1"])
+        await lab.stop()
+    }
 }

@@ -11,6 +11,7 @@ struct ApplicationProtocol: Hashable, Sendable {
     static let client = ApplicationProtocol(.client)
     static let admin = ApplicationProtocol(.admin)
     static let http1 = ApplicationProtocol(.metrics)
+    static let http2 = ApplicationProtocol(name: "h2")
 
     /// The purpose whose protocol this is; nil for a protocol that is not ours.
     var purpose: Purpose? { Purpose(rawValue: name) }
