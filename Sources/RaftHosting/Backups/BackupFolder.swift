@@ -230,7 +230,9 @@ struct BackupFolder: Sendable {
     /// The time in the name of a backup of this cluster; nil for any other name.
     private func time(in name: String) -> Int64? {
         guard name.hasPrefix(cluster + "-"), name.hasSuffix(Self.suffix) else { return nil }
-        let digits = name.dropFirst(cluster.count + 1).dropLast(Self.suffix.count).compactMap(\.wholeNumberValue)
+        // Other scripts have characters for numbers above 9.
+        let digits = name.dropFirst(cluster.count + 1).dropLast(Self.suffix.count).filter(\.isASCII)
+            .compactMap(\.wholeNumberValue)
         guard digits.count == 14 else { return nil }
         func number(_ range: Range<Int>) -> Int32 { digits[range].reduce(0) { $0 * 10 + Int32($1) } }
         var parts = tm()

@@ -51,6 +51,13 @@ struct BackupFolderTests {
         #expect(try saved.all() == original.all())
     }
 
+    @Test("A file whose name has numerals of another script is no backup")
+    func numerals() throws {
+        try Data().write(to: URL(filePath: directory.file("prod-\u{5146}0261220T153715Z.snapshot")))
+        let (complete, damaged) = try folder.contents()
+        #expect(complete.isEmpty && damaged.isEmpty)
+    }
+
     @Test("A backup that cannot be read back as it was written leaves nothing behind", arguments: [nil, ["base64"]])
     func verifies(encryption: [String]?) throws {
         let old = try write(7, at: 1000)
