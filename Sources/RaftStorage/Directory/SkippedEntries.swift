@@ -41,7 +41,7 @@ enum SkippedEntries {
     }
 
     private static func encode(_ ids: Set<LogID>) -> [UInt8] {
-        let lines = ids.sorted { $0.index < $1.index }.map { "\($0)\n" }.joined()
+        let lines = ids.sorted { ($0.index, $0.term) < ($1.index, $1.term) }.map { "\($0)\n" }.joined()
         let text = "\(title)\n\(lines)"
         let checksum = Array(text.utf8).withUnsafeBytes { Format.checksum($0) }
         return Array("\(text)\(checksumName)\(checksum.hex)\n".utf8)

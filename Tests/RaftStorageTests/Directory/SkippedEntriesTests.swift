@@ -35,6 +35,13 @@ struct SkippedEntriesTests {
         #expect(try again.directory.skippedEntries() == [id(2), id(3)])
     }
 
+    @Test("Entries of different terms at one index are read back")
+    func sameIndex() throws {
+        let (disk, ids) = (try disk(), Set((1...12).map { id(3, Term($0)) }))
+        try SkippedEntries.write(ids, directoryPath, disk)
+        #expect(try SkippedEntries.read(directoryPath, disk) == ids)
+    }
+
     @Test("An entry that was already applied, or is not in the log, is refused")
     func refused() throws {
         let log = try OfflineLog(directoryPath, fileSystem: disk())
