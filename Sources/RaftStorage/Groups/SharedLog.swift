@@ -331,7 +331,7 @@ package final class SharedLog: Activated, @unchecked Sendable {
         }
         var spans = find()
         while true {
-            guard !spans.isEmpty else {
+            guard let start = spans.first?.first, start <= first else {
                 throw RaftError(.storage, "entries \(first) through \(last) are not all in the log")
             }
             do { return try read(spans, of: replica, from: first, through: last, maximumBytes: maximumBytes) } catch {

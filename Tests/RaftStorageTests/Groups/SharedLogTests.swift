@@ -177,6 +177,16 @@ private final class WatchedRemovals: FileSystem, @unchecked Sendable {
 
 @Suite("The log that the groups of a host share", .heavy)
 struct SharedLogTests {
+    @Test("Records in the wrong order make a read fail, and never return other entries")
+    func wrongOrder() throws {
+        let (open, replica) = (try OpenSharedLog(SimulatedFileSystem()), Incarnation(rawValue: 7))
+        open.log.begin(replica, of: "g", founding: nil) { _ in }
+        open.settle()
+        let store = ReplicaStore(open.log, replica)
+        for index in [2, 1, 2] as [LogIndex] { try store.write([.append(entries(index, term: 1, sizes: [10]))]) }
+        #expect(throws: RaftError.self) { try store.read(from: 1, through: 2, maximumBytes: 1) }
+    }
+
     @Test(
         "After a power cut at any moment, it has what was acknowledged, and takes more", arguments: [1, 2] as [UInt64])
     func crashStates(seed: UInt64) throws {
