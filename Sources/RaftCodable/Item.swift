@@ -129,12 +129,15 @@ enum Item: Sendable {
     /// - Throws: ``Malformed`` unless the bytes are exactly one item, and ``TooDeep``.
     static func reading(_ bytes: ArraySlice<UInt8>, maximumDepth: Int = usualDepth) throws -> Item {
         var rest = bytes
-        let item = try read(&rest, depth: 0, maximumDepth)
+        let item = try read(&rest, depth: 0, maximumDepth, followedBy: 0)
         guard rest.isEmpty else { throw Malformed(description: "\(rest.count) bytes follow the value") }
         return item
     }
 
-    private static func read(_ rest: inout ArraySlice<UInt8>, depth: Int, _ maximumDepth: Int) throws -> Item {
+    /// - Parameter laterCount: how many more values the enclosing lists have announced.
+    private static func read(
+        _ rest: inout ArraySlice<UInt8>, depth: Int, _ maximumDepth: Int, followedBy laterCount: Int
+    ) throws -> Item {
         guard depth < maximumDepth else { throw TooDeep(maximumDepth: maximumDepth) }
         let first = try take(UInt8.self, &rest)
         switch first {
@@ -160,18 +163,23 @@ enum Item: Sendable {
         case Major.bytes: return .bytes(Array(try take(value, &rest)))
         case Major.text: return .text(try text(value, &rest))
         case Major.array:
-            // Each has one byte at least, so a false count takes no memory.
+            // Each value has at least one byte, so all levels together reserve no more items than there are bytes.
+            guard let count = Int(exactly: value), count <= rest.count - laterCount else {
+                throw Malformed(description: "lists announce more values than fit into \(rest.count) bytes")
+            }
             var items: [Item] = []
-            items.reserveCapacity(Int(min(value, UInt64(rest.count))))
-            for _ in 0..<value { items.append(try read(&rest, depth: depth + 1, maximumDepth)) }
+            items.reserveCapacity(count)
+            while items.count < count {
+                let later = laterCount + count - items.count - 1
+                items.append(try read(&rest, depth: depth + 1, maximumDepth, followedBy: later))
+            }
             return .array(items)
         case Major.map:
             var entries: [(key: String, value: Item)] = []
             for _ in 0..<value {
-                guard case .text(let key) = try read(&rest, depth: depth + 1, maximumDepth) else {
-                    throw Malformed(description: "a key that is no text")
-                }
-                entries.append((key, try read(&rest, depth: depth + 1, maximumDepth)))
+                guard case .text(let key) = try read(&rest, depth: depth + 1, maximumDepth, followedBy: laterCount)
+                else { throw Malformed(description: "a key that is no text") }
+                entries.append((key, try read(&rest, depth: depth + 1, maximumDepth, followedBy: laterCount)))
             }
             return .map(entries)
         default: throw Malformed(description: "byte \(first) begins no value")

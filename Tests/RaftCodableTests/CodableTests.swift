@@ -170,6 +170,13 @@ struct CodableTests {
         #expect(error?.code == .corrupt)
     }
 
+    @Test("Nested lists cannot each reserve memory for the same bytes")
+    func falseCounts() {
+        // Each of 300 levels announces 256 values, which alone would fit.
+        let lists = repeatElement([0x99, 1, 0] as [UInt8], count: 300).joined()
+        #expect(throws: Item.Malformed.self) { try Item.reading(ArraySlice(lists)) }
+    }
+
     @Test("Numbers that are outputs keep the form that they have without this module")
     func numbers() throws {
         var bytes: [UInt8] = []
