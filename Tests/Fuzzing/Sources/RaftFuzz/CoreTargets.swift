@@ -1,5 +1,4 @@
 internal import Logging
-import TestSupport
 
 @testable internal import Raft
 @testable internal import RaftTransport

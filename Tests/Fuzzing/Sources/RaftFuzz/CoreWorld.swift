@@ -1,5 +1,3 @@
-import TestSupport
-
 @testable internal import Raft
 @testable internal import RaftTransport
 
