@@ -32,22 +32,7 @@ extension EtcdConnection {
         request.put(3, limit)
         request.put(4, revision)
         request.put(8, keysOnly)
-        let bytes = try await call("KV/Range", request.bytes, timeout: timeout)
-        var response = EtcdRangeResponse(revision: 0, entries: [], count: 0)
-        try Self.forEachField(of: bytes[...]) { number, value throws(RPCStatus) in
-            switch (number, value) {
-            case (1, .bytes(let header)):
-                response.revision = try Self.revision(header)
-                try Self.forEachField(of: header) { number, value in
-                    if number == 1, case .varint(let id) = value { response.clusterID = id }
-                }
-            case (2, .bytes(let entry)): response.entries.append(try EtcdKeyValue(decoding: entry))
-            case (3, .varint(let flag)): response.hasMore = flag != 0
-            case (4, .varint(let count)): response.count = Int64(bitPattern: count)
-            default: break
-            }
-        }
-        return response
+        return try EtcdRangeResponse(decoding: await call("KV/Range", request.bytes, timeout: timeout))
     }
 
     /// Returns the index of the last entry that the member knows to be committed.
@@ -168,6 +153,25 @@ package struct EtcdWatchUpdate: Hashable, Sendable {
     package var isFragment = false
     package var events: [EtcdEvent] = []
     package init() {}
+}
+
+extension EtcdRangeResponse {
+    init(decoding message: [UInt8]) throws(RPCStatus) {
+        self.init(revision: 0, entries: [], count: 0)
+        try EtcdConnection.forEachField(of: message[...]) { number, value throws(RPCStatus) in
+            switch (number, value) {
+            case (1, .bytes(let header)):
+                revision = try EtcdConnection.revision(header)
+                try EtcdConnection.forEachField(of: header) { number, value in
+                    if number == 1, case .varint(let id) = value { clusterID = id }
+                }
+            case (2, .bytes(let entry)): entries.append(try EtcdKeyValue(decoding: entry))
+            case (3, .varint(let flag)): hasMore = flag != 0
+            case (4, .varint(let bits)): count = Int64(bitPattern: bits)
+            default: break
+            }
+        }
+    }
 }
 
 extension EtcdWatchUpdate {

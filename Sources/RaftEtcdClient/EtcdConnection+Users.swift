@@ -53,7 +53,7 @@ extension EtcdConnection {
         return rules
     }
 
-    private static func permission(_ bytes: ArraySlice<UInt8>) throws(RPCStatus) -> AccessRules.Permission {
+    static func permission(_ bytes: ArraySlice<UInt8>) throws(RPCStatus) -> AccessRules.Permission {
         var (kind, key, end) = (UInt64(0), [UInt8](), [UInt8]())
         try forEachField(of: bytes) { number, value in
             switch (number, value) {

@@ -26,23 +26,29 @@ let package = Package(
         // By name, because the folder of a clone may have any name.
         .package(name: "swift-raft", path: "../.."),
         .package(url: "https://github.com/apple/swift-nio", from: "2.95.0"),
+        .package(url: "https://github.com/apple/swift-nio-http2", from: "1.46.0"),
         .package(url: "https://github.com/apple/swift-argument-parser", from: "1.5.0"),
         .package(url: "https://github.com/apple/swift-log", from: "1.16.0"),
     ],
     targets: [
         .target(name: "CFuzzer"),
-        // The code of `raft` that parses flags and texts. These are links to its sources, because no package can depend
-        // on a program.
+        // The code of `raft` that parses flags, files and the answers of etcd. These are links to its sources, because
+        // no package can depend on a program, or on a module that only the program uses.
         .target(
             name: "RaftCommandParts",
             dependencies: [
                 .product(name: "Raft", package: "swift-raft"),
                 .product(name: "RaftActors", package: "swift-raft"),  // For RaftCommandLine.
                 .product(name: "RaftClient", package: "swift-raft"),
+                .product(name: "RaftEtcd", package: "swift-raft"),
                 .product(name: "RaftKeyValueModel", package: "swift-raft"),
                 .product(name: "RaftServer", package: "swift-raft"),
+                .product(name: "RaftStorage", package: "swift-raft"),
                 .product(name: "RaftTransport", package: "swift-raft"),
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
+                .product(name: "NIOCore", package: "swift-nio"),
+                .product(name: "NIOHPACK", package: "swift-nio-http2"),
+                .product(name: "NIOHTTP2", package: "swift-nio-http2"),
             ],
             packageAccess: false, swiftSettings: settings),
         .executableTarget(
@@ -50,7 +56,9 @@ let package = Package(
             dependencies: [
                 "CFuzzer", "RaftCommandParts",
                 .product(name: "Raft", package: "swift-raft"),
+                .product(name: "RaftApplication", package: "swift-raft"),
                 .product(name: "RaftClient", package: "swift-raft"),
+                .product(name: "RaftCodable", package: "swift-raft"),
                 .product(name: "RaftEtcd", package: "swift-raft"),
                 .product(name: "RaftKeyValue", package: "swift-raft"),
                 .product(name: "RaftKeyValueModel", package: "swift-raft"),

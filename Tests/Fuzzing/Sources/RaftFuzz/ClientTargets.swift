@@ -57,6 +57,24 @@ enum ClientTargets {
                 .init(transaction: NestedTransactionResult(succeeded: false, revision: 9, results: [.init()])),
             ]))
 
+    private static let span = RecordedSpan(
+        kind: .server, name: "Put", trace: TraceID(high: 1, low: 2), id: 3, parent: 4, began: .seconds(-2),
+        ended: .seconds(-1))
+
+    private static var groups: GroupList {
+        var (list, replica) = (GroupList(host: 2), GroupList.Replica(of: "g"))
+        (replica.leader, replica.voters, replica.problem) = (1, [1, 2, 3], "p")
+        (list.replicas, list.addresses, list.setAside) = ([replica], ["a:1"], ["s"])
+        return list
+    }
+
+    static var rules: AccessRules {
+        var (rules, user) = (AccessRules(), AccessRules.User())
+        (user.prefixes, user.roles, user.limits) = ([[1]: .read], ["r"], [.bytes: 9])
+        (rules.users, rules.roles) = (["a": user], ["r": [.init(KeyRange(from: [1], upTo: [9]), .readWrite)]])
+        return rules
+    }
+
     /// This order must not change, because the recorded inputs depend on it.
     private static let kinds: [Kind] = [
         Kind(PutRequest.self, PutRequest(key: [1], value: [2, 3])),
@@ -128,6 +146,30 @@ enum ClientTargets {
         Kind(RequestBackupTurnResponse.self, RequestBackupTurnResponse(through: 7)),
         Kind(ReportWritesRequest.self, ReportWritesRequest(nearest: 3, count: 200)),
         Kind(ReportWritesResponse.self, ReportWritesResponse(isWanted: true)),
+        Kind(ProposeRequest.self, ProposeRequest(command: [1, 2], session: session, forwards: true)),
+        Kind(ProposeResponse.self, ProposeResponse(output: [1, 2])),
+        Kind(AskRequest.self, AskRequest(name: "q", query: [1], consistency: .noOlderThan(.seconds(1)), known: [2])),
+        Kind(AskResponse.self, AskResponse(answer: [1], index: 7)),
+        Kind(AwaitCopiesRequest.self, AwaitCopiesRequest(zones: 2)),
+        Kind(InGroupRequest.self, InGroupRequest(group: "g", method: 3, request: [1])),
+        Kind(ListGroupsRequest.self, ListGroupsRequest(after: "g")),
+        Kind(GroupList.self, groups),
+        Kind(GroupChange.self, .create("g", on: [1, 2, 3]), .move("g", from: 1, to: 4), .drain(true), .forget(2)),
+        Kind(HostBackupRequest.self, HostBackupRequest(.read, group: "g", body: [8, 1])),
+        Kind(KnownGroups.self, KnownGroups(names: ["g", "h"], hosts: [1, 2])),
+        Kind(ListAgendaRequest.self, ListAgendaRequest(isForEffects: true, limit: 9)),
+        Kind(
+            ListAgendaResponse.self,
+            ListAgendaResponse(items: [.init(id: "a", value: "1", due: 7, failureCount: 2, problem: "p")], count: 3)),
+        Kind(RepairAgendaRequest.self, RepairAgendaRequest(.dropTimer, id: "a")),
+        Kind(ReadTraceRequest.self, ReadTraceRequest(trace: span.trace)),
+        Kind(ReadTraceResponse.self, ReadTraceResponse(node: 2, spans: [span])),
+        Kind(ReadAccessResponse.self, ReadAccessResponse(rules)),
+        Kind(
+            ChangeAccessRequest.self, ChangeAccessRequest(.setPrefix(user: "a", [1], .read)),
+            ChangeAccessRequest(.grantPermission(role: "r", .init(KeyRange(prefix: [1]), .readWrite))),
+            ChangeAccessRequest(.setLimits(user: "a", [.bytes: 9]))),
+        Kind(AccessStatusResponse.self, AccessStatusResponse(isEnforced: true)),
     ]
 
     /// Watch messages, outputs of session commands, and the records of a snapshot. The records arrive in chunks and
@@ -261,3 +303,22 @@ extension ReportWritesRequest: ClientMessage {}
 extension ReportWritesResponse: ClientMessage {}
 extension LeaseStatusRequest: ClientMessage {}
 extension LeaseStatusResponse: ClientMessage {}
+extension ProposeRequest: ClientMessage {}
+extension ProposeResponse: ClientMessage {}
+extension AskRequest: ClientMessage {}
+extension AskResponse: ClientMessage {}
+extension AwaitCopiesRequest: ClientMessage {}
+extension InGroupRequest: ClientMessage {}
+extension ListGroupsRequest: ClientMessage {}
+extension GroupList: ClientMessage {}
+extension GroupChange: ClientMessage {}
+extension HostBackupRequest: ClientMessage {}
+extension KnownGroups: ClientMessage {}
+extension ListAgendaRequest: ClientMessage {}
+extension ListAgendaResponse: ClientMessage {}
+extension RepairAgendaRequest: ClientMessage {}
+extension ReadTraceRequest: ClientMessage {}
+extension ReadTraceResponse: ClientMessage {}
+extension ReadAccessResponse: ClientMessage {}
+extension ChangeAccessRequest: ClientMessage {}
+extension AccessStatusResponse: ClientMessage {}

@@ -45,6 +45,8 @@ enum EtcdTargets {
             guard let number = input.first, Int(number) < kinds.count else { return }
             let shape = kinds[Int(number)].shape
             guard let message = read(Array(input.dropFirst()), shape) else { return }
+            // The printer replaces what is not UTF-8.
+            guard String(validating: input.dropFirst(), as: UTF8.self) != nil else { return }
             require(read(print(message, shape), shape) == message, "\(message) changes when it is printed and read")
         })
 
@@ -136,6 +138,23 @@ enum EtcdTargets {
                 "v3electionpb.Election/Proclaim",
                 #"{"leader":{"name":"YQ==","key":"YS83","rev":"9","lease":"7"},"value":"Yg=="}"#
             ) { try ProclaimRequest(decoding: $0) },
+            Kind("v3electionpb.Election/Resign", #"{"leader":{"name":"YQ==","key":"YS83","rev":"9"}}"#) {
+                try ResignRequest.decode($0)
+            },
+            Kind("v3electionpb.Election/Leader", #"{"name":"YQ=="}"#) { try LeaderRequest.decode($0) },
+            Kind("v3lockpb.Lock/Unlock", #"{"key":"YS83"}"#) { try UnlockRequest.decode($0) },
+            Kind("Cluster/MemberList", #"{"linearizable":true}"#) { try MemberListRequest(decoding: $0) },
+            Kind("Cluster/MemberRemove", #"{"ID":"3"}"#) { try EtcdMemberChange.decodeID($0) },
+            Kind("Maintenance/HashKV", #"{"revision":"9"}"#) { try HashRequest.decodeRevision($0) },
+            Kind("Maintenance/MoveLeader", #"{"targetID":"3"}"#) { try MoveLeaderRequest.decodeTarget($0) },
+            Kind("Auth/UserAdd", #"{"name":"a","options":{"no_password":true}}"#) { try AuthRequest.addUser($0) },
+            Kind("Auth/UserGrantRole", #"{"user":"a","role":"r"}"#) { try AuthRequest.names($0) },
+            Kind(
+                "Auth/RoleGrantPermission", #"{"name":"r","perm":{"permType":"WRITE","key":"YQ==","range_end":"Yg=="}}"#
+            ) { try AuthRequest.grantPermission($0) },
+            Kind("Auth/RoleRevokePermission", #"{"role":"r","key":"YQ==","range_end":"Yg=="}"#) {
+                try AuthRequest.revokePermission($0)
+            },
         ]
     }()
 

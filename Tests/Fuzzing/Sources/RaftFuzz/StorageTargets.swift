@@ -36,7 +36,7 @@ enum StorageTargets {
         mutating func next() -> UInt64 { incarnation }
     }
 
-    private static func batch(_ first: LogIndex, term: Term, count: Int) -> EntryBatch {
+    static func batch(_ first: LogIndex, term: Term, count: Int) -> EntryBatch {
         var builder = EntryBatch.Builder(first: first, term: term)
         for position in 0..<count { builder.append(.command, Array(repeating: UInt8(position + 1), count: 40)) }
         return builder.finish()!
@@ -161,7 +161,7 @@ enum StorageTargets {
             } catch { fatalError("peers that could be read fail: \(error)") }
         })
 
-    private static func exampleManifest(byteCount: UInt64, checksum: UInt32) throws -> SnapshotManifest {
+    static func exampleManifest(byteCount: UInt64, checksum: UInt32) throws -> SnapshotManifest {
         SnapshotManifest(
             id: SnapshotID(builder: Incarnation(rawValue: incarnation), number: 3), last: LogID(term: 2, index: 9),
             configuration: try ClusterConfiguration(
@@ -228,7 +228,7 @@ enum StorageTargets {
 }
 
 /// Corrects checksums.
-private enum Repair {
+enum Repair {
     /// - Parameter flags: 1 corrects every checksum, 4 also the header's fields, and 8 also the links between frames.
     static func segment(_ input: [UInt8], number: UInt64, incarnation: UInt64, flags: UInt8) -> [UInt8] {
         var bytes = input

@@ -187,7 +187,7 @@ enum WireTargets {
     }
 
     /// The records with correct checksums, as far as their lengths are valid.
-    private static func repaired(_ input: [UInt8]) -> [UInt8] {
+    static func repaired(_ input: [UInt8]) -> [UInt8] {
         var rest = input[...]
         var bytes: [UInt8] = []
         while rest.count >= EntryFormat.headerSize {

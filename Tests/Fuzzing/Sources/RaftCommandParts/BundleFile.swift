@@ -1,0 +1,1 @@
+../../../../Sources/RaftCommand/Bundles/BundleFile.swift

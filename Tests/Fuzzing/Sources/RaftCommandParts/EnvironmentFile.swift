@@ -1,0 +1,1 @@
+../../../../Sources/RaftCommand/Installed/EnvironmentFile.swift

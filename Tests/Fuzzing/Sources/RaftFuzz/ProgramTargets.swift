@@ -1,0 +1,123 @@
+internal import Foundation
+
+@testable internal import Raft
+@testable internal import RaftApplication
+@testable internal import RaftCodable
+
+/// What a program with `Codable` types reads from clients, from its log and from snapshots.
+enum ProgramTargets {
+    static let all: [Target] = [
+        Target(name: "codable", readers: [item, value(isStrict: true), value(isStrict: false)]),
+        Target(name: "actors", readers: [entry, output, snapshot]),
+    ]
+
+    // MARK: Values
+
+    private struct Sample: Codable {
+        enum Choice: Codable {
+            case plain
+            case pair(Int16, name: String?)
+        }
+        var (small, large, single, double) = (Int8(-3), UInt64.max, Float(0.5), 1e100)
+        var (data, bytes) = (Data([1, 2]), [UInt8]([3, 4]))
+        var (lists, flags) = (["a": [1, nil]], [7: true])
+        var choices: [Choice] = [.plain, .pair(-300, name: "é")]
+    }
+
+    private static let item = Reader(try [CodedValue.message(Sample())]) { input in
+        try roundTrip("value", input, { try Item.reading($0[...]) }, \.written)
+        require(CodedValue.json(of: input[...]) != nil, "a value cannot be shown")
+    }
+
+    private static func value(isStrict: Bool) -> Reader {
+        Reader(
+            [Sample()], decode: { try CodedValue.message(Sample.self, from: $0, isStrict: isStrict) },
+            encode: { try CodedValue.message($0) })
+    }
+
+    // MARK: Actors, with the timers and effects of any application
+
+    private enum Shop: ActorService {
+        static let actors: [any ReplicatedActor.Type] = [Shelf.self]
+        static func allows(_ call: ActorCall) -> Bool { true }
+    }
+
+    private struct Shelf: ReplicatedActor {
+        typealias Effect = String
+        static let kind = "shelf"
+        static let messages: [any ActorMessage<Self>.Type] = [Put.self]
+        var labels: [String] = []
+
+        mutating func fire(_ timer: String, in context: inout ActorContext<Self>) { context.remove() }
+
+        struct Put: ActorMessage {
+            static let name = "put"
+            var label: String
+
+            func apply(to shelf: inout Shelf, in context: inout ActorContext<Shelf>) -> Int {
+                shelf.labels.append(label)
+                context.setTimer(label, after: .seconds(1))
+                context.request(label)
+                return shelf.labels.count
+            }
+        }
+    }
+
+    private typealias Group = ActorGroup<Shop>
+    private typealias Machine = HostedApplication<Group>
+    private typealias Entry = HostedCommand<Group.Command>
+
+    private static func exampleEntries() throws -> [Entry] {
+        let (late, done) = (LeaderTime(sinceEpoch: .seconds(9)), EffectID(index: 1, number: 0))
+        let timer = Group.Timer(kind: Shelf.kind, id: ActorID("a"), birth: 1, value: "x")
+        let contents: [Entry.Content] = [
+            .command(try Group.Command(Shelf.Put(label: "x"), to: "a"), LeaderTime(nanoseconds: 5), caller: "c"),
+            .upkeep(late, done: [done, EffectNote.settled(1...2).id]),
+            .upkeep(late, done: [done, EffectNote.described(content: 3, kind: 4, isUnique: true).id]),
+            .repair(late, .dropTimer(encoded: try CodedValue.state(timer))), .repair(late, .resumeTimer(encoded: nil)),
+            .repair(late, .resetTime(from: 9, to: 2, movesTimers: true)), .repair(late, .skippedUpkeep(done: [])),
+        ]
+        return contents.map { Entry($0, requiredVersion: 0) }
+    }
+
+    /// Has an actor, a timer and an effect.
+    private static func exampleMachine() throws -> Machine {
+        var machine = Machine(Group())
+        _ = try machine.apply(exampleEntries()[0], at: LogID(term: 1, index: 1))
+        return machine
+    }
+
+    /// An entry is shown, replaced as a skipped one, and applied. The state after it must have a snapshot.
+    private static let entry = Reader(try exampleEntries().map { written($0.encode) }) { input in
+        _ = (ProgramEntry(input[...]), Entry.replacement(forSkipped: input))
+        let entry = try roundTrip("entry", input, { try Entry(decoding: $0[...]) }, { written($0.encode) })
+        var machine = try exampleMachine()
+        _ = try machine.apply(entry, at: LogID(term: 1, index: 2))
+        require((try? restored(bytes(of: machine))) != nil, "the state after \(entry) cannot be restored")
+    }
+
+    private static let output = Reader(
+        [.init(content: .output(CodedOutput(unchecked: 7), caller: "c")), .init(content: .upkeep)],
+        decode: { try HostedOutput<CodedOutput<Int>>(decoding: $0[...]) }, encode: { written($0.encode) })
+
+    /// A restored state must also take entries.
+    private static let snapshot = Reader(try [bytes(of: exampleMachine())]) { input in
+        var machine = try roundTrip("snapshot", input, restored, bytes)
+        for entry in try exampleEntries() { _ = try machine.apply(entry, at: LogID(term: 2, index: 10)) }
+    }
+
+    private static func bytes(of machine: Machine) throws -> [UInt8] {
+        var (machine, bytes) = (machine, [UInt8]())
+        try machine.snapshot().write { bytes += $0 }
+        return bytes
+    }
+
+    private static func restored(_ bytes: [UInt8]) throws -> Machine {
+        let manifest = try StorageTargets.exampleManifest(
+            byteCount: UInt64(bytes.count), checksum: SnapshotChecksum.of(bytes[...]))
+        var contents = SnapshotContents(SnapshotInMemory(manifest: manifest, bytes: bytes), pieceBytes: 100)
+        var machine = Machine(Group())
+        try machine.restore(&contents, through: manifest.last)
+        return machine
+    }
+}
