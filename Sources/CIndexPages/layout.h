@@ -1,4 +1,4 @@
-// Version 1 of LMDB's file format, which all its 0.9 releases write, on a little-endian machine with 64 bits.
+// LMDB's file formats on a little-endian machine with 64 bits. The values in which they differ are in formats.c.
 
 #include <string.h>
 
@@ -10,8 +10,8 @@ _Static_assert(sizeof(size_t) == 8 && __BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__,
 #define INLINE static inline __attribute__((always_inline))
 #define NO_PAGE UINT64_MAX
 
+/// The end of a page's header. Before it are the page's number and, in format 3, the transaction that wrote the page.
 typedef struct {
-    uint64_t number;
     uint16_t pad, flags, lower, upper, offsets[];
 } page_t;
 enum { page_branch = 1, page_leaf = 2, page_overflow = 4, page_kinds = 0x67, maximum_depth = 64 };
@@ -30,27 +30,56 @@ typedef struct __attribute__((packed)) {
 } tree_t;
 enum { tree_has_lists = 4, tree_has_numbers = 8 };
 
+/// Follows the header of pages 0 and 1.
 typedef struct __attribute__((packed, may_alias)) {
-    uint8_t header[sizeof(page_t)];
     uint32_t magic, version;
     uint64_t address, map_bytes;
     tree_t free, tables;
     uint64_t last_page, transaction;
 } meta_t;
-_Static_assert(sizeof(meta_t) == raft_meta_bytes, "");
+static const uint32_t meta_magic = 0xBEEFC0DE;
+enum { short_header = 16, long_header = 24 };
+_Static_assert(long_header + sizeof(meta_t) == raft_meta_bytes, "");
+
+/// Where a large value is. Format 1 has only `first`.
+typedef struct __attribute__((packed, may_alias)) {
+    uint64_t first, transaction, span;
+} link_t;
 
 /// The state of a seal: the kind of the page, and whether the newest version uses it. A freed page keeps its checksum for
 /// older readers. No single bit turns one state into another.
 enum { seal_tree = 0x0F, seal_overflow = 0xF0, seal_kinds = 0xFF, seal_used = 0xFF00 };
 
-INLINE const meta_t *meta_of(const raft_pages *p) { return (const meta_t *)p->metas[p->transaction & 1]; }
-INLINE const page_t *page_at(const raft_pages *p, uint64_t n) { return (const page_t *)(p->map + n * p->page_bytes); }
+INLINE const meta_t *meta_at(const raft_pages *p, unsigned n) { return (const void *)(p->metas[n] + p->format.header_bytes); }
+INLINE const meta_t *meta_of(const raft_pages *p) { return meta_at(p, p->transaction & 1); }
+INLINE const uint8_t *start_of(const raft_pages *p, uint64_t n) { return p->map + n * p->page_bytes; }
+
+INLINE const page_t *page_from(const raft_pages *p, const uint8_t *start) {
+    return (const void *)(start + p->format.header_bytes - sizeof(page_t));
+}
+
+INLINE const page_t *page_at(const raft_pages *p, uint64_t n) { return page_from(p, start_of(p, n)); }
+INLINE const uint8_t *start_around(const raft_pages *p, const void *at) { return (const void *)((uintptr_t)at & -p->page_bytes); }
+
+/// Turns `lower`, `upper` or one of `offsets` into a distance from the start of the page.
+INLINE uint64_t place_of(const raft_pages *p, uint64_t offset) {
+    return offset + p->format.header_bytes - p->format.counted_bytes;
+}
+
+/// The offset of the end of a page.
+INLINE uint64_t end_of(const raft_pages *p) { return p->page_bytes - place_of(p, 0); }
+
 INLINE bool exists(const raft_pages *p, uint64_t n) { return n >= 2 && n < p->capacity; }
-INLINE unsigned count_of(const page_t *page) { return (page->lower - (unsigned)sizeof(page_t)) / 2; }
-INLINE const node_t *node_at(const page_t *page, unsigned i) { return (const void *)((const char *)page + page->offsets[i]); }
+INLINE unsigned count_of(const raft_pages *p, const page_t *page) { return (page->lower - p->format.counted_bytes) / 2; }
+
+INLINE const node_t *node_at(const raft_pages *p, const page_t *page, size_t i) {
+    return (const void *)((const char *)page->offsets - p->format.counted_bytes + page->offsets[i]);
+}
+
 INLINE uint64_t size_of(const node_t *node) { return node->low | (uint64_t)node->high << 16; }
 INLINE uint64_t child_of(const node_t *node) { return size_of(node) | (uint64_t)node->flags << 32; }
-INLINE const void *value_of(const node_t *node) { return node->key + node->key_size; }
+INLINE uint64_t key_room(const node_t *node, uint64_t padding) { return node->key_size + (node->key_size & padding); }
+INLINE const void *value_of(const raft_pages *p, const node_t *node) { return node->key + key_room(node, p->format.key_padding); }
 
 INLINE uint64_t number_at(const void *bytes) {
     uint64_t number;
@@ -60,7 +89,7 @@ INLINE uint64_t number_at(const void *bytes) {
 
 /// The value of a row of the free list: a count, and so many pages in descending order.
 INLINE const uint8_t *free_list_of(const raft_pages *p, const node_t *node) {
-    return node->flags & node_overflows ? (const void *)page_at(p, number_at(value_of(node)))->offsets : value_of(node);
+    return node->flags & node_overflows ? (const void *)page_at(p, number_at(value_of(p, node)))->offsets : value_of(p, node);
 }
 
 /// The number of pages of a large value, which its first page says.
@@ -92,27 +121,27 @@ INLINE bool is_verified(const raft_pages *p, uint64_t n) { return p->verified[n 
 
 /// Asks for the header of a page and the offsets of its nodes.
 INLINE void prefetch_head(const raft_pages *p, uint64_t n) {
-    for (unsigned at = 0; at < 192; at += 64) __builtin_prefetch((const char *)page_at(p, n) + at);
+    for (unsigned at = 0; at < 192; at += 64) __builtin_prefetch(start_of(p, n) + at);
 }
 
 /// Asks for the end of a page at once. The processor cannot guess the order in which it is read.
 INLINE void prefetch_from(const raft_pages *p, uint64_t n, size_t offset) {
     for (size_t at = offset & ~255u, end = p->page_bytes; at < end; at += 256)
-        for (unsigned line = 0; line < 256; line += 64) __builtin_prefetch((const char *)page_at(p, n) + at + line);
+        for (unsigned line = 0; line < 256; line += 64) __builtin_prefetch(start_of(p, n) + at + line);
 }
 
 INLINE void prefetch_nodes(const raft_pages *p, uint64_t n) { prefetch_from(p, n, page_at(p, n)->upper); }
 
 /// Leaves out the unused middle of a page of a tree. False if the page has no such layout.
 INLINE bool checksum_of(const raft_pages *p, uint64_t n, uint32_t kind, uint32_t *checksum) {
-    const page_t *page = page_at(p, n);
+    const uint8_t *start = start_of(p, n);
     if (kind == seal_overflow) {
-        *checksum = raft_crc32c(0, page, p->page_bytes);
+        *checksum = raft_crc32c(0, start, p->page_bytes);
         return true;
     }
-    size_t lower = page->lower, upper = page->upper;
-    if (kind != seal_tree || lower <= sizeof(page_t) || lower > upper || upper > p->page_bytes) return false;
-    *checksum = raft_crc32c(raft_crc32c(0, page, lower), (const char *)page + upper, p->page_bytes - upper);
+    size_t lower = place_of(p, page_at(p, n)->lower), upper = place_of(p, page_at(p, n)->upper);
+    if (kind != seal_tree || lower <= p->format.header_bytes || lower > upper || upper > p->page_bytes) return false;
+    *checksum = raft_crc32c(raft_crc32c(0, start, lower), start + upper, p->page_bytes - upper);
     return true;
 }
 

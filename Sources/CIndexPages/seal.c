@@ -22,14 +22,21 @@ static bool record(raft_pages *p, uint64_t n, uint32_t kind, uint64_t rows) {
     return true;
 }
 
-static bool seal_value(walk_t walk, uint64_t n, uint64_t size) {
+/// Whether a page has its own number, and is not from a later transaction. LMDB would change such a page in place.
+INLINE bool is_in_place(const raft_pages *p, uint64_t n) {
+    const uint8_t *start = start_of(p, n);
+    return number_at(start) == n && (p->format.header_bytes == short_header || number_at(start + 8) <= p->transaction);
+}
+
+static bool seal_value(walk_t walk, const link_t *link, uint64_t size) {
     raft_pages *p = walk.pages;
+    uint64_t n = link->first;
     if (!exists(p, n)) return damaged(p, n);
     if (state_of(p, n) & seal_used) return !walk.adopts || damaged(p, n);
     const page_t *page = page_at(p, n);
     uint64_t span = span_of(page);
-    if (page->number != n || (page->flags & page_kinds) != page_overflow || n + span - 1 > meta_of(p)->last_page ||
-        span * p->page_bytes < size + sizeof(page_t))
+    if (!is_in_place(p, n) || (page->flags & page_kinds) != page_overflow || n + span - 1 > meta_of(p)->last_page ||
+        span * p->page_bytes < size + p->format.header_bytes || (p->format.link_bytes == sizeof *link && link->span != span))
         return damaged(p, n);
     while (span--)
         if ((walk.adopts && state_of(p, n + span)) || !record(p, n + span, seal_overflow, 0)) return damaged(p, n);
@@ -40,7 +47,7 @@ static bool seal_value(walk_t walk, uint64_t n, uint64_t size) {
 static const node_t *edge(const raft_pages *p, uint64_t n, bool last) {
     for (;;) {
         const page_t *page = page_at(p, n);
-        const node_t *node = node_at(page, last ? count_of(page) - 1 : 0);
+        const node_t *node = node_at(p, page, last ? count_of(p, page) - 1 : 0);
         if (!(page->flags & page_branch)) return node;
         n = child_of(node);
     }
@@ -48,8 +55,8 @@ static const node_t *edge(const raft_pages *p, uint64_t n, bool last) {
 
 static bool is_sorted(const raft_pages *p, const page_t *page) {
     bool is_branch = page->flags & page_branch;
-    for (unsigned i = 1; i < count_of(page); i++) {
-        const node_t *before = node_at(page, i - 1), *node = node_at(page, i);
+    for (unsigned i = 1; i < count_of(p, page); i++) {
+        const node_t *before = node_at(p, page, i - 1), *node = node_at(p, page, i);
         if (compare(is_branch ? edge(p, child_of(before), true) : before, node->key, node->key_size) >= 0) return false;
         if (is_branch && compare(edge(p, child_of(node), false), node->key, node->key_size) < 0) return false;
     }
@@ -57,16 +64,18 @@ static bool is_sorted(const raft_pages *p, const page_t *page) {
 }
 
 /// Whether a leaf has only nodes that refer to no other page, and these fill it. Most leaves are such, so this loop is tight.
-/// It asks for `next` line by line, because the processor stalls if it is asked for a whole page.
-INLINE bool is_plain_leaf(const page_t *page, uint64_t end, const page_t *next) {
+/// It asks for the next page line by line, because the processor stalls if it is asked for a whole page.
+INLINE bool is_plain_leaf(const raft_pages *p, const page_t *page, uint64_t key_padding) {
+    const uint64_t end = end_of(p);
+    const uintptr_t next = (uintptr_t)start_of(p, p->next_sealed) + p->page_bytes - 1;
     uint64_t filled = 0, others = 0;
 #pragma clang loop unroll_count(4) vectorize(disable)
-    for (size_t i = 0, count = count_of(page); i < count; i++) {
+    for (size_t i = 0, count = count_of(p, page); i < count; i++) {
         if (page->offsets[i] > end - sizeof(node_t)) return false;
-        const node_t *node = (const void *)((const char *)page + page->offsets[i]);
-        __builtin_prefetch((const void *)((uintptr_t)next + end - 1 - filled));
+        const node_t *node = node_at(p, page, i);
+        __builtin_prefetch((const void *)(next - filled));
         others |= number_at(node);
-        filled += ((uint64_t)node->low + node->key_size + sizeof(node_t) + 1) & ~1ull;
+        filled += (node->low + key_room(node, key_padding) + sizeof(node_t) + 1) & ~1ull;
     }
     // The middle of a node's header is `high` and `flags`.
     return !(uint32_t)(others >> 16) && filled == end - page->upper;
@@ -76,7 +85,7 @@ INLINE bool is_plain_leaf(const page_t *page, uint64_t end, const page_t *next) 
 static bool complete(walk_t walk, uint64_t n, uint64_t filled, uint64_t rows) {
     raft_pages *p = walk.pages;
     const page_t *page = page_at(p, n);
-    if (filled != p->page_bytes - page->upper || (walk.adopts && walk.has_sorted_bytes && !is_sorted(p, page)))
+    if (filled != end_of(p) - page->upper || (walk.adopts && walk.has_sorted_bytes && !is_sorted(p, page)))
         return damaged(p, n);
     return record(p, n, seal_tree, rows);
 }
@@ -93,7 +102,7 @@ INLINE bool seal_page(walk_t walk, uint64_t n, unsigned depth) {
 static bool seal_group(walk_t walk, const uint64_t *group, unsigned count, unsigned depth, uint64_t *rows) {
     for (unsigned i = 0; i < count; i++) {
         const page_t *page = page_at(walk.pages, group[i]);
-        bool has_row_per_line = page->flags & page_leaf && page->upper + 64 * count_of(page) >= walk.pages->page_bytes;
+        bool has_row_per_line = page->flags & page_leaf && page->upper + 64 * count_of(walk.pages, page) >= end_of(walk.pages);
         walk.pages->next_sealed = group[i + 1 < count ? i + 1 : i];
         if (i + 1 < count && (walk.adopts || !has_row_per_line)) prefetch_nodes(walk.pages, group[i + 1]);
         if (!seal_page(walk, group[i], depth)) return false;
@@ -106,13 +115,13 @@ static bool seal_branch(walk_t walk, uint64_t n, unsigned depth) {
     enum { group_size = 16 };
     raft_pages *p = walk.pages;
     const page_t *page = page_at(p, n);
-    const uint64_t end = p->page_bytes;
+    const uint64_t end = end_of(p);
     uint64_t group[group_size], old_rows = 0, new_rows = 0, filled = 0;
-    for (unsigned i = 0, count = count_of(page); i < count;) {
+    for (unsigned i = 0, count = count_of(p, page); i < count;) {
         unsigned waiting = 0;
         for (; i < count && waiting < group_size; i++) {
             if (page->offsets[i] > end - sizeof(node_t)) return damaged(p, n);
-            const node_t *node = node_at(page, i);
+            const node_t *node = node_at(p, page, i);
             uint64_t child = child_of(node);
             filled += (sizeof(node_t) + node->key_size + 1) & ~1ull;
             if (!exists(p, child)) return damaged(p, child);
@@ -127,31 +136,33 @@ static bool seal_branch(walk_t walk, uint64_t n, unsigned depth) {
 static bool seal_new_page(walk_t walk, uint64_t n, unsigned depth) {
     raft_pages *p = walk.pages;
     const page_t *page = page_at(p, n);
-    const uint64_t end = p->page_bytes, upper = page->upper, kind = page->flags & page_kinds, count = count_of(page);
-    if (depth > maximum_depth || n > meta_of(p)->last_page || (state_of(p, n) & seal_used) || page->number != n ||
-        (kind != page_branch && kind != page_leaf) || !count || sizeof(page_t) + 2 * count > upper || upper > end ||
+    const uint64_t end = end_of(p), upper = page->upper, kind = page->flags & page_kinds, count = count_of(p, page);
+    if (depth > maximum_depth || n > meta_of(p)->last_page || (state_of(p, n) & seal_used) || !is_in_place(p, n) ||
+        (kind != page_branch && kind != page_leaf) || !count || p->format.counted_bytes + 2 * count > upper || upper > end ||
         page->lower & 1)
         return damaged(p, n);
     if (kind == page_branch) return seal_branch(walk, n, depth);
-    if (!walk.adopts && is_plain_leaf(page, end, page_at(p, p->next_sealed))) return record(p, n, seal_tree, count);
+    // Constants, so that each format gets a loop of its own.
+    if (!walk.adopts && (p->format.key_padding ? is_plain_leaf(p, page, 1) : is_plain_leaf(p, page, 0)))
+        return record(p, n, seal_tree, count);
     uint64_t filled = 0;
     for (unsigned i = 0; i < count; i++) {
         uint64_t offset = page->offsets[i];
         if (offset + sizeof(node_t) > end) return damaged(p, n);
-        const node_t *node = (const void *)((const char *)page + offset);
-        uint64_t size = sizeof(node_t) + node->key_size;
+        const node_t *node = node_at(p, page, i);
+        uint64_t size = sizeof(node_t) + key_room(node, p->format.key_padding);
         if (!node->flags) {
             size += size_of(node);
         } else if (node->flags == node_overflows) {
-            size += sizeof(uint64_t);
+            size += p->format.link_bytes;
             if (offset + size > end) return damaged(p, n);
-            if (!seal_value(walk, number_at(value_of(node)), size_of(node))) return false;
+            if (!seal_value(walk, value_of(p, node), size_of(node))) return false;
         } else {
             size += size_of(node);
             bool has_tree = node->flags & node_has_tree;
             if (offset + size > end || node->flags & node_overflows || (has_tree && size_of(node) != sizeof(tree_t)))
                 return damaged(p, n);
-            if (has_tree && !seal_tree_of(walk, value_of(node), depth + 1)) return false;
+            if (has_tree && !seal_tree_of(walk, value_of(p, node), depth + 1)) return false;
         }
         filled += (size + 1) & ~1ull;
     }
@@ -168,21 +179,20 @@ static bool seal_tree_of(walk_t walk, const tree_t *tree, unsigned depth) {
     return has_lists || walk.pages->seals[root].rows == tree->rows || damaged(walk.pages, root);
 }
 
-uint32_t raft_pages_stated_size(const void *meta_page) {
-    const meta_t *meta = meta_page;
-    return meta->magic == 0xBEEFC0DE && meta->version == 1 ? meta->free.pad : 0;
+static uint32_t meta_checksum(const raft_pages *p, unsigned n) {
+    return raft_crc32c(0, p->metas[n], p->format.header_bytes + sizeof(meta_t));
 }
 
 /// Takes the meta page that LMDB would take.
 static bool read_metas(raft_pages *p) {
     if (p->capacity < 2) return damaged(p, 0);
-    for (unsigned n = 0; n < 2; n++) memcpy(p->metas[n], page_at(p, n), raft_meta_bytes);
-    unsigned n = ((const meta_t *)p->metas[0])->transaction < ((const meta_t *)p->metas[1])->transaction;
-    const meta_t *meta = (const meta_t *)p->metas[n];
+    for (unsigned n = 0; n < 2; n++) memcpy(p->metas[n], start_of(p, n), raft_meta_bytes);
+    unsigned n = meta_at(p, 0)->transaction < meta_at(p, 1)->transaction;
+    const meta_t *meta = meta_at(p, n);
     p->transaction = meta->transaction;
     // LMDB finds the second meta page with the page size of the first.
-    bool is_valid = raft_pages_stated_size(meta) == p->page_bytes &&
-                    ((const meta_t *)p->metas[0])->free.pad == p->page_bytes && !meta->tables.flags;
+    bool is_valid = meta->magic == meta_magic && meta->version == p->format.version && meta->free.pad == p->page_bytes &&
+                    meta_at(p, 0)->free.pad == p->page_bytes && !meta->tables.flags;
     return (is_valid && (meta->transaction & 1) == n && meta->last_page < p->capacity) || damaged(p, n);
 }
 
@@ -232,8 +242,8 @@ static bool claim_free(raft_pages *p, uint64_t n) {
 static bool adopt_free(raft_pages *p, uint64_t n) {
     if (n == NO_PAGE) return true;
     const page_t *page = page_at(p, n);
-    for (unsigned i = 0; i < count_of(page); i++) {
-        const node_t *node = node_at(page, i);
+    for (unsigned i = 0; i < count_of(p, page); i++) {
+        const node_t *node = node_at(p, page, i);
         if (!(page->flags & page_branch ? adopt_free(p, child_of(node)) : for_each_free(p, node, claim_free))) return false;
     }
     return true;
@@ -245,7 +255,7 @@ bool raft_pages_adopt(raft_pages *p) { return read_metas(p) && seal_roots(p, tru
 
 void raft_pages_confirm(raft_pages *p) {
     raft_seal *seal = &p->seals[p->transaction & 1];
-    seal->checksum = raft_crc32c(0, meta_of(p), raft_meta_bytes);
+    seal->checksum = meta_checksum(p, p->transaction & 1);
     __atomic_store_n(&seal->rows, p->transaction, __ATOMIC_RELEASE);
 }
 
@@ -253,7 +263,7 @@ bool raft_pages_resume(raft_pages *p) {
     if (!read_metas(p)) return false;
     unsigned n = p->seals[0].rows < p->seals[1].rows;
     uint64_t sealed = p->seals[n].rows;
-    if (p->seals[n].checksum != raft_crc32c(0, p->metas[n], raft_meta_bytes)) return damaged(p, n);
+    if (p->seals[n].checksum != meta_checksum(p, n)) return damaged(p, n);
     if (p->transaction == sealed + 1 && !seal_commit(p)) return false;
     return p->transaction - sealed <= 1 ? raft_pages_verify(p, meta_of(p)->tables.root) : damaged(p, !n);
 }

@@ -14,8 +14,8 @@ bool raft_pages_verify(raft_pages *p, uint64_t n) {
 /// A write copies nearly every page that it reads to the next free one. Returns that, or 0. A wrong guess costs only time.
 static uint64_t guess_copy(raft_pages *p) {
     for (uint64_t root = meta_of(p)->free.root; !p->free_count;) {
-        if (root == NO_PAGE || !(page_at(p, root)->flags & page_leaf) || p->free_row >= count_of(page_at(p, root))) return 0;
-        p->free_list = free_list_of(p, node_at(page_at(p, root), p->free_row++));
+        if (root == NO_PAGE || !(page_at(p, root)->flags & page_leaf) || p->free_row >= count_of(p, page_at(p, root))) return 0;
+        p->free_list = free_list_of(p, node_at(p, page_at(p, root), p->free_row++));
         p->free_count = number_at(p->free_list);
     }
     uint64_t copy = number_at(p->free_list + 8 * p->free_count--);
@@ -63,32 +63,32 @@ static bool check_tree(raft_pages *p, uint64_t n, unsigned depth) {
     if (n == NO_PAGE) return true;
     if (depth > maximum_depth || !raft_pages_verify(p, n)) return damaged(p, n);
     const page_t *page = page_at(p, n);
-    for (unsigned i = 0, count = count_of(page); i < count; i++) {
-        const node_t *node = node_at(page, i);
+    for (unsigned i = 0, count = count_of(p, page); i < count; i++) {
+        const node_t *node = node_at(p, page, i);
         if (page->flags & page_branch) {
             if (!check_tree(p, child_of(node), depth + 1)) return false;
         } else if (node->flags & node_overflows) {
-            if (!check_overflow(p, number_at(value_of(node)))) return false;
+            if (!check_overflow(p, number_at(value_of(p, node)))) return false;
         } else if (node->flags & node_has_tree) {
-            if (!check_tree(p, ((const tree_t *)value_of(node))->root, depth + 1)) return false;
+            if (!check_tree(p, ((const tree_t *)value_of(p, node))->root, depth + 1)) return false;
         }
     }
     return true;
 }
 
 /// The first node from `low` on whose key is after `key`, or also equal to it.
-static unsigned search(const page_t *page, unsigned low, const void *key, size_t size, bool or_equal) {
-    for (unsigned high = count_of(page); low < high;) {
+static unsigned search(const raft_pages *p, const page_t *page, unsigned low, const void *key, size_t size, bool or_equal) {
+    for (unsigned high = count_of(p, page); low < high;) {
         unsigned middle = (low + high) / 2;
-        if (compare(node_at(page, middle), key, size) >= (or_equal ? 0 : 1)) high = middle;
+        if (compare(node_at(p, page, middle), key, size) >= (or_equal ? 0 : 1)) high = middle;
         else low = middle + 1;
     }
     return low;
 }
 
-static const node_t *find(const page_t *leaf, const void *key, size_t size) {
-    unsigned i = search(leaf, 0, key, size, true);
-    return i < count_of(leaf) && compare(node_at(leaf, i), key, size) == 0 ? node_at(leaf, i) : NULL;
+static const node_t *find(const raft_pages *p, const page_t *leaf, const void *key, size_t size) {
+    unsigned i = search(p, leaf, 0, key, size, true);
+    return i < count_of(p, leaf) && compare(node_at(p, leaf, i), key, size) == 0 ? node_at(p, leaf, i) : NULL;
 }
 
 /// Returns the leaf of a key; null after damage.
@@ -100,18 +100,18 @@ static const page_t *descend(raft_pages *p, uint64_t n, const void *key, size_t 
         if (depth > maximum_depth || !check(p, n)) return NULL;
         page = page_at(p, n);
         if (!(page->flags & page_branch)) break;
-        unsigned count = count_of(page);
-        unsigned i = (reach == raft_reach_last ? count : size ? search(page, 1, key, size, false) : 1) - 1;
-        if (i > 0) left = child_of(node_at(page, i - 1));
-        if (i + 1 < count) right = child_of(node_at(page, i + 1));
+        unsigned count = count_of(p, page);
+        unsigned i = (reach == raft_reach_last ? count : size ? search(p, page, 1, key, size, false) : 1) - 1;
+        if (i > 0) left = child_of(node_at(p, page, i - 1));
+        if (i + 1 < count) right = child_of(node_at(p, page, i + 1));
         // A deletion may merge branches, too.
         if (reach == raft_reach_neighbours && p->is_writing)
             if ((i > 0 && !check(p, left)) || (i + 1 < count && !check(p, right))) return NULL;
-        n = child_of(node_at(page, i));
+        n = child_of(node_at(p, page, i));
     }
     if (reach == raft_reach_neighbours && left != NO_PAGE && !descend(p, left, NULL, 0, raft_reach_last)) return NULL;
     if (right == NO_PAGE) return page;
-    bool passes = reach == raft_reach_bound && compare(node_at(page, count_of(page) - 1), key, size) < 0;
+    bool passes = reach == raft_reach_bound && compare(node_at(p, page, count_of(p, page) - 1), key, size) < 0;
     return (passes || reach == raft_reach_neighbours) && !descend(p, right, NULL, 0, raft_reach_key) ? NULL : page;
 }
 
@@ -120,8 +120,9 @@ bool raft_pages_name_table(raft_pages *p, unsigned table, const char *name) {
     if (!check(p, n)) return false;
     // The list of tables fits into one page.
     const page_t *page = page_at(p, n);
-    if (table >= raft_maximum_tables || !(page->flags & page_leaf) || !find(page, name, strlen(name))) return damaged(p, n);
-    p->rows[table] = (uint8_t)search(page, 0, name, strlen(name), true);
+    size_t size = strlen(name) + p->format.name_padding;
+    if (table >= raft_maximum_tables || !(page->flags & page_leaf) || !find(p, page, name, size)) return damaged(p, n);
+    p->rows[table] = (uint8_t)search(p, page, 0, name, size, true);
     return true;
 }
 
@@ -129,7 +130,7 @@ bool raft_pages_begin(raft_pages *p, bool writes) {
     p->opened = p->overflowing = p->ahead_count = 0;
     p->is_writing = writes;
     for (unsigned n = 0; n < 2; n++)
-        if (memcmp(page_at(p, n), p->metas[n], raft_meta_bytes)) return damaged(p, n);
+        if (memcmp(start_of(p, n), p->metas[n], raft_meta_bytes)) return damaged(p, n);
     if (!writes) return true;
     raft_pages_forget(p, false);
     p->free_count = p->free_row = 0;
@@ -141,7 +142,7 @@ bool raft_pages_open_table(raft_pages *p, unsigned table) {
     if (p->opened >> table & 1) return true;
     uint64_t n = meta_of(p)->tables.root;
     if (!check(p, n)) return false;
-    const tree_t *tree = value_of(node_at(page_at(p, n), p->rows[table]));
+    const tree_t *tree = value_of(p, node_at(p, page_at(p, n), p->rows[table]));
     p->roots[table] = tree->root;
     p->opened |= 1u << table;
     if (tree->overflow_pages) p->overflowing |= 1u << table;
@@ -163,19 +164,19 @@ bool raft_pages_look_ahead(raft_pages *p, unsigned table, raft_bytes *keys, unsi
             if (depth > maximum_depth || !check_ahead(p, next[i], &copy)) return damaged(p, next[i]);
             const page_t *page = page_at(p, next[i]);
             if (page->flags & page_branch) {
-                next[i] = child_of(node_at(page, search(page, 1, keys[i].start, keys[i].size, false) - 1));
+                next[i] = child_of(node_at(p, page, search(p, page, 1, keys[i].start, keys[i].size, false) - 1));
                 prefetch_head(p, next[i]);
                 __builtin_prefetch(&p->seals[next[i]]);
                 continue;
             }
-            const node_t *node = find(page, keys[i].start, keys[i].size);
+            const node_t *node = find(p, page, keys[i].start, keys[i].size);
             next[i] = NO_PAGE;
             keys[i] = (raft_bytes){0};
             if (!node || node->flags) {
                 prefetch_copy(p, copy, page);
                 continue;
             }
-            keys[i] = (raft_bytes){value_of(node), size_of(node)};
+            keys[i] = (raft_bytes){value_of(p, node), size_of(node)};
             p->ahead_copies[p->ahead_count] = copy;
             p->ahead[p->ahead_count++] = node;
         }
@@ -187,7 +188,7 @@ bool raft_pages_check_path(raft_pages *p, unsigned table, const void *key, size_
     bool may_be_known = p->ahead_next < p->ahead_count && table == p->ahead_table && reach <= raft_reach_bound;
     if (may_be_known && compare(p->ahead[p->ahead_next], key, size) == 0) {
         // The memory is busy while leaves are verified, and idle while LMDB searches.
-        const page_t *leaf = (const page_t *)((uintptr_t)p->ahead[p->ahead_next] & ~(p->page_bytes - 1));
+        const page_t *leaf = page_from(p, start_around(p, p->ahead[p->ahead_next]));
         if (reach == raft_reach_bound) prefetch_copy(p, p->ahead_copies[p->ahead_next], leaf);
         // A command may read its key before it writes it.
         p->ahead_next += reach == raft_reach_bound;
@@ -199,20 +200,26 @@ bool raft_pages_check_path(raft_pages *p, unsigned table, const void *key, size_
     if (!leaf) return false;
     if (!p->is_writing || !(p->overflowing >> table & 1)) return true;
     // To replace a large value, LMDB frees as many pages as the first one says.
-    const node_t *node = find(leaf, key, size);
-    return !node || !(node->flags & node_overflows) || check(p, number_at(value_of(node)));
+    const node_t *node = find(p, leaf, key, size);
+    return !node || !(node->flags & node_overflows) || check(p, number_at(value_of(p, node)));
+}
+
+/// Unless LMDB writes through its map, the pages of a write are in other memory until the commit, and not aligned.
+INLINE bool is_outside_map(const raft_pages *p, const void *at) {
+    return p->is_writing && (uintptr_t)at - (uintptr_t)p->map >= p->capacity * p->page_bytes;
 }
 
 bool raft_pages_check_step(raft_pages *p, unsigned table, const void *key, size_t size, bool forward) {
-    const page_t *page = (const page_t *)((uintptr_t)key & ~(p->page_bytes - 1));
-    unsigned last = count_of(page) - 1;
-    bool stays = last < (p->page_bytes - sizeof(page_t)) / 2 && node_at(page, forward ? last : 0)->key != key;
+    if (is_outside_map(p, key)) return raft_pages_check_path(p, table, key, size, raft_reach_neighbours);
+    const page_t *page = page_from(p, start_around(p, key));
+    unsigned last = count_of(p, page) - 1;
+    bool stays = last < (p->page_bytes - p->format.header_bytes) / 2 && node_at(p, page, forward ? last : 0)->key != key;
     return stays || raft_pages_check_path(p, table, key, size, raft_reach_neighbours);
 }
 
 bool raft_pages_check_value(raft_pages *p, const void *value, size_t size) {
     // In a leaf, the offsets of the nodes are at this place.
-    if (((uintptr_t)value & (p->page_bytes - 1)) != sizeof(page_t) || !size) return true;
+    if (((uintptr_t)value & (p->page_bytes - 1)) != p->format.header_bytes || !size || is_outside_map(p, value)) return true;
     uint64_t n = (uint64_t)((const uint8_t *)value - p->map) / p->page_bytes;
     bool is_new = p->is_writing && exists(p, n) && !(state_of(p, n) & seal_used);
     return is_new || check_overflow(p, n);
@@ -224,9 +231,9 @@ bool raft_pages_check_list(
     if (p->roots[table] == NO_PAGE) return true;
     const page_t *leaf = descend(p, p->roots[table], key, size, raft_reach_neighbours);
     if (!leaf) return false;
-    const node_t *node = find(leaf, key, size);
+    const node_t *node = find(p, leaf, key, size);
     if (!node || !(node->flags & node_has_tree)) return true;
-    uint64_t root = ((const tree_t *)value_of(node))->root;
+    uint64_t root = ((const tree_t *)value_of(p, node))->root;
     return member ? descend(p, root, member, member_size, raft_reach_neighbours) != NULL : check_tree(p, root, 0);
 }
 
@@ -241,22 +248,22 @@ bool raft_pages_rank(raft_pages *p, unsigned table, const void *key, size_t size
     if (n == NO_PAGE) return true;
     for (unsigned depth = 0; depth <= maximum_depth && check(p, n); depth++) {
         const page_t *page = page_at(p, n);
-        unsigned count = count_of(page);
+        unsigned count = count_of(p, page);
         if (!(page->flags & page_branch)) {
-            *rank += key ? search(page, 0, key, size, true) : count;
+            *rank += key ? search(p, page, 0, key, size, true) : count;
             return p->seals[n].rows == count || damaged(p, n);
         }
-        unsigned place = (key ? search(page, 1, key, size, false) : count) - 1;
+        unsigned place = (key ? search(p, page, 1, key, size, false) : count) - 1;
         uint64_t rows = 0;
         for (unsigned i = 0; i < count; i++) {
-            uint64_t child = child_of(node_at(page, i));
+            uint64_t child = child_of(node_at(p, page, i));
             if (!exists(p, child)) return damaged(p, n);
             if (i == place) *rank += rows;
             rows += p->seals[child].rows;
         }
         // The counts have no checksum, but they must add up.
         if (rows != p->seals[n].rows) break;
-        n = child_of(node_at(page, place));
+        n = child_of(node_at(p, page, place));
     }
     return damaged(p, n);
 }

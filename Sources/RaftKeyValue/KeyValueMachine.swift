@@ -79,7 +79,8 @@ public final class KeyValueMachine: StateMachine {
     ///     the node.
     ///   - background: a thread that writes the changes of a large index to the disk gradually. Without it, the kernel
     ///     writes the changes of half a minute at once, which delays syncs of a log on the same disk.
-    /// - Throws: `RaftError.Code.storage` if the directory cannot be used or the disk is full.
+    /// - Throws: `RaftError.Code.storage` if the directory cannot be used or the disk is full;
+    ///   `RaftError.Code.invalidConfiguration` if the process has loaded another LMDB than 0.9 or 1.0.
     public convenience init(
         directory: String, initialMapBytes: Int = 16 << 20, maximumMapBytes: Int = 1 << 40,
         background: (any Loop)? = nil
@@ -105,10 +106,12 @@ public final class KeyValueMachine: StateMachine {
     /// - Parameters:
     ///   - mountID: identifies the mount and the boot of the operating system. Tests pass other values.
     ///   - indexRunCount: see ``PreviousRuns``. Tests pass smaller values; nil for the usual one.
+    ///   - library: tests pass one that is not known.
     package init(
         directory: String, initialMapBytes: Int, maximumMapBytes: Int, background: (any Loop)? = nil, mountID: String?,
-        indexRunCount: Int? = nil, verifySource: (String) throws -> Void = { _ in }
+        indexRunCount: Int? = nil, library: LMDBLibrary = .loaded, verifySource: (String) throws -> Void = { _ in }
     ) throws {
+        try library.checkIsKnown()
         self.indexRunCount = indexRunCount ?? PreviousRuns.usualCount
         self.directory = directory
         self.background = background
@@ -337,6 +340,7 @@ public final class KeyValueMachine: StateMachine {
     /// discard it. The state must not be in use.
     public static func applied(in directory: String) throws(RaftError) -> LogIndex? {
         guard StateFiles(directory: directory).hasState else { return nil }
+        try LMDBLibrary.loaded.checkIsKnown()
         let marker = CleanShutdownMarker(
             directory: directory, mountID: CleanShutdownMarker.currentMountID(of: directory))
         guard marker.refusal() == nil else { return nil }

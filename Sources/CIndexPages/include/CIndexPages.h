@@ -15,12 +15,33 @@ typedef struct {
     uint64_t rows;
 } raft_seal;
 
-enum { raft_meta_bytes = 152, raft_maximum_tables = 32, raft_ahead_keys = 16 };
+/// What differs between the file formats of LMDB. It is a value, because the loaded library may be another than that whose
+/// header was compiled.
+typedef struct {
+    /// As a meta page states it; 0 for a library that is not known.
+    uint32_t version;
+    uint32_t maximum_page_bytes;
+    /// The header of a page, and the part of it that the offsets in the page include.
+    uint32_t header_bytes, counted_bytes;
+    /// 1 if a key of odd size is padded before its value, otherwise 0.
+    uint32_t key_padding;
+    /// What a node holds in place of a value that has pages of its own.
+    uint32_t link_bytes;
+    /// 1 if the name of a table is stored with its final zero, otherwise 0.
+    uint32_t name_padding;
+} raft_index_format;
+
+/// The format that a release of LMDB writes.
+raft_index_format raft_index_format_of(int major, int minor, int patch);
+
+/// `raft_meta_bytes` covers a meta page of each format.
+enum { raft_meta_bytes = 160, raft_maximum_tables = 32, raft_ahead_keys = 16 };
 
 /// One committed version of the file. A copy stays valid during a read transaction of that version.
 typedef struct {
     const uint8_t *map;
     raft_seal *seals;
+    raft_index_format format;
     /// The number of pages that both mappings cover.
     uint64_t capacity;
     uint64_t page_bytes, transaction, damaged_page;
@@ -48,8 +69,12 @@ typedef struct {
 /// The size of `verified`.
 static inline uint64_t raft_pages_verified_words(uint64_t capacity) { return capacity / 64 + capacity / 4096 + 2; }
 
-/// The page size that a meta page states, of which `raft_meta_bytes` are given; 0 if it is no meta page.
-uint32_t raft_pages_stated_size(const void *meta_page);
+typedef struct {
+    uint32_t version, page_bytes;
+} raft_stated_layout;
+
+/// What a meta page of any format states, of which `raft_meta_bytes` are given; zeros if it is no meta page.
+raft_stated_layout raft_pages_stated_layout(const void *meta_page);
 
 // Sealing
 

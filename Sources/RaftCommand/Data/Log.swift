@@ -105,13 +105,15 @@ struct LogVerify: ParsableCommand {
     func run() throws {
         let progress = ProgressLine()
         var check: DirectoryCheck
+        var refusal: String?
         do throws(RaftError) {
             check = try DirectoryCheck(data) { progress.show("read entry \($0) of \($1)") }
-            try check.add("state", in: data, Self.inspectState)
+            try check.add("state", in: data) { Self.inspectState($0, refusal: &refusal) }
         } catch {
             throw Failure(error)
         }
         progress.end()
+        if let refusal { throw Failure(.refused, "cannot check the key-value state: \(refusal)") }
         switch output {
         case .table: try Console.out(Self.text(check, color: Console.usesColor))
         case .json: try Console.out(Self.json(check).text + "\n")
@@ -122,13 +124,16 @@ struct LogVerify: ParsableCommand {
         }
     }
 
-    private static func inspectState(_ path: String) -> (DirectoryCheck.State, String)? {
+    private static func inspectState(_ path: String, refusal: inout String?) -> (DirectoryCheck.State, String)? {
         switch StateInspection(directory: path) {
-        case nil: nil
-        case .whole(let contents): (.whole, contents)
-        case .unused(let reason): (.repairable, "\(reason); the next start rebuilds it")
+        case nil: return nil
+        case .unchecked(let reason):
+            refusal = reason
+            return nil
+        case .whole(let contents): return (.whole, contents)
+        case .unused(let reason): return (.repairable, "\(reason); the next start rebuilds it")
         case .damaged(let reason):
-            (
+            return (
                 .damaged,
                 "\(reason). Check the disk and start the node: when it meets the damage, it rebuilds the state from the snapshot and the log"
             )

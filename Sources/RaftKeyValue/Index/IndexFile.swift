@@ -2,7 +2,7 @@ internal import CLMDB
 internal import Raft
 internal import RaftPlatform
 
-/// The LMDB file with the index of a key-value state. It is written through a memory map. Used by one thread at a time.
+/// The LMDB file with the index of a key-value state. It is mapped into memory. Used by one thread at a time.
 final class IndexFile {
     static let name = "index.mdb"
     /// The file of a smaller copy, until that replaces the index.
@@ -53,20 +53,22 @@ final class IndexFile {
         let databases: Databases
         let writeBack: WriteBack?
         do {
-            guard Int(mdb_env_get_maxkeysize(environment)) >= KeyValueLimits.maximumKeyBytes else {
-                throw RaftError(
-                    .storage,
-                    "this build of LMDB allows keys of at most \(mdb_env_get_maxkeysize(environment)) bytes, but \(KeyValueLimits.maximumKeyBytes) are needed; build LMDB with its default key size"
-                )
-            }
             try check(mdb_env_set_mapsize(environment, mapBytes), "set the map size to \(mapBytes) bytes")
             try check(mdb_env_set_maxdbs(environment, Databases.count), "set the count of databases")
             // NOTLS: the read transaction belongs to this object, not to the thread that began it. NORDAHEAD:
             // read-ahead caches many pages as one large folio, and Linux writes back the whole folio if one of its
             // pages changes.
-            let mode = isInspection ? MDB_RDONLY | MDB_NOLOCK : MDB_WRITEMAP | MDB_NOSYNC
+            let writing = LMDBLibrary.loaded.canWriteThroughMap ? MDB_WRITEMAP : 0
+            let mode = isInspection ? MDB_RDONLY | MDB_NOLOCK : writing | MDB_NOSYNC
             let flags = UInt32(mode | MDB_NOTLS | MDB_NORDAHEAD | MDB_NOSUBDIR)
             try check(mdb_env_open(environment, path, flags, 0o600), "open \(path)")
+            // LMDB 1.0 knows this only once the file is open.
+            guard Int(mdb_env_get_maxkeysize(environment)) >= KeyValueLimits.maximumKeyBytes else {
+                throw RaftError(
+                    .invalidConfiguration,
+                    "this build of \(LMDBLibrary.loaded) allows keys of at most \(mdb_env_get_maxkeysize(environment)) bytes, but \(KeyValueLimits.maximumKeyBytes) are needed; build LMDB with its default key size"
+                )
+            }
             if !isInspection {
                 // LMDB's locks and list of readers cannot be verified, and no other process needs them.
                 unlink(path + "-lock")

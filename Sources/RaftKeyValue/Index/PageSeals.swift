@@ -9,7 +9,7 @@ final class PageSeals {
     /// Release 0.3.0 changes the index without its seals. But first it deletes all record files that it does not know.
     static let name = "pages" + RecordFiles.suffix
     /// As LMDB chooses it.
-    static let pageBytes = min(Int(getpagesize()), 32 << 10)
+    static let pageBytes = min(Int(getpagesize()), Int(LMDBLibrary.loaded.format.maximum_page_bytes))
 
     let pages: PageGuard
     private let path: String
@@ -23,6 +23,7 @@ final class PageSeals {
     init(directory: String, mapBytes: Int, isInspection: Bool, _ alarm: DamageAlarm) throws {
         let index = directory + "/" + IndexFile.name
         pages = PageGuard(alarm, crashes: FaultRegion(nil, byteCount: 0, path: index, isInspection: isInspection))
+        pages.state.pointee.format = LMDBLibrary.loaded.format
         pages.state.pointee.page_bytes = UInt64(Self.pageBytes)
         path = directory + "/" + Self.name
         self.isInspection = isInspection
@@ -40,17 +41,20 @@ final class PageSeals {
         if file >= 0 { close(file) }
     }
 
-    /// The page size of an index, which is that of the machine that created it. Nil unless both meta pages agree on it.
-    static func pageBytes(ofIndex path: String) -> Int? {
+    /// The file format and the page size of an index, which are those of the library and the machine that created it. Nil
+    /// unless both meta pages agree on them.
+    static func layout(ofIndex path: String) -> (format: UInt32, pageBytes: Int)? {
         let index = open(path, O_RDONLY | O_CLOEXEC)
         guard index >= 0 else { return nil }
         defer { close(index) }
-        func stated(at offset: Int) -> Int {
+        func stated(at offset: Int) -> (format: UInt32, pageBytes: Int) {
             var meta = [UInt8](repeating: 0, count: Int(raft_meta_bytes))
-            return pread(index, &meta, meta.count, off_t(offset)) == meta.count ? Int(raft_pages_stated_size(meta)) : 0
+            guard pread(index, &meta, meta.count, off_t(offset)) == meta.count else { return (0, 0) }
+            let layout = raft_pages_stated_layout(meta)
+            return (layout.version, Int(layout.page_bytes))
         }
-        let size = stated(at: 0)
-        return size > 0 && stated(at: size) == size ? size : nil
+        let first = stated(at: 0)
+        return first.pageBytes > 0 && stated(at: first.pageBytes) == first ? first : nil
     }
 
     var byteCount: Int { memory.count }

@@ -220,8 +220,8 @@ struct Table {
 
     private func verified(_ key: Bytes, _ data: MDB_val) throws -> Bytes {
         let value = Bytes(start: data.mv_data, count: max(0, data.mv_size - Self.checksumBytes))
-        // A value stays in pages of its own even if it shrinks, and follows their header of 16 bytes.
-        if Int(bitPattern: data.mv_data) & 4095 == 16 {
+        // A value stays in pages of its own even if it shrinks, and follows their header.
+        if Int(bitPattern: data.mv_data) & 4095 == Int(pages.state.pointee.format.header_bytes) {
             try pages.require { raft_pages_check_value($0, data.mv_data, data.mv_size) }
         }
         guard data.mv_size >= Self.checksumBytes,
@@ -240,10 +240,11 @@ struct Table {
         let reason = "cannot \(action()): \(String(cString: mdb_strerror(code)))"
         let damages = [
             MDB_INVALID, MDB_CORRUPTED, MDB_VERSION_MISMATCH, MDB_PAGE_NOTFOUND, MDB_INCOMPATIBLE, MDB_CURSOR_FULL,
-            MDB_PAGE_FULL, EIO,
+            MDB_PAGE_FULL, LMDBLibrary.problem, LMDBLibrary.encryptionMismatch, EIO,
         ]
         if damages.contains(code) { throw alarm.raise(reason) }
-        throw RaftError(code == ENOSPC || code == EDQUOT ? .outOfSpace : .storage, "key-value state: \(reason)")
+        let isFull = code == ENOSPC || code == EDQUOT || code == LMDBLibrary.shortWrite
+        throw RaftError(isFull ? .outOfSpace : .storage, "key-value state: \(reason)")
     }
 }
 

@@ -1,3 +1,4 @@
+internal import CLMDB
 internal import Raft
 internal import RaftPlatform
 
@@ -50,9 +51,15 @@ struct CleanShutdownMarker {
             return "the key-value state was incomplete, or was left open by another version"
         }
         if case .damaged = state { return "the key-value state was damaged" }
-        // The checks find the start of a page by rounding an address, and a mapping is aligned only to this machine's pages.
-        if let size = PageSeals.pageBytes(ofIndex: directory + "/" + IndexFile.name), size != PageSeals.pageBytes {
-            return "the key-value state has pages of \(size) bytes, but this machine needs \(PageSeals.pageBytes)"
+        if let (format, size) = PageSeals.layout(ofIndex: directory + "/" + IndexFile.name) {
+            guard format == LMDBLibrary.loaded.format.version else {
+                return
+                    "the key-value state was written by \(LMDBLibrary.name(ofFormat: format)), but this process has loaded \(LMDBLibrary.loaded)"
+            }
+            // The checks find the start of a page by rounding an address, and a mapping is aligned only to this machine's pages.
+            guard size == PageSeals.pageBytes else {
+                return "the key-value state has pages of \(size) bytes, but this machine needs \(PageSeals.pageBytes)"
+            }
         }
         guard case .open(let starts) = state else { return nil }
         guard let mountID else {
@@ -82,7 +89,7 @@ struct CleanShutdownMarker {
         switch (words[2], words.count) {
         case ("clean", 4): return (.clean, words[3])
         case ("damaged", 5): return UInt64(words[4]).map { (.damaged(applied: $0), words[3]) }
-        case ("open", 5): return Int(words[4]).map { (.open(starts: $0), words[3]) }
+        case ("open", 5): return UInt32(words[4]).map { (.open(starts: Int($0)), words[3]) }
         default: return nil
         }
     }

@@ -8,16 +8,22 @@ package enum StateInspection: Equatable, Sendable {
     /// The next start does not use the state, for this reason, which is no damage.
     case unused(String)
     case damaged(String)
+    /// This process cannot read any state, for this reason.
+    case unchecked(String)
 
     /// Verifies every page, row and record. Changes nothing. Nil if the directory has no state.
     package init?(directory: String) {
         self.init(directory: directory, mountID: CleanShutdownMarker.currentMountID(of: directory))
     }
 
-    init?(directory: String, mountID: String?) {
+    init?(directory: String, mountID: String?, library: LMDBLibrary = .loaded) {
         let (files, marker) = (
             StateFiles(directory: directory), CleanShutdownMarker(directory: directory, mountID: mountID)
         )
+        do { if files.hasState { try library.checkIsKnown() } } catch {
+            self = .unchecked(error.message)
+            return
+        }
         if files.hasOlderState {
             self = .unused("the key-value state has the layout of an older version")
         } else if !files.hasState {
@@ -28,7 +34,11 @@ package enum StateInspection: Equatable, Sendable {
         } else if let reason = marker.refusal(asksKernel: false) {
             self = .unused(reason)
         } else {
-            do { self = .whole(try Self.read(marker)) } catch {
+            do { self = .whole(try Self.read(marker)) } catch let error as RaftError
+                where error.code == .invalidConfiguration
+            {
+                self = .unchecked(error.message)
+            } catch {
                 self = .damaged((error as? DamagedState)?.reason ?? RaftError(error, or: .storage).message)
             }
         }

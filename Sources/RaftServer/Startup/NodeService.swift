@@ -52,6 +52,7 @@ public final class NodeService: Sendable {
         _ configuration: ServerConfiguration, logger: Logger
     ) async throws(RaftError) -> NodeService {
         let settings = try settings(configuration)
+        try LMDBLibrary.loaded.checkIsKnown()
         var files = TLSFiles(
             certificate: configuration.certificate, key: configuration.key, ca: configuration.ca,
             crl: configuration.crl, revocation: configuration.revocation)

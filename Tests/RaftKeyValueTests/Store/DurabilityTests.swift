@@ -42,7 +42,7 @@ struct DurabilityTests {
         let url = URL(fileURLWithPath: directory.file("state") + "/index.mdb")
         var bytes = try Data(contentsOf: url)
         switch kind {
-        case "flip": for offset in 16..<24 { bytes[offset] ^= 0xFF }
+        case "flip": for offset in 16..<32 { bytes[offset] ^= 0xFF }
         case "cut": bytes = bytes.prefix(100)
         default: bytes = Data("this is no state".utf8)
         }

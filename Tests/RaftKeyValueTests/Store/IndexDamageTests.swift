@@ -1,3 +1,4 @@
+import CLMDB
 import Foundation
 import Raft
 import TestSupport
@@ -11,6 +12,8 @@ struct IndexDamageTests {
     /// The index and its seals after each of the last writes.
     private var versions: [(index: Data, seals: Data)] = []
     private static let page = PageSeals.pageBytes
+    /// A page's header ends with its flags, the end of its offsets and the start of its nodes, two bytes each.
+    private static let header = Int(LMDBLibrary.loaded.format.header_bytes)
     /// Set `RAFT_DAMAGE_TRIALS` for a longer search.
     private static let trialCount = ProcessInfo.processInfo.environment["RAFT_DAMAGE_TRIALS"].flatMap { Int($0) } ?? 40
 
@@ -108,17 +111,17 @@ struct IndexDamageTests {
         offset: Int, bytes: Data
     ) {
         func below(_ count: Int) -> Int { .random(in: 0..<count, using: &random) }
-        let page = Self.page
-        let written = (0..<index.count / page).filter { index[$0 * page + 10] != 0 }
+        let (page, header) = (Self.page, Self.header)
+        let written = (0..<index.count / page).filter { index[$0 * page + header - 6] != 0 }
         let start = written[below(written.count)] * page
         switch damage {
         case .bit, .bitWithoutSeals:
             // Most bytes are keys. Prefer the header, the offsets of the nodes, and the headers of those.
-            let slot = start + 16 + 2 * below(3)
-            let node = Int(index[slot]) + Int(index[slot + 1]) << 8
-            let offset =
-                start
-                + [below(16), below(start < 2 * page ? 152 : 32), (node + below(8)) % page, below(page)][below(4)]
+            let slot = start + header + 2 * below(3)
+            let origin = header - Int(LMDBLibrary.loaded.format.counted_bytes)
+            let node = origin + Int(index[slot]) + Int(index[slot + 1]) << 8
+            let head = header + (start < 2 * page ? 136 : 16)
+            let offset = start + [below(header), below(head), (node + below(8)) % page, below(page)][below(4)]
             return (offset, Data([index[offset] ^ 1 << below(8)]))
         case .bitOfSeals:
             let offset = start / page * 16 + below(16)
@@ -211,7 +214,8 @@ struct IndexDamageTests {
         // Which copies of the key's page are free depends on the page size.
         for start in stride(from: 0, to: index.count, by: Self.page)
         where index[start..<start + Self.page].range(of: Data(Self.key(20))) != nil {
-            try overwrite(IndexFile.name, at: start + 12, with: Data([index[start + 12] &- 2]))
+            let lower = start + Self.header - 4
+            try overwrite(IndexFile.name, at: lower, with: Data([index[lower] &- 2]))
         }
         #expect(try inspect().hasPrefix("damaged"))
         unlink(directory.file("copy/" + CleanShutdownMarker.name))

@@ -1,4 +1,6 @@
+import CLMDB
 import Raft
+import RaftPlatform
 import TestSupport
 import Testing
 
@@ -26,8 +28,13 @@ struct LookAheadTests {
     /// Changes the header of a key's leaf, which no checksum of a row covers and LMDB does not use.
     private func damageLeaf(of number: Int, in transaction: Transaction) throws {
         let value = try #require(try transaction.table(transaction.databases.values).get(Self.key(number))?.baseAddress)
-        let page = UnsafeMutableRawPointer(mutating: value) - Int(bitPattern: value) % PageSeals.pageBytes
-        page.storeBytes(of: ~page.load(fromByteOffset: 8, as: UInt8.self), toByteOffset: 8, as: UInt8.self)
+        let page = value - Int(bitPattern: value) % PageSeals.pageBytes
+        let unused = page + Int(LMDBLibrary.loaded.format.header_bytes) - 8
+        // The map may be read-only.
+        let file = open(directory.file("state/" + IndexFile.name), O_WRONLY)
+        defer { close(file) }
+        let offset = unused - UnsafeRawPointer(transaction.source.pages.state.pointee.map)
+        try #require(pwrite(file, [~unused.load(as: UInt8.self)], 1, off_t(offset)) == 1)
     }
 
     @Test("A batch has the same results as its commands one by one")
