@@ -15,6 +15,18 @@ let language: [SwiftSetting] = [
 /// depends on this package ever meets it.
 let settings = language + (Context.environment["RAFT_WERROR"] == nil ? [] : [.treatAllWarnings(as: .error)])
 
+/// `swift test --filter` still builds every test. `RAFT_TEST_TARGETS=RaftTests,PaperTests` leaves the others out, and `all`
+/// none. The chosen ones are built incrementally and with debug information.
+let chosenTests = Context.environment["RAFT_TEST_TARGETS"]?.split(separator: ",")
+
+/// Saves a third of the first build: each compiler process expands the macros of Swift Testing anew, and debug information
+/// writes each expansion to a file.
+let wholeModule = [
+    "-whole-module-optimization", "-disable-batch-mode", "-no-emit-module-separately-wmo", "-num-threads", "1",
+    "-Xfrontend", "-gnone",
+]
+let testSettings: [SwiftSetting] = chosenTests == nil ? [.unsafeFlags(wholeModule, .when(configuration: .debug))] : []
+
 /// What only nodes need that speak over a network, and their programs. `traits: []` beside the dependency on this package
 /// leaves it out: then SwiftPM fetches nothing but swift-collections and swift-log.
 let networking = "Networking"
@@ -160,16 +172,6 @@ let examples = [
     example("SQLite", ["RaftStorage", "CSQLite"]),
     example("Discovery", ["ExamplesSupport"]),
     example("Election", ["ExamplesSupport"]),
-    released("Counter", ["Raft"]),
-    released("Lock", ["Raft"]),
-    released("Ledger", ["RaftStorage"]),
-    released("Durable", ["RaftStorage", "RaftTransport"]),
-    released("SQLite", ["RaftStorage", "CSQLite"]),
-    released("JobQueue", ["RaftRuntime"], settings: []),
-    released("Bank", ["RaftRuntime"], settings: []),
-    // A function that these two had in common was `package`.
-    released("Discovery", ["ExamplesSupport"], packageAccess: true),
-    released("Election", ["ExamplesSupport"], packageAccess: true),
 ]
 package.targets += examples
 
@@ -177,6 +179,7 @@ package.targets += examples
 
 package.targets += [
     library("TestSupport", ["Raft"], path: "Tests/Support"),
+    .target(name: "CProtobufSpy", dependencies: ["CProtobufC"], path: "Tests/CProtobufSpy"),
     tests(of: "RaftPlatform"),
     tests(of: "Raft"),
     tests(of: "RaftStorage", ["RaftSimulation"]),
@@ -189,7 +192,7 @@ package.targets += [
     tests(of: "RaftTransport", ["MetricsTestKit"]),
     tests(of: "RaftProtocol"),
     tests(of: "RaftRouting"),
-    tests(of: "RaftHosting"),
+    tests(of: "RaftHosting", ["CProtobufSpy"]),
     tests(of: "RaftCommandLine"),
     tests(of: "RaftActors"),
     tests(of: "RaftRuntime"),
@@ -219,22 +222,44 @@ package.targets += [
         "ExamplesTests",
         ["RaftSimulation"]
             + ["Bank", "Counter", "Durable", "InMemory", "JobQueue", "Ledger", "SQLite"].map { "\($0)Example" }),
-    program("LongRuns", ["RaftCampaigns", "RaftKeyValueSimulation"], path: "Tests/LongRuns"),  // Runs optimized.
-    // The service and the load of .ci/campaigns/actors.
-    .executableTarget(
-        name: "ActorCampaign", dependencies: ["RaftActors"], path: "Tests/ActorCampaign", packageAccess: false),
-    // The fragments in a release's articles, and every public symbol that it had.
-    .testTarget(
-        name: "ReleasedProgramTests",
-        dependencies: [
-            "RaftLifecycle", "RaftServer", "RaftSimulation", "ReleasedElection", "ReleasedSQLite", "TestSupport",
-        ],
-        path: "Tests/Compatibility/Interface", packageAccess: false, swiftSettings: language),
 ]
 
-// `swift test --filter` still builds every test. `RAFT_TEST_TARGETS=RaftTests,PaperTests` leaves the others out.
-if let chosen = Context.environment["RAFT_TEST_TARGETS"]?.split(separator: ",") {
-    package.targets.removeAll { $0.isTest && !chosen.contains($0.name[...]) }
+// MARK: What only CI builds
+
+// `RAFT_COMPATIBILITY=1` adds targets and changes no other one, so an existing build only gains them.
+if Context.environment["RAFT_COMPATIBILITY"] != nil {
+    package.targets += [
+        released("Counter", ["Raft"]),
+        released("Lock", ["Raft"]),
+        released("Ledger", ["RaftStorage"]),
+        released("Durable", ["RaftStorage", "RaftTransport"]),
+        released("SQLite", ["RaftStorage", "CSQLite"]),
+        released("JobQueue", ["RaftRuntime"], settings: []),
+        released("Bank", ["RaftRuntime"], settings: []),
+        // A function that these two had in common was `package`.
+        released("Discovery", ["ExamplesSupport"], packageAccess: true),
+        released("Election", ["ExamplesSupport"], packageAccess: true),
+        released("ActorQueue", ["RaftActors"], settings: []),
+        released("ActorBank", ["RaftActors"], settings: []),
+        released("BankBackups", ["RaftRuntime"], settings: []),
+        program("LongRuns", ["RaftCampaigns", "RaftKeyValueSimulation"], path: "Tests/LongRuns"),  // Runs optimized.
+        // The service and the load of .ci/campaigns/actors.
+        .executableTarget(
+            name: "ActorCampaign", dependencies: ["RaftActors"], path: "Tests/ActorCampaign", packageAccess: false),
+        // The fragments in a release's articles, and every public symbol that it had.
+        .testTarget(
+            name: "ReleasedProgramTests",
+            dependencies: [
+                "RaftLifecycle", "RaftServer", "RaftSimulation", "ReleasedElection", "ReleasedSQLite", "TestSupport",
+            ],
+            path: "Tests/Compatibility/Interface", packageAccess: false, swiftSettings: language + testSettings),
+        // Runs the released programs and the recorded data, with the launchers of the other tests of processes.
+        tests("CompatibilityTests", ["IntegrationTests"]),
+    ]
+}
+
+if let chosenTests, chosenTests != ["all"] {
+    package.targets.removeAll { $0.isTest && !chosenTests.contains($0.name[...]) }
 }
 
 // MARK: Kinds of targets
@@ -266,7 +291,8 @@ func program(_ name: String, _ uses: [String], path: String? = nil) -> Target {
 
 func tests(_ name: String, _ uses: [String], exclude: [String] = []) -> Target {
     .testTarget(
-        name: name, dependencies: (uses + ["TestSupport"]).map(dependency), exclude: exclude, swiftSettings: settings)
+        name: name, dependencies: (uses + ["TestSupport"]).map(dependency), exclude: exclude,
+        swiftSettings: settings + testSettings)
 }
 
 func tests(of module: String, _ uses: [String] = [], exclude: [String] = []) -> Target {

@@ -23,7 +23,16 @@ struct CorpusTests {
     @Test("Every recorded input is decoded or refused without a violation", arguments: Target.all.map(\.name))
     func inputs(_ name: String) throws {
         let target = try #require(Target.all.first { $0.name == name })
-        for input in try target.seeds() + Self.kept(name) { target.run(input) }
+        for input in try target.seeds() + (name == "flags" ? [] : Self.kept(name)) { target.run(input) }
+    }
+
+    /// A debug build of ArgumentParser validates all options anew for each of them.
+    @Test(
+        "Every recorded command line is parsed or refused without a violation",
+        .needs(variable: "RAFT_COMPATIBILITY", from: ".ci/run interface"))
+    func commandLines() throws {
+        let target = try #require(Target.all.first { $0.name == "flags" })
+        for input in try Self.kept("flags") { target.run(input) }
     }
 
     @Test("Every fuzz target has a file of recorded inputs, and every file has its target")
