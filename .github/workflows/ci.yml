@@ -49,7 +49,8 @@ jobs:
       - run: .ci/run tests
       - run: .ci/run interface
       - run: .ci/run optimized
-      - run: .ci/run upgrade
       - run: .ci/run system
+      - run: .ci/run upgrade
+      - run: .ci/run costs
       - if: inputs.long
         run: .ci/run long
