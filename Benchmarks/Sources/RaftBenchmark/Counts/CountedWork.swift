@@ -25,8 +25,9 @@ enum CountedWork: String, ExpressibleByArgument, CaseIterable, Codable {
             (
                 "codec",
                 [
-                    "$s13RaftTransport9PeerCodecO6encodeySays5UInt8VG0A00C7RequestOFZ",
-                    "$s13RaftTransport9PeerCodecO13decodeRequesty0A00cF0OSays5UInt8VGAA9RPCStatusVYKFZ",
+                    "$s13RaftTransport9PeerCodecO6encode_2to8compressy0A00C7RequestO_",
+                    // The space excludes its closures, which it includes already.
+                    "$s13RaftTransport9PeerCodecO13decodeRequest2in0A00cF0OSRys5UInt8VG_tAA9RPCStatusVYKFZ ",
                 ]
             )
         default: ("rules", ["$s4Raft10RoleRunnerC4step"])
