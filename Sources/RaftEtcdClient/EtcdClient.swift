@@ -15,7 +15,7 @@ package final class EtcdClient: Sendable {
     }
 
     private let endpoints: [EtcdEndpoint]
-    private let tls: HostTLSContext?
+    private let tls: ExternalTLSContext?
     private let user: User?
     private let group: any EventLoopGroup
     private let timeout: Duration
@@ -27,7 +27,8 @@ package final class EtcdClient: Sendable {
     ///   - tls: needed if an endpoint is encrypted.
     ///   - timeout: the timeout for each step of an attempt.
     package init(
-        endpoints: [EtcdEndpoint], tls: HostTLSContext?, user: User?, on group: any EventLoopGroup, timeout: Duration
+        endpoints: [EtcdEndpoint], tls: ExternalTLSContext?, user: User?, on group: any EventLoopGroup,
+        timeout: Duration
     ) {
         precondition(!endpoints.isEmpty, "a client of etcd needs at least one endpoint")
         self.endpoints = endpoints

@@ -36,10 +36,10 @@ package final class EtcdConnection: Sendable {
     ///   - tls: used if the endpoint is encrypted.
     ///   - timeout: the timeout of each step until the connection is open.
     package static func open(
-        to endpoint: EtcdEndpoint, tls: HostTLSContext?, on eventLoop: any EventLoop, timeout: Duration
+        to endpoint: EtcdEndpoint, tls: ExternalTLSContext?, on eventLoop: any EventLoop, timeout: Duration
     ) async throws(RPCStatus) -> EtcdConnection {
         let failure = Locked<String?>(nil)
-        let channel = try await HostConnection.open(
+        let channel = try await ExternalConnection.open(
             to: endpoint.address, tls: endpoint.isEncrypted ? tls : nil, on: eventLoop, timeout: timeout
         ) { channel in
             try channel.pipeline.syncOperations.addHandlers(

@@ -15,7 +15,7 @@ final class ClientNetwork: @unchecked Sendable {
     let profile: KeyValueProfile
     let lie: Lie?
     let group: ClientGroup
-    private let hosts: [KeyValueHost]
+    private let hosts: [KeyValueProcess]
     private var random: RandomSource
     private var open: [SimulatedChannel] = []
     /// The time until which each path is dead.
@@ -34,7 +34,7 @@ final class ClientNetwork: @unchecked Sendable {
     static let keepalive: Int64 = 2_000_000_000
 
     init(
-        _ world: SimulationWorld, groundTruth: GroundTruth, profile: KeyValueProfile, hosts: [KeyValueHost],
+        _ world: SimulationWorld, groundTruth: GroundTruth, profile: KeyValueProfile, hosts: [KeyValueProcess],
         group: ClientGroup,
         lie: Lie?, seed: UInt64
     ) {

@@ -18,7 +18,7 @@ final class KeyValueGuest: SimulationGuest, @unchecked Sendable {
         let groundTruth: GroundTruth
         let profile: KeyValueProfile
         let directory: ScratchDirectory
-        let hosts: [KeyValueHost]
+        let hosts: [KeyValueProcess]
         let network: ClientNetwork
         var random: RandomSource
         var watchers: [WatchingClient] = []
@@ -40,7 +40,7 @@ final class KeyValueGuest: SimulationGuest, @unchecked Sendable {
         let groundTruth = GroundTruth(world, tally: tally, lie: lie)
         let directory = try ScratchDirectory()
         let hosts = world.nodeIDs.map {
-            KeyValueHost(
+            KeyValueProcess(
                 id: $0, groundTruth: groundTruth, profile: profile, directory: "\(directory.path)/\($0)", lie: lie,
                 seed: random.next())
         }
@@ -56,7 +56,7 @@ final class KeyValueGuest: SimulationGuest, @unchecked Sendable {
 
     // MARK: Nodes
 
-    private func host(_ node: NodeID) -> KeyValueHost? { runState?.hosts[Int(node.rawValue) - 1] }
+    private func host(_ node: NodeID) -> KeyValueProcess? { runState?.hosts[Int(node.rawValue) - 1] }
 
     func makeNode(_ parts: NodeParts) throws -> any RunningNode {
         guard let host = host(parts.lifetime.node) else { throw RaftError(.stopped, "the simulation has ended") }

@@ -7,8 +7,8 @@ internal import RaftTransport
 final class SimulatedChannel: Channel, @unchecked Sendable {
     // @unchecked: used only by the thread that runs the simulation's scheduler.
     let client: Int
-    let host: KeyValueHost
-    let running: KeyValueHost.Running
+    let host: KeyValueProcess
+    let running: KeyValueProcess.Running
     private let network: ClientNetwork
     private(set) var isOpen = true
     /// The arrival time of the newest message in each direction.
@@ -20,7 +20,7 @@ final class SimulatedChannel: Channel, @unchecked Sendable {
     /// The last read and its answer, to simulate `readsOldAnswer`.
     private var lastRead: (request: [UInt8], answer: [UInt8])?
 
-    init(_ network: ClientNetwork, client: Int, host: KeyValueHost, running: KeyValueHost.Running) {
+    init(_ network: ClientNetwork, client: Int, host: KeyValueProcess, running: KeyValueProcess.Running) {
         self.network = network
         self.client = client
         self.host = host

@@ -15,15 +15,16 @@ struct NodeSettings: Sendable {
     var logger: Logger
 }
 
-/// A program's node on its ``NodeHost``.
+/// A program's node on its ``NodeServer``.
 final class DurableNode<Machine: StateMachine>: Sendable {
-    private let host: NodeHost
-    private let member: NodeHost.Member<Machine>
+    private let host: NodeServer
+    private let member: NodeServer.Member<Machine>
     private let makeServices: @Sendable () -> MachineServices
     var node: RaftNode<Machine> { member.node }
 
     private init(
-        _ host: NodeHost, _ member: NodeHost.Member<Machine>, makeServices: @escaping @Sendable () -> MachineServices
+        _ host: NodeServer, _ member: NodeServer.Member<Machine>,
+        makeServices: @escaping @Sendable () -> MachineServices
     ) {
         self.host = host
         self.member = member
@@ -63,7 +64,7 @@ final class DurableNode<Machine: StateMachine>: Sendable {
             return machine
         }
         do throws(RaftError) {
-            var made: NodeHost.Member<Machine>?
+            var made: NodeServer.Member<Machine>?
             let node = try ApplicationNode<Hosted>(
                 host.checkingReplay(StateFingerprint.of), on: host.shared.loop, wallClock: wallClock,
                 logger: settings.logger
@@ -86,7 +87,7 @@ final class DurableNode<Machine: StateMachine>: Sendable {
     private static func makeHost<Served>(
         _ settings: NodeSettings, _ options: NodeOptions<Served>, _ configure: (inout Configuration) -> Void,
         machine: () -> sending Machine
-    ) async throws(RaftError) -> NodeHost {
+    ) async throws(RaftError) -> NodeServer {
         let tls = try TLSContext(settings.tls.beside(options.peerListener), ofNode: settings.id)
         var configuration = Configuration(id: settings.id, cluster: tls.principal.cluster)
         try configuration.change(
@@ -111,11 +112,11 @@ final class DurableNode<Machine: StateMachine>: Sendable {
         let start = NodeStart(
             configuration, in: settings.directory, settings.members.origin, members: try settings.members.configuration,
             by: .program)
-        var wanted = HostSettings(
+        var wanted = ProcessSettings(
             start, directory: settings.directory, listen: settings.listen, tls: tls, options: options)
         wanted.backup = options.backup
         wanted.maximumRejoinCount = options.rejoins ? options.maximumRejoinCount : nil
-        let host = try await NodeHost.open(wanted, logger: settings.logger)
+        let host = try await NodeServer.open(wanted, logger: settings.logger)
         // On a full disk the node must start all the same; `raft` can also tell by the data.
         if !configuration.isWitness { try? ProgramMark(in: settings.directory).leave("\(Served.self)") }
         if !Machine.makesSnapshots {

@@ -40,7 +40,7 @@ private final class TLSLab: Sendable {
 
     func connect(hasCertificate: Bool = true) async throws -> EtcdConnection {
         func file(_ name: String) -> String { directory.appending(path: name).path() }
-        let tls = try HostTLSContext(
+        let tls = try ExternalTLSContext(
             ca: file("ca.pem"), certificate: hasCertificate ? (file("client.pem"), file("client-key.pem")) : nil,
             protocolName: "h2")
         return try await EtcdConnection.open(

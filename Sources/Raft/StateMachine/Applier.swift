@@ -78,7 +78,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
         gate = ServingGate(of: settings.id)
         codec = Machine.sessions == .none ? nil : OutputCodec<Machine.Output>.found
         self.builder = Machine.makesSnapshots ? builder : nil
-        let isCoded = Machine.self is any Codable.Type || Machine.self is any CodedStateHost.Type
+        let isCoded = Machine.self is any Codable.Type || Machine.self is any CodedStateWrapper.Type
         digester = isCoded && settings.comparesCodableStates ? CodedDigester(settings, builder: builder) : nil
         self.machine = machine
         self.loop = loop

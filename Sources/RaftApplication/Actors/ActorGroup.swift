@@ -92,7 +92,7 @@ extension ActorGroup: Encodable {
     }
 }
 
-extension ActorGroup: CodedStateHost {
+extension ActorGroup: CodedStateWrapper {
     /// The tables look like objects and hide their types, but are values. So this begins with the description of a plain value.
     package var codedState: CodedState? {
         guard var state = CodedState.of(PlainValue()) else { return nil }

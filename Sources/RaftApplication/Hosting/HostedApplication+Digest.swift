@@ -1,6 +1,6 @@
 package import Raft
 
-extension HostedApplication: CodedStateHost {
+extension HostedApplication: CodedStateWrapper {
     /// The timers are sorted only when it is encoded, which may be on another thread.
     private struct Whole: Encodable {
         enum CodingKeys: CodingKey { case state, time, timers, effects }

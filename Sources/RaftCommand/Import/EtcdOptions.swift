@@ -69,12 +69,12 @@ struct EtcdOptions: ParsableArguments {
     /// - Parameter timeout: the timeout for each step of connecting to a member.
     func client(timeout: Duration) throws -> EtcdClient {
         let endpoints = try parsedEndpoints()
-        var tls: HostTLSContext?
+        var tls: ExternalTLSContext?
         if endpoints.contains(where: \.isEncrypted) {
             do throws(RaftError) {
                 var own: (file: String, key: String)?
                 if let etcdCert, let etcdKey { own = (ByteText.plain(etcdCert), ByteText.plain(etcdKey)) }
-                tls = try HostTLSContext(ca: etcdCa.map(ByteText.plain), certificate: own, protocolName: "h2")
+                tls = try ExternalTLSContext(ca: etcdCa.map(ByteText.plain), certificate: own, protocolName: "h2")
             } catch {
                 throw Failure(.usage, "etcd: \(error.message)")
             }

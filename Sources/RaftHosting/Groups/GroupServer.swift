@@ -24,7 +24,7 @@ package final class GroupServer<Machine: StateMachine>: Sendable {
     ///
     /// - Parameter settings: with the settings of every replica as those of its `start`.
     package static func open(
-        _ settings: HostSettings, _ configuration: HostConfiguration, logger: Logger,
+        _ settings: ProcessSettings, _ configuration: HostConfiguration, logger: Logger,
         program: HostProgram<Machine>
     ) async throws(RaftError) -> GroupServer {
         guard settings.backup == nil || Machine.makesSnapshots else {
@@ -44,7 +44,7 @@ package final class GroupServer<Machine: StateMachine>: Sendable {
     }
 
     private init(
-        _ settings: HostSettings, _ configuration: HostConfiguration, _ shared: SharedServices,
+        _ settings: ProcessSettings, _ configuration: HostConfiguration, _ shared: SharedServices,
         program: HostProgram<Machine>
     ) throws(RaftError) {
         let (directory, loop, logger, hosts) = (shared.directory, shared.loop, shared.logger, settings.hosts ?? [:])

@@ -12,7 +12,7 @@ struct Listeners: Sendable {
     let health: HealthServer?
 
     /// Binds all of them, or none.
-    init(_ settings: HostSettings, _ routes: PeerRoutes, _ limits: TransportLimits, _ loops: HostLoops)
+    init(_ settings: ProcessSettings, _ routes: PeerRoutes, _ limits: TransportLimits, _ loops: ProcessLoops)
         async throws(RaftError)
     {
         var metrics: MetricsServer?

@@ -23,7 +23,7 @@ final class Rejoiner: Sendable {
     private var now: Int64 { Int64(time(nil)) }
     var isEnabled: Bool { maximumCount != nil }
 
-    init(_ settings: HostSettings, logger: Logger) throws(RaftError) {
+    init(_ settings: ProcessSettings, logger: Logger) throws(RaftError) {
         if let count = settings.maximumRejoinCount, count < 1 {
             throw RaftError(.invalidConfiguration, "maximumRejoinCount is \(count); it must be at least 1")
         }

@@ -7,7 +7,7 @@ package import RaftTransport
 
 /// What all nodes in one data directory share: listeners, certificates, threads, the audit log, scrubbing and monitoring.
 ///
-/// ``NodeHost`` runs one node on them, and ``GroupServer`` the replicas of many groups.
+/// ``NodeServer`` runs one node on them, and ``GroupServer`` the replicas of many groups.
 package final class SharedServices: Sendable {
     package let directory: DataDirectory
     package let audit: AuditLog
@@ -19,7 +19,7 @@ package final class SharedServices: Sendable {
     /// Reads and verifies certificates, so that neither a slow disk nor the check of a thousand connections delays
     /// anything else.
     let worker: ThreadLoop
-    let resources: HostResources
+    let resources: ProcessResources
     let routes: PeerRoutes
     let listeners: Listeners
     let certificates: NodeCertificates
@@ -29,7 +29,7 @@ package final class SharedServices: Sendable {
 
     /// Opens the services, and lets `body` open its log on them. After an error nothing is left open.
     static func open<Owner>(
-        _ settings: HostSettings, logger: Logger, _ body: (SharedServices) throws(RaftError) -> Owner
+        _ settings: ProcessSettings, logger: Logger, _ body: (SharedServices) throws(RaftError) -> Owner
     ) async throws(RaftError) -> Owner {
         let shared = try await SharedServices(settings, logger: logger)
         do throws(RaftError) { return try body(shared) } catch {
@@ -39,7 +39,7 @@ package final class SharedServices: Sendable {
     }
 
     /// First checks everything that can be checked without creating anything.
-    private init(_ settings: HostSettings, logger: Logger) async throws(RaftError) {
+    private init(_ settings: ProcessSettings, logger: Logger) async throws(RaftError) {
         let (id, cluster) = (settings.start.settings.id, settings.start.settings.cluster)
         let mode = try settings.start.directoryMode()
         let founders = mode == .create ? settings.start.initialMembers : nil
@@ -51,14 +51,14 @@ package final class SharedServices: Sendable {
         }
         let limits = ContainerMemory.fit(
             ConnectionBudget.fitToProcess(settings.options.limits, logger), into: ContainerMemory.limit())
-        let resources = HostResources()
+        let resources = ProcessResources()
         let loop = NIOLoop(resources.loops.node)
         preparation = resources.thread(named: "raft-files")
         worker = resources.thread(named: "raft-certificates")
         var bound: Listeners?
         do throws(RaftError) {
             // Before it listens, so that members that start together do not wait for each other.
-            if let founders, settings.start.host == .program {
+            if let founders, settings.start.starter == .program {
                 try await RecoveredMembers.refuseBootstrap(
                     of: founders, routes: routes, on: loop.eventLoop, limits: limits)
             }

@@ -140,7 +140,7 @@ private func open<Machine>(
             "configure has set skippedEntries \(template.skippedEntries.sorted()), and every group has entries with such ids; name the group in options.configuration.skippedEntries"
         )
     }
-    var settings = HostSettings(
+    var settings = ProcessSettings(
         NodeStart(template, in: directory, .join, members: nil, by: .program), directory: directory, listen: listen,
         tls: context, options: options)
     (settings.hosts, settings.acceptsUnlistedHosts) = (hosts, options.acceptsUnlistedHosts)

@@ -16,7 +16,7 @@ public final class NodeService: Sendable {
     public let port: Int
     /// The port for metrics; nil if they are not served.
     public var metricsPort: Int? { host.shared.metricsPort }
-    private let host: NodeHost
+    private let host: NodeServer
     private let node: RaftNode<KeyValueMachine>
     private let front: KeyValueFrontend
     private let loops: EventLoops
@@ -24,7 +24,7 @@ public final class NodeService: Sendable {
     private let damage: DamageResponse
 
     private init(
-        _ host: NodeHost, _ node: RaftNode<KeyValueMachine>, _ front: KeyValueFrontend, _ loops: EventLoops,
+        _ host: NodeServer, _ node: RaftNode<KeyValueMachine>, _ front: KeyValueFrontend, _ loops: EventLoops,
         _ traces: TraceFile?, _ damage: DamageResponse
     ) {
         port = host.shared.server.port
@@ -69,14 +69,14 @@ public final class NodeService: Sendable {
         if let path = configuration.traces { try LineFile.check(path, of: "traces") }
 
         let loops = EventLoops()
-        var wanted = HostSettings(
+        var wanted = ProcessSettings(
             NodeStart(configuration, settings), directory: configuration.data, listen: configuration.listen, tls: tls,
             options: configuration)
         (wanted.clientLoops, wanted.backup) = (loops.ownProtocol, configuration.backup)
         wanted.segmentBytes = { DiskBudget(of: $0).segmentBytes }
         wanted.maximumRejoinCount = configuration.rejoins ? configuration.maximumRejoinCount : nil
-        let host: NodeHost
-        do throws(RaftError) { host = try await NodeHost.open(wanted, logger: logger) } catch {
+        let host: NodeServer
+        do throws(RaftError) { host = try await NodeServer.open(wanted, logger: logger) } catch {
             await loops.shutDown()
             throw error
         }
@@ -132,7 +132,7 @@ public final class NodeService: Sendable {
     }
 
     private static func start(
-        _ configuration: ServerConfiguration, on host: NodeHost, _ loops: EventLoops, _ traces: TraceFile?,
+        _ configuration: ServerConfiguration, on host: NodeServer, _ loops: EventLoops, _ traces: TraceFile?,
         _ logger: Logger
     ) async throws -> NodeService {
         let shared = host.shared
@@ -229,7 +229,7 @@ public final class NodeService: Sendable {
     }
 
     private static func serveEtcd(
-        _ configuration: ServerConfiguration, _ host: NodeHost, _ node: RaftNode<KeyValueMachine>,
+        _ configuration: ServerConfiguration, _ host: NodeServer, _ node: RaftNode<KeyValueMachine>,
         _ front: KeyValueFrontend, _ snapshots: SnapshotReads, _ keeper: StateKeeper, _ loops: EventLoops
     ) {
         let store = EtcdStore(

@@ -102,7 +102,7 @@ final class DeterminismChecker: ApplyObserver, @unchecked Sendable {
             let found = first.details?().flatMap {
                 try? CodedDigest(of: value, keepsParts: true).firstDifference(from: $0)
             }
-            return found.map { text(machine is any CodedStateHost && state != nil ? "" : "state", $0) }
+            return found.map { text(machine is any CodedStateWrapper && state != nil ? "" : "state", $0) }
                 ?? "node \(settings.id) has another state than node \(first.node) had"
         }
         return first.output.flatMap { output?.firstDifference(from: $0) }.map { text("output", $0) }

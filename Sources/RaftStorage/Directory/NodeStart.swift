@@ -9,7 +9,7 @@ package struct NodeStart {
     }
 
     /// Who starts the node. That decides how messages name the settings.
-    package enum Host {
+    package enum Starter {
         case server, program
     }
 
@@ -26,7 +26,7 @@ package struct NodeStart {
     private let origin: Origin
     /// The members that the operator has given, if any.
     private let members: ClusterConfiguration?
-    package let host: Host
+    package let starter: Starter
     /// The node's settings. ``check(_:_:)`` adds what the directory says.
     package private(set) var settings: Configuration
     /// The newest snapshot, after ``check(_:_:)``.
@@ -38,17 +38,18 @@ package struct NodeStart {
     private var id: NodeID { settings.id }
     private var mark: StartedMark { StartedMark(beside: path, cluster: settings.cluster, node: id) }
     private var hadData: String { "node \(id) has had data there, as \(mark.path) says" }
-    private var join: String { host == .server ? "--join" : "members: .join" }
+    private var join: String { starter == .server ? "--join" : "members: .join" }
 
     package init(
-        _ settings: Configuration, in path: String, _ origin: Origin, members: ClusterConfiguration?, by host: Host
+        _ settings: Configuration, in path: String, _ origin: Origin, members: ClusterConfiguration?,
+        by starter: Starter
     ) {
         self.settings = settings
         self.settings.needsPorts = true
         self.path = path
         self.origin = origin
         self.members = members
-        self.host = host
+        self.starter = starter
     }
 
     // MARK: Before the directory is opened
@@ -59,20 +60,20 @@ package struct NodeStart {
     package func directoryMode() throws(RaftError) -> DataDirectory.Mode {
         guard case .empty = try DataDirectory.contents(of: path) else { return .existing }
         let remedy =
-            "correct \(host == .server ? "--data" : "the path") or mount its disk. If the data is lost, remove the member, and add it again with \(join)"
+            "correct \(starter == .server ? "--data" : "the path") or mount its disk. If the data is lost, remove the member, and add it again with \(join)"
         switch origin {
         case .join: return .create
         case .refuse:
             throw RaftError(
                 .wrongDirectory,
-                "there is no data in \(path). If this node had data, \(remedy). \(host == .server ? "Use --bootstrap" : "Name the initial members") only for a cluster that has never run"
+                "there is no data in \(path). If this node had data, \(remedy). \(starter == .server ? "Use --bootstrap" : "Name the initial members") only for a cluster that has never run"
             )
         case .bootstrap:
             try checkInitialMembers()
             // A node that has lost its disk has also lost its vote and the entries that it acknowledged. If it starts as new
             // under its old id, it can elect a leader without committed entries.
             // The server only warns: an operator asks for --bootstrap, and scripts begin new clusters at the same paths.
-            guard host == .program, try mark.isThere() else { return .create }
+            guard starter == .program, try mark.isThere() else { return .create }
             throw RaftError(
                 .wrongDirectory,
                 "there is no data in \(path), but \(hadData); \(remedy). To begin a new cluster with all members empty, remove \(mark.path) on each of them first"
@@ -128,7 +129,7 @@ package struct NodeStart {
         notes += settings.skippedEntries.sorted { $0.index < $1.index }.map {
             .warning("entry \($0) is skipped, as set with `raft log skip`; every member must skip it")
         }
-        if host == .server, let members, let newest,
+        if starter == .server, let members, let newest,
             case .contradicts = try GivenMembers(members, log.configurations, snapshot: snapshot)
         {
             notes.append(
@@ -138,7 +139,7 @@ package struct NodeStart {
         }
         guard !addresses.isEmpty, !areOld else { return notes }
         let list = addresses.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }.joined(separator: ",")
-        let name = host == .server ? "--members" : "members"
+        let name = starter == .server ? "--members" : "members"
         return notes + [
             .notice(
                 "\(name) has new addresses that differ from the log: \(list). This node also tries to reach members there. Once they answer, the leader writes the new addresses to the log, and \(name) is no longer needed"
@@ -170,7 +171,7 @@ package struct NodeStart {
     }
 
     private var firstStartWarning: String {
-        host == .server
+        starter == .server
             ? "created a new data directory \(path) (first start). If node \(id) was ever part of this cluster, stop it now: a member that comes back empty must not be bootstrapped again"
             : "made a new data directory \(path) for a new cluster. If node \(id) was ever part of this cluster, stop it now: it must be removed, and added again with \(join)"
     }
@@ -188,7 +189,7 @@ package struct NodeStart {
         else { return }
         throw RaftError(
             .invalidConfiguration,
-            "node \(id) is a voter with data, and would keep none as a witness; start it \(host == .server ? "without --witness" : "with its state machine instead of WitnessMachine"). To make it a witness, remove it, and add it again with an empty data directory"
+            "node \(id) is a voter with data, and would keep none as a witness; start it \(starter == .server ? "without --witness" : "with its state machine instead of WitnessMachine"). To make it a witness, remove it, and add it again with an empty data directory"
         )
     }
 
@@ -199,11 +200,11 @@ package struct NodeStart {
         _ incarnation: Incarnation, in newest: ClusterConfiguration?, snapshot: SnapshotManifest?
     ) throws(RaftError) {
         let isRecorded = newest?.member(id).map { $0.isWitness && $0.incarnation == incarnation } ?? false
-        let lacksState = snapshot?.byteCount == 0 && (host == .server || snapshot?.unfitnessAsBackup != nil)
+        let lacksState = snapshot?.byteCount == 0 && (starter == .server || snapshot?.unfitnessAsBackup != nil)
         guard !settings.isWitness, isRecorded || lacksState else { return }
         throw RaftError(
             .invalidConfiguration,
-            "node \(id) is a witness of this cluster and has no data; start it with \(host == .server ? "--witness" : "WitnessMachine"), or remove it and add it again with an empty data directory"
+            "node \(id) is a witness of this cluster and has no data; start it with \(starter == .server ? "--witness" : "WitnessMachine"), or remove it and add it again with an empty data directory"
         )
     }
 
@@ -217,7 +218,7 @@ package struct NodeStart {
         }
         guard let wanted = settings.zone, let recorded = newest.zone(of: id), wanted != recorded else { return [] }
         let (name, remedy) =
-            host == .server
+            starter == .server
             ? ("--zone", "run `raft member zone \(id) \(wanted)`") : ("zone", "change it with node.membership")
         return [
             "\(name) \(wanted) has no effect, because the cluster has node \(id) in zone \(recorded); \(remedy), or correct \(name)"
@@ -240,7 +241,7 @@ package struct NodeStart {
             let fact = "says \(members.addressList), but \(path) holds a cluster of \(newest.addressList)"
             throw RaftError(
                 .invalidConfiguration,
-                host == .server
+                starter == .server
                     ? "--members \(fact); leave the list out: it is needed only for the first start. To change the addresses of all members, list exactly the current members"
                     : "members \(fact). Give the first list or this one. Members come and go by node.membership")
         }

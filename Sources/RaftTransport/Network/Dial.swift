@@ -14,17 +14,17 @@ final class Dial: @unchecked Sendable {
     private let tls: TLSContext
     private let purpose: Purpose
     private let limits: TransportLimits
-    private let names: HostNames
+    private let names: NameResolver
     private let isEager: Bool
     /// Set while the host name is looked up.
-    private var inquiry: HostNames.Inquiry?
+    private var inquiry: NameResolver.Inquiry?
     private var completion: (@Sendable (Result<RPCConnection, RPCStatus>) -> Void)?
     private var channel: (any Channel)?
     private var timer: Scheduled<Void>?
 
     init(
         to endpoint: String, tls: TLSContext, purpose: Purpose, on eventLoop: any EventLoop, limits: TransportLimits,
-        names: HostNames = .shared, isEager: Bool = false,
+        names: NameResolver = .shared, isEager: Bool = false,
         completion: @escaping @Sendable (Result<RPCConnection, RPCStatus>) -> Void
     ) {
         self.isEager = isEager
@@ -89,7 +89,7 @@ final class Dial: @unchecked Sendable {
     }
 
     private func found(
-        _ answer: HostNames.Answer, _ target: Endpoint, _ timeout: Duration,
+        _ answer: NameResolver.Answer, _ target: Endpoint, _ timeout: Duration,
         _ expecting: @escaping @Sendable (Principal) -> String?
     ) {
         // The attempt may have been cancelled in the meantime.

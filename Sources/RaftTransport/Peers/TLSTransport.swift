@@ -200,7 +200,7 @@ public final class TLSTransport: Transport, @unchecked Sendable {
     public func probe(_ peer: NodeID, at address: String, refused: @escaping @Sendable () -> Void) {
         guard let target = try? Endpoint(routes.endpoint(of: address)) else { return }
         if let address = target.address { return probe(target, [address], again: Self.probePauses[...], refused) }
-        _ = HostNames.shared.look(up: target) { [weak self] answer in
+        _ = NameResolver.shared.look(up: target) { [weak self] answer in
             guard let self, case .success(let addresses) = answer else { return }
             probe(target, addresses, again: Self.probePauses[...], refused)
         }

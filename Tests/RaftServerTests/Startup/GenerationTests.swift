@@ -61,7 +61,7 @@ struct GenerationTests {
         let file = lab.directory.file
         try lab.authority.issue(Principal(cluster: "test", node: 1), hosts: ["127.0.0.1"])
             .write(certificate: file("host.pem"), key: file("host-key.pem"))
-        let tls = try HostTLSContext(
+        let tls = try ExternalTLSContext(
             ca: file("ca.pem"), certificate: (file("client.pem"), file("client-key.pem")), protocolName: "h2")
         let restored = try restore(await run(lab.configuration()).backup, as: "new")
         var ids: [UInt64] = []

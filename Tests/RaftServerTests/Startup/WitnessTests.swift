@@ -30,7 +30,7 @@ struct WitnessTests {
         (configuration.certificate, configuration.key) = (file("host.pem"), file("host-key.pem"))
         configuration.isWitness = true
         let service = try await NodeService.start(configuration, logger: lab.logger)
-        let tls = try HostTLSContext(
+        let tls = try ExternalTLSContext(
             ca: file("ca.pem"), certificate: (file("client.pem"), file("client-key.pem")), protocolName: "h2")
         let endpoint = try EtcdEndpoint("127.0.0.1:\(service.port)", isEncrypted: true)
         let refusal = await #expect(throws: RPCStatus.self) {

@@ -14,7 +14,7 @@ package struct CodedState: @unchecked Sendable {
 
     /// Nil if the state machine is not `Codable`, or keeps its state in files: then it encodes only where they are.
     package static func of(_ machine: some StateMachine) -> CodedState? {
-        if let host = machine as? any CodedStateHost { return host.codedState }
+        if let wrapper = machine as? any CodedStateWrapper { return wrapper.codedState }
         guard type(of: machine).sessions != .kept, machine.lastApplied == nil, let state = machine as? any Codable
         else { return nil }
         return CodedState(coding: state)
@@ -33,6 +33,6 @@ package struct CodedState: @unchecked Sendable {
 }
 
 /// A state machine that wraps a program's own.
-package protocol CodedStateHost {
+package protocol CodedStateWrapper {
     var codedState: CodedState? { get }
 }

@@ -3,7 +3,7 @@ internal import NIOPosix
 internal import Raft
 
 /// Connections to servers that are no members of a cluster of ours, and speak a protocol of their own.
-package enum HostConnection {
+package enum ExternalConnection {
     /// Opens a TCP connection, and completes the TLS handshake if there is one.
     ///
     /// - Parameters:
@@ -13,7 +13,7 @@ package enum HostConnection {
     ///   - initializer: adds the handlers of the protocol. Called on the event loop, before anything is received.
     /// - Throws: an ``RPCStatus`` whose `wasSent` is false.
     package static func open(
-        to endpoint: String, tls: HostTLSContext?, on eventLoop: any EventLoop, timeout: Duration,
+        to endpoint: String, tls: ExternalTLSContext?, on eventLoop: any EventLoop, timeout: Duration,
         initializer: @escaping @Sendable (any Channel) throws -> Void
     ) async throws(RPCStatus) -> any Channel {
         let target: Endpoint
@@ -43,7 +43,7 @@ package enum HostConnection {
             let reason =
                 switch error {
                 case let error as TLSFailure: error.reason
-                case let error as HostNames.LookupFailure: "the host name cannot be resolved: \(error.reason)"
+                case let error as NameResolver.LookupFailure: "the host name cannot be resolved: \(error.reason)"
                 case let error as RaftError: error.message
                 default: Dial.explain(error)
                 }
@@ -53,11 +53,11 @@ package enum HostConnection {
 
     /// Completes the TLS handshake. The client speaks first, so nothing was missed since the channel connected.
     private static func encrypt(
-        _ channel: any Channel, _ tls: HostTLSContext, to target: Endpoint, _ timeout: Duration
+        _ channel: any Channel, _ tls: ExternalTLSContext, to target: Endpoint, _ timeout: Duration
     ) -> EventLoopFuture<Void> {
         let handshake = channel.eventLoop.makePromise(of: Void.self)
         do {
-            guard let session = HostTLSSession(tls, to: target) else {
+            guard let session = ExternalTLSSession(tls, to: target) else {
                 throw TLSFailure(reason: "\"\(target.host)\" cannot be compared with the name in a certificate")
             }
             let handler = TLSHandler(session, deadline: timeout.timeAmount)
@@ -75,10 +75,10 @@ package enum HostConnection {
         if let address = target.address { return eventLoop.makeSucceededFuture([address]) }
         let promise = eventLoop.makePromise(of: [SocketAddress].self)
         // Only the first result counts.
-        let inquiry = HostNames.shared.look(up: target) { answer in promise.completeWith(answer.mapError { $0 }) }
+        let inquiry = NameResolver.shared.look(up: target) { answer in promise.completeWith(answer.mapError { $0 }) }
         let deadline = eventLoop.scheduleTask(in: timeout.timeAmount) {
-            HostNames.shared.cancel(inquiry)
-            promise.fail(HostNames.LookupFailure(reason: "no answer within \(timeout)"))
+            NameResolver.shared.cancel(inquiry)
+            promise.fail(NameResolver.LookupFailure(reason: "no answer within \(timeout)"))
         }
         promise.futureResult.whenComplete { _ in deadline.cancel() }
         return promise.futureResult

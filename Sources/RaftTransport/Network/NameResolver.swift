@@ -11,8 +11,8 @@ internal import RaftPlatform
 /// name server would delay all other connections.
 ///
 /// Invariant: at most one lookup per endpoint is in progress, however many callers wait for it.
-final class HostNames: Sendable {
-    static let shared = HostNames()
+final class NameResolver: Sendable {
+    static let shared = NameResolver()
 
     /// The addresses in the order in which to try them (RFC 6724), or the reason why there are none.
     typealias Answer = Result<[SocketAddress], LookupFailure>
@@ -36,7 +36,7 @@ final class HostNames: Sendable {
     private let resolve: @Sendable (Endpoint) -> Answer
 
     /// - Parameter resolve: may block.
-    init(resolve: @escaping @Sendable (Endpoint) -> Answer = HostNames.askSystem) { self.resolve = resolve }
+    init(resolve: @escaping @Sendable (Endpoint) -> Answer = NameResolver.askSystem) { self.resolve = resolve }
 
     /// Looks up a host name. `completion` is called once, on another thread, unless ``cancel(_:)`` comes first.
     func look(up endpoint: Endpoint, completion: @escaping @Sendable (Answer) -> Void) -> Inquiry {

@@ -2,7 +2,7 @@ internal import Logging
 package import Raft
 internal import RaftStorage
 
-extension NodeHost {
+extension NodeServer {
     /// The node's settings, with a check of its replay against the mark in the directory.
     package func checkingReplay(_ fingerprint: @escaping @Sendable (Any) -> StateFingerprint) -> Configuration {
         var (configuration, earlier) = (configuration, ReplayMark?.none)

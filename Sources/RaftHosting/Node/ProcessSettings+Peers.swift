@@ -3,8 +3,8 @@ internal import Raft
 internal import RaftStorage
 internal import RaftTransport
 
-extension HostSettings {
-    private var bothOption: String { start.host == .server ? "--peers-on-both" : "acceptsMembersOnBoth" }
+extension ProcessSettings {
+    private var bothOption: String { start.starter == .server ? "--peers-on-both" : "acceptsMembersOnBoth" }
 
     /// Loads the certificates for members.
     func routes(_ logger: Logger) throws(RaftError) -> PeerRoutes {
@@ -27,7 +27,7 @@ extension HostSettings {
         guard let peerListener = options.peerListener else {
             guard MemberAddress(own).peer != nil else { return }
             let text =
-                "this node's address \(own) names a listener for members, but it has none; set \(start.host == .server ? "--peer-listen" : "options.peerListener")"
+                "this node's address \(own) names a listener for members, but it has none; set \(start.starter == .server ? "--peer-listen" : "options.peerListener")"
             guard areGiven else { return logger.warning("\(text), or use `raft member move`") }
             throw RaftError(.invalidConfiguration, text)
         }

@@ -1,12 +1,12 @@
 internal import COpenSSL
 
 /// A client's TLS session with a server that is identified by its host name or IP address.
-final class HostTLSSession: TLSRecords, @unchecked Sendable {
+final class ExternalTLSSession: TLSRecords, @unchecked Sendable {
     // @unchecked: as its superclass.
     private let host: String
 
     /// Fails if OpenSSL cannot compare the host with a certificate, or has no memory.
-    init?(_ tls: HostTLSContext, to endpoint: Endpoint) {
+    init?(_ tls: ExternalTLSContext, to endpoint: Endpoint) {
         host = endpoint.host
         super.init(tls.pointer)
         SSL_set_connect_state(ssl)

@@ -4,7 +4,7 @@ package import Raft
 /// TLS to servers that are no members of a cluster of ours. Their certificates name hosts, and this side may have none.
 ///
 /// Everything between nodes and their clients uses ``TLSContext``, which is stricter.
-package final class HostTLSContext: @unchecked Sendable {
+package final class ExternalTLSContext: @unchecked Sendable {
     // @unchecked: an SSL_CTX is not changed after `init`, and OpenSSL can create sessions from it on any thread.
     let pointer: OpaquePointer
 

@@ -6,7 +6,7 @@ internal import RaftSimulation
 internal import RaftTransport
 
 /// The key-value part of a node: the directory of its state machine, and the process that currently runs, if any.
-final class KeyValueHost: @unchecked Sendable {
+final class KeyValueProcess: @unchecked Sendable {
     // @unchecked: used only by the thread that runs the simulation's scheduler.
     let id: NodeID
     private let groundTruth: GroundTruth

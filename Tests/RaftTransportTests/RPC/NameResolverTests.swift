@@ -8,7 +8,7 @@ import Testing
 @testable import RaftTransport
 
 @Suite("Host names", .live, .timeLimit(.minutes(20)))
-struct HostNamesTests {
+struct NameResolverTests {
     let authority: TestAuthority
     init() throws { authority = try TestAuthority() }
 
@@ -17,11 +17,11 @@ struct HostNamesTests {
         let askedCount = Locked(0)
         private let silence = DispatchSemaphore(value: 0)
 
-        func answer(_ endpoint: Endpoint) -> HostNames.Answer {
+        func answer(_ endpoint: Endpoint) -> NameResolver.Answer {
             askedCount.withLock { $0 += 1 }
             if endpoint.host == "slow.example" { silence.wait() }
             do { return .success([try SocketAddress(ipAddress: "127.0.0.1", port: endpoint.port)]) } catch {
-                return .failure(HostNames.LookupFailure(reason: "\(error)"))
+                return .failure(NameResolver.LookupFailure(reason: "\(error)"))
             }
         }
 
@@ -29,7 +29,7 @@ struct HostNamesTests {
     }
 
     private func dial(
-        _ endpoint: String, _ names: HostNames, timeout: Duration = .seconds(120)
+        _ endpoint: String, _ names: NameResolver, timeout: Duration = .seconds(120)
     ) async throws -> Result<RPCConnection, RPCStatus> {
         let tls = try authority.context(.client, "alice")
         // One loop for all, where SwiftNIO's own lookups would wait for each other.
@@ -48,7 +48,7 @@ struct HostNamesTests {
         let server = try TestServer(authority)
         let port = server.server.port
         let nameServer = NameServer()
-        let names = HostNames { nameServer.answer($0) }
+        let names = NameResolver { nameServer.answer($0) }
         async let slow = dial("slow.example:\(port)", names)
         while nameServer.askedCount.withLock({ $0 }) == 0 { try await Task.sleep(for: .milliseconds(1)) }
         for endpoint in ["127.0.0.1:\(port)", "fast.example:\(port)"] {
@@ -64,7 +64,7 @@ struct HostNamesTests {
     @Test("Dialling waits for a name only until its timeout, and the error says so")
     func limit() async throws {
         let nameServer = NameServer()
-        let names = HostNames { nameServer.answer($0) }
+        let names = NameResolver { nameServer.answer($0) }
         for _ in 0..<3 {
             let result = try await dial("slow.example:1", names, timeout: .milliseconds(20))
             guard case .failure(let status) = result else {
@@ -82,7 +82,7 @@ struct HostNamesTests {
     func system() async throws {
         let endpoint = try Endpoint("localhost:7001")
         let found = await withCheckedContinuation { continuation in
-            _ = HostNames.shared.look(up: endpoint) { continuation.resume(returning: $0) }
+            _ = NameResolver.shared.look(up: endpoint) { continuation.resume(returning: $0) }
         }
         #expect(try found.get().allSatisfy { $0.port == 7001 })
         #expect(try !found.get().isEmpty)

@@ -4,7 +4,7 @@ internal import Raft
 internal import RaftTransport
 
 /// The event loops that every hosted node has.
-package struct HostLoops: Sendable {
+package struct ProcessLoops: Sendable {
     /// Runs the node and its connections to other members.
     package let node: any EventLoop
     /// Performs the TLS handshakes, so that a flood of them uses at most one thread and delays no other calls. Its

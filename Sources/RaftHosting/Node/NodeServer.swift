@@ -7,7 +7,7 @@ package import RaftTransport
 /// One durable node on ``SharedServices``: its log, transport and backups, and the marks that it leaves for its next start.
 ///
 /// `raft serve` and `withRaftNode` both open a host, make its node, serve it, and close the host after the node has stopped.
-package final class NodeHost: Sendable {
+package final class NodeServer: Sendable {
     /// A node that is made, with the parts that its services need.
     package struct Member<Machine: StateMachine>: Sendable {
         package let node: RaftNode<Machine>
@@ -34,7 +34,7 @@ package final class NodeHost: Sendable {
     private var directory: DataDirectory { shared.directory }
 
     /// Opens the host. If the settings allow it, a damaged directory is replaced by that of a new incarnation.
-    package static func open(_ settings: HostSettings, logger: Logger) async throws(RaftError) -> NodeHost {
+    package static func open(_ settings: ProcessSettings, logger: Logger) async throws(RaftError) -> NodeServer {
         do throws(RaftError) { return try await openOnce(settings, logger) } catch {
             guard try Rejoiner(settings, logger: logger).begin(after: error, hadStarted: false) else { throw error }
             return try await openOnce(settings, logger)
@@ -48,17 +48,17 @@ package final class NodeHost: Sendable {
         try rejoiner.begin(after: error, hadStarted: hadStarted)
     }
 
-    private static func openOnce(_ settings: HostSettings, _ logger: Logger) async throws(RaftError) -> NodeHost {
+    private static func openOnce(_ settings: ProcessSettings, _ logger: Logger) async throws(RaftError) -> NodeServer {
         var settings = settings
         try SupersededMark(in: settings.directory).check()
         let rejoiner = try Rejoiner(settings, logger: logger)
         try rejoiner.prepare(&settings.start)
         return try await SharedServices.open(settings, logger: logger) { shared throws(RaftError) in
-            try NodeHost(settings, shared, rejoiner)
+            try NodeServer(settings, shared, rejoiner)
         }
     }
 
-    private init(_ settings: HostSettings, _ shared: SharedServices, _ rejoiner: Rejoiner) throws(RaftError) {
+    private init(_ settings: ProcessSettings, _ shared: SharedServices, _ rejoiner: Rejoiner) throws(RaftError) {
         let (directory, logger) = (shared.directory, shared.logger)
         var start = settings.start
         if let warning = TLSTransport.warning(for: start.settings) { logger.warning("\(warning)") }
@@ -77,7 +77,7 @@ package final class NodeHost: Sendable {
         completed.needsPeerAddresses = shared.routes.isSeparate
         if completed.isWitness {
             completed.clocks = ClockExchange { UTC.nanoseconds }
-        } else if start.host == .program {
+        } else if start.starter == .program {
             completed.applyMarks = ApplyMarks.open(in: directory.path, hasGroups: false, logger: logger)
         }
         (self.shared, self.log, self.rejoiner) = (shared, log, rejoiner)

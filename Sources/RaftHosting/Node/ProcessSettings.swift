@@ -13,7 +13,7 @@ package protocol ServingOptions: Sendable {
 }
 
 /// What ``SharedServices`` open and serve.
-package struct HostSettings {
+package struct ProcessSettings {
     package var start: NodeStart
     package var directory: String
     package var listen: String

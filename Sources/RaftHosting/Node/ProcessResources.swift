@@ -1,7 +1,7 @@
 internal import Raft
 
 /// The files and threads of a host. They are closed last, or when the last reference is dropped.
-final class HostResources: Sendable {
+final class ProcessResources: Sendable {
     private struct State {
         var steps: [Block] = []
         var threads: [String: ThreadLoop] = [:]
@@ -9,7 +9,7 @@ final class HostResources: Sendable {
         var isClosed = false
     }
 
-    let loops = HostLoops()
+    let loops = ProcessLoops()
     private let state = Locked(State())
 
     /// Adds a step to closing. The last one added runs first, and all run before the threads end.
