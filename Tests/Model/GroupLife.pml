@@ -67,7 +67,7 @@ inline serveInquiry() {
     fi
 }
 
-// `GroupHost.tend`, at host h.
+// `GroupHost.reconcile`, at host h.
 inline decideTending() {
     findLiving();
     findEnding(host[h], h);

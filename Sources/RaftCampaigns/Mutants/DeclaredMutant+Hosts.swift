@@ -35,7 +35,7 @@ extension DeclaredMutant {
             from: "the life of a group", in: "RaftGroups/Rules/FoundingRules", profile: .hosts),
         .init(
             "63.1", "rests-beside-silent-host", "A host's silence wakes no group", from: "the rule for rest",
-            in: "RaftGroups/Network/Switchboard", profile: .hosts),
+            in: "RaftGroups/Network/HostConnections", profile: .hosts),
         .init(
             "63.2", "rests-after-closed-link", "A closed link wakes no follower", from: "the rule for rest",
             in: "RaftGroups/Network/Link", profile: .hosts),

@@ -21,13 +21,13 @@ package struct BackupSurvey: Sendable {
 extension GroupHost {
     package var backupSurvey: BackupSurvey {
         var survey = BackupSurvey(coordinator: id, layout: settings.layout?.names)
-        for peer in board.sortedPeers where peer.isReachable {
+        for peer in connections.sortedPeers where peer.isReachable {
             survey.reachable.append(peer.id)
             // 0.3.0 reports no disk, and gives no turns.
             if peer.beat?.disk != nil { survey.coordinator = min(survey.coordinator, peer.id) }
         }
         survey.roll = roll
-        let disks = [directory.rawValue] + acquaintances.values.compactMap { $0.disks.first?.id }
+        let disks = [directory.rawValue] + metHosts.values.compactMap { $0.disks.first?.id }
         survey.lineage = generation.id == 0 ? disks.sorted() : [generation.id] + generation.superseded
         return survey
     }
@@ -49,7 +49,7 @@ extension GroupHost {
     }
 
     /// The hosts that this one calls.
-    package var knownHosts: [NodeID] { board.peers.keys.sorted() }
+    package var knownHosts: [NodeID] { connections.peers.keys.sorted() }
 
     /// Asks all hosts, which wakes no group.
     package func findSource(of name: String, _ done: @escaping @Sendable (BackupRules.Source) -> Void) {
@@ -90,7 +90,7 @@ extension GroupHost {
 
     func publishGeneration() {
         let generation = memory.generation
-        board.beat.generation = generation
+        connections.beat.generation = generation
         publishedGeneration.withLock { $0 = generation }
     }
 }

@@ -5,7 +5,7 @@ internal import RaftStorage
 // Judges this host and the others by their progress. Time is counted in beats, so a paused process blames nobody.
 
 extension GroupHost {
-    /// How long a replica may be out of order before it is looked after.
+    /// How long a replica may be out of order before it is reconciled.
     var patience: Duration { template.electionTimeout.upperBound * 5 }
 
     func hasLasted(_ beatCount: Int, _ duration: Duration) -> Bool {
@@ -15,15 +15,15 @@ extension GroupHost {
     /// Called once per heartbeat interval.
     func watchLog() {
         // Snapshots do not pass the log, which would then not notice that the disk hangs.
-        if board.hasReceivedSnapshot, isCensusDue, log.progress == nil {
-            board.hasReceivedSnapshot = false
+        if connections.hasReceivedSnapshot, isScanDue, log.progress == nil {
+            connections.hasReceivedSnapshot = false
             memory.touch()
         }
         let progress = log.progress
         logWait = (progress, progress != nil && progress == logWait.progress ? logWait.beatCount + 1 : 0)
         let isStalled = hasLasted(logWait.beatCount, template.electionTimeout.upperBound * 2)
-        guard isStalled != board.beat.isStalled else { return }
-        board.beat.isStalled = isStalled
+        guard isStalled != connections.beat.isStalled else { return }
+        connections.beat.isStalled = isStalled
         published.withLock { [problem] in $0.problem = problem }
         if isStalled {
             logger.error("the log completes no write; handing all leaderships over")
@@ -34,8 +34,8 @@ extension GroupHost {
 
     /// What is wrong with this host as a whole.
     var problem: String? {
-        if board.beat.isStalled { return "its log completes no write; its disk hangs or is full" }
-        let present = board.sortedPeers.filter { $0.isReachable || board.isCalled(by: $0.id) }
+        if connections.beat.isStalled { return "its log completes no write; its disk hangs or is full" }
+        let present = connections.sortedPeers.filter { $0.isReachable || connections.isCalled(by: $0.id) }
         let oneWay = present.filter { hasLasted($0.oneWayCount, patience) }
         // Otherwise the fault is probably theirs, and one such host must not make all others look unhealthy.
         guard oneWay.count * 2 > present.count else { return placement.problem }
@@ -43,16 +43,16 @@ extension GroupHost {
         return "\(faults.joined(separator: ", ")), although the other direction works; check addresses and firewalls"
     }
 
-    func backOff(from host: NodeID) { board.peers[host]?.avoidedUntil = loop.now + patience * 3 }
+    func backOff(from host: NodeID) { connections.peers[host]?.avoidedUntil = loop.now + patience * 3 }
 
     /// Tells the groups which hosts must not get their leadership.
     func avoidUnfitHosts(_ leading: [Replica]) {
-        for peer in board.sortedPeers where peer.isReachable {
+        for peer in connections.sortedPeers where peer.isReachable {
             if let beat = peer.beat, beat.isStalled || beat.hasStalledGroup { backOff(from: peer.id) }
         }
         let unfit = Set(
-            board.peers.values.filter {
-                $0.beat?.isDraining == true || $0.beat?.hasStalledGroup == true || !board.isCalled(by: $0.id)
+            connections.peers.values.filter {
+                $0.beat?.isDraining == true || $0.beat?.hasStalledGroup == true || !connections.isCalled(by: $0.id)
             }.map(\.id))
         let recovered = avoided.ids.subtracting(unfit)
         avoided.ids = unfit
@@ -67,9 +67,9 @@ extension GroupHost {
 
     /// Finds other leaders for the groups whose state machine applies nothing here.
     func handOver(stalled names: Set<String>) {
-        board.beat.hasStalledGroup = !names.isEmpty
+        connections.beat.hasStalledGroup = !names.isEmpty
         guard !names.isEmpty else { return }
-        var leaving = board.beat
+        var leaving = connections.beat
         leaving.isDraining = true
         let others = possibleLeaders { !avoided.ids.contains($0.id) }
         var rules = BalanceRules(own: .init(id, leaving, leaderZones: []), others: others, balances: false)

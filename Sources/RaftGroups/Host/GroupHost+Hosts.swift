@@ -13,41 +13,41 @@ extension GroupHost {
         for host in memory.hosts {
             guard let known = memory[host: host] else { continue }
             // An operator has retired it.
-            if known.isListed, board.listed[host] == nil {
+            if known.isListed, connections.listed[host] == nil {
                 memory[host: host] = nil
                 continue
             }
-            acquaintances[host] = known
-            board.learn(host, at: known.address)
+            metHosts[host] = known
+            connections.learn(host, at: known.address)
         }
-        board.beat.disk = DiskState(
+        connections.beat.disk = DiskState(
             id: directory.rawValue, run: max(random.next(), 1), openedAt: log.openedAt.rawValue,
             position: log.position.rawValue)
     }
 
     func heard(_ beat: HostBeat, from host: NodeID) -> Bool {
-        if beat.outdatedRun == board.beat.disk?.run { fence(noticedBy: host) }
-        let known = acquaintances[host]?.disks ?? []
+        if beat.outdatedRun == connections.beat.disk?.run { fence(noticedBy: host) }
+        let known = metHosts[host]?.disks ?? []
         if let disk = beat.disk, known.contains(where: disk.isBehind) { return false }
         let disks =
             beat.disk.map { disk in [disk] + known.filter { $0.id != disk.id }.prefix(Self.formerDiskCount) } ?? known
-        let isNew = acquaintances[host] == nil || known.first?.run != disks.first?.run
-        acquaintances[host] = .init(address: beat.address, isListed: board.listed[host] != nil, disks: disks)
-        if isNew { memory[host: host] = acquaintances[host] }
+        let isNew = metHosts[host] == nil || known.first?.run != disks.first?.run
+        metHosts[host] = .init(address: beat.address, isListed: connections.listed[host] != nil, disks: disks)
+        if isNew { memory[host: host] = metHosts[host] }
         return true
     }
 
     /// Called once per heartbeat interval.
     func noteHosts() {
-        board.beat.disk?.position = log.position.rawValue
-        let isDue = isStopping || board.beatCount % Self.beatsPerNote == 0 && !board.beat.isStalled
-        for peer in board.sortedPeers where isDue || !peer.isReachable && !board.isCalled(by: peer.id) {
-            memory[host: peer.id] = acquaintances[peer.id]
+        connections.beat.disk?.position = log.position.rawValue
+        let isDue = isStopping || connections.beatCount % Self.beatsPerNote == 0 && !connections.beat.isStalled
+        for peer in connections.sortedPeers where isDue || !peer.isReachable && !connections.isCalled(by: peer.id) {
+            memory[host: peer.id] = metHosts[peer.id]
         }
         guard !memory.isDurable, isStarted, template.raisesClusterVersion,
-            board.peers.values.allSatisfy({ $0.beat?.disk != nil })
+            connections.peers.values.allSatisfy({ $0.beat?.disk != nil })
         else { return }
-        let known = Set(board.peers.keys).union([id])
+        let known = Set(connections.peers.keys).union([id])
         guard !learnMembers(in: replicas.keys.sorted().map { (id, report($0)) }, besides: known) else { return }
         logger.notice("all hosts are upgraded; from now on, 0.3.0 cannot open this host's directory")
         memory.makeDurable()
@@ -74,22 +74,22 @@ extension GroupHost {
         }
         directory = Incarnation(rawValue: max(random.next(), 1))
         memory.disk = directory.rawValue
-        memory.flush { [self] in board.beat.disk?.id = directory.rawValue }
+        memory.flush { [self] in connections.beat.disk?.id = directory.rawValue }
     }
 
     /// Ends once this host neither calls another one, nor counts it for new groups.
     package func forget(host: NodeID, within timeout: Duration, _ call: HostCall) {
         run(call, "forgetting host \(host)", timeout) { [self] in
             func refuse(_ text: String) { call.end(.failure(RaftError(.invalidConfiguration, text))) }
-            guard host != id, board.peers[host]?.isReachable != true, !board.isCalled(by: host) else {
+            guard host != id, connections.peers[host]?.isReachable != true, !connections.isCalled(by: host) else {
                 return refuse("host \(host) is running; stop it first")
             }
             if let name = replicas.keys.sorted().first(where: { report($0).configuration?.contains(host) == true }) {
                 return refuse(
                     "host \(host) is a member of group \(name); run `raft group replace-host \(host) NEW` first")
             }
-            (acquaintances[host], memory[host: host]) = (nil, nil)
-            board.forget(host)
+            (metHosts[host], memory[host: host]) = (nil, nil)
+            connections.forget(host)
             // A group whose founders are all gone can be founded again.
             for name in memory.claimedNames
             where memory[claim: name].founding?.voters.allSatisfy({ address(of: $0) == nil }) == true {

@@ -59,7 +59,7 @@ extension GroupHost {
         _ done: @escaping @Sendable (Reports, _ failures: [NodeID: RaftError]) -> Void
     ) {
         let results = Locked<[NodeID: Result<GroupReport, RaftError>]>([:])
-        let hosts = chosen ?? ([id] + board.peers.keys).sorted()
+        let hosts = chosen ?? ([id] + connections.peers.keys).sorted()
         let all = Countdown(on: loop) { [self] in
             let results = results.withLock { $0 }
             let reports: Reports = hosts.compactMap { host in (try? results[host]?.get()).map { (host, $0) } }
@@ -70,7 +70,7 @@ extension GroupHost {
         }
         for host in hosts {
             let answered = all.add()
-            board.ask(host, request, name) { result in
+            connections.ask(host, request, name) { result in
                 results.withLock { $0[host] = result }
                 answered()
             }
@@ -83,7 +83,7 @@ extension GroupHost {
         let strangers = reports.flatMap { $0.report.configuration?.members ?? [] }.filter {
             !known.contains($0.id) && $0.id != ClusterConfiguration.endMark
         }
-        for member in strangers { board.learn(member.id, at: member.address) }
+        for member in strangers { connections.learn(member.id, at: member.address) }
         return !strangers.isEmpty
     }
 
@@ -154,10 +154,10 @@ extension GroupHost {
         _ founding: ClusterConfiguration, _ name: String, ballot: UInt64, of hosts: [NodeID], isPromised: Bool = false,
         _ done: @escaping @Sendable (String?) -> Void
     ) {
-        let writing = hosts.filter { ($0 == id ? board.beat : board.peers[$0]?.beat)?.isStalled != true }
+        let writing = hosts.filter { ($0 == id ? connections.beat : connections.peers[$0]?.beat)?.isStalled != true }
         askAll(.claim(ballot: ballot, isPromised ? founding : nil), name, of: writing) { [self] reports, _ in
             let obstacle = FoundingRules.obstacle(
-                to: founding, ballot: ballot, reports, met: Set([id] + acquaintances.keys).union(roll))
+                to: founding, ballot: ballot, reports, met: Set([id] + metHosts.keys).union(roll))
             guard obstacle == nil, !isPromised else { return done(obstacle) }
             claim(founding, name, ballot: ballot, of: reports.map(\.host), isPromised: true, done)
         }
@@ -170,10 +170,10 @@ extension GroupHost {
     ) {
         guard let host = founders.first else {
             let number = FoundingRules.incarnation(founding: name, in: Incarnation(rawValue: 0)).rawValue
-            board.ask(founding.voters[Int(number % UInt64(founding.voters.count))], .campaign, name) { _ in }
+            connections.ask(founding.voters[Int(number % UInt64(founding.voters.count))], .campaign, name) { _ in }
             return done(.exists, nil)
         }
-        board.ask(host, .found(founding), name) { [self] result in
+        connections.ask(host, .found(founding), name) { [self] result in
             switch result {
             case .failure(let error): done(.wait(for: host), error)
             case .success(let report):
@@ -185,7 +185,7 @@ extension GroupHost {
 
     func awaitLeader(_ name: String, _ call: HostCall) {
         let again: @Sendable () -> Void = { [self] in awaitLeader(name, call) }
-        if let replica = replicas[name], replica.node != nil, !replica.port.isStopped {
+        if let replica = replicas[name], replica.node != nil, !replica.transport.isStopped {
             return report(name).leader == nil ? retry(call, because: "it has no leader", again) : call.end(.success(()))
         }
         if let error = stopReason(of: name) {
@@ -229,7 +229,7 @@ extension GroupHost {
                 return retry(call, because: "it has no leader; if its majority is lost for good, recover it", again)
             }
             if let refusal = EndingRules.ambiguity(of: name, in: reports) { return call.end(.failure(refusal)) }
-            board.ask(leader, .move(from: source, to: target), name) { [self] result in
+            connections.ask(leader, .move(from: source, to: target), name) { [self] result in
                 switch result {
                 case .success(let report) where report.isDone: call.end(.success(()))
                 case .success:
@@ -251,9 +251,9 @@ extension GroupHost {
     package func prepare(_ name: String, on host: NodeID, at address: String, _ call: HostCall) {
         loop.post(
             Block { [self] in
-                if host != id { board.learn(host, at: address) }
+                if host != id { connections.learn(host, at: address) }
                 let removed = report(name).configuration?.removed.last { $0.id == host }?.incarnation
-                board.ask(host, .join(replacing: removed), name) { call.end($0.map { _ in }) }
+                connections.ask(host, .join(replacing: removed), name) { call.end($0.map { _ in }) }
             })
     }
 
@@ -283,7 +283,7 @@ extension GroupHost {
                 return retry(
                     call, because: "it has no leader; if it never will, recover it or force the deletion", again)
             }
-            board.ask(leader.host, .end, name) { [self] result in
+            connections.ask(leader.host, .end, name) { [self] result in
                 switch result {
                 case .failure(let error): retry(call, because: error.message, again)
                 case .success(let ended):
@@ -318,7 +318,7 @@ extension GroupHost {
     }
 
     private func awaitDrained(_ call: HostCall) {
-        let led = takeCensus().filter { $0.node?.withStatus { $0.configuration?.isSoleVoter(id) } != true }
+        let led = scanReplicas().filter { $0.node?.withStatus { $0.configuration?.isSoleVoter(id) } != true }
         guard isDrained, let first = led.first else { return call.end(.success(())) }
         call.pause = template.heartbeatInterval
         retry(call, because: "it leads \(led.count) groups, such as \(first.name)") { [self] in awaitDrained(call) }

@@ -20,7 +20,7 @@ extension GroupHost {
                 call.end(.failure(RaftError(.invalidConfiguration, "recovery refused: \(reason)")))
             }
             // It may be busy with its own recovery.
-            if let busy = failures.keys.sorted().first(where: { board.peers[$0]?.isReachable == true }) {
+            if let busy = failures.keys.sorted().first(where: { connections.peers[$0]?.isReachable == true }) {
                 return retry(call, because: "host \(busy) has not answered") { [self] in recover(name, call) }
             }
             // It may hold more, complete the majority, or be the recovered group.
@@ -82,7 +82,7 @@ extension GroupHost {
 
     /// Stops the replica, and starts its successor, or the replica itself if the recovery is refused or fails.
     private func replace(_ old: Replica, comparing others: [Survivor], _ call: HostCall) {
-        let (name, address) = (old.name, board.beat.address)
+        let (name, address) = (old.name, connections.beat.address)
         let (incarnation, mark) = (Incarnation(rawValue: max(random.next(), 1)), max(random.next(), 1))
         let (generation, isRunning) = (report(name).generation, stopReason(of: name) == nil)
         changing[name] = []
@@ -102,7 +102,9 @@ extension GroupHost {
                 let (same, failure) = (old.incarnation, RaftError(error, or: .stateMachine))
                 loop.post(
                     Block { [self] in
-                        restart(Replica(name, same, founding: old.founding, board)) { call.end(.failure(failure)) }
+                        restart(Replica(name, same, founding: old.founding, connections)) {
+                            call.end(.failure(failure))
+                        }
                     })
             }
         }
@@ -122,7 +124,8 @@ extension GroupHost {
                 logger.warning(
                     "group \(name) is recovered through entry \(plan.survivor.last), without the hosts \(plan.lost.map(\.id))"
                 )
-                restart(Replica(name, plan.incarnation, founding: nil, board)) { [self] in awaitLeader(name, call) }
+                restart(Replica(name, plan.incarnation, founding: nil, connections)) { [self] in awaitLeader(name, call)
+                }
             }
         }
     }
@@ -141,8 +144,8 @@ extension GroupHost {
         report(name(in: hello.cluster)).supersedes(hello.node, hello.incarnation, of: hello.bootstrap)
     }
 
-    func heardSuperseded(_ port: Port) {
-        guard let name = (port.receiver?.hello.cluster).map(name(in:)), replicas[name]?.port === port,
+    func heardSuperseded(_ transport: ReplicaTransport) {
+        guard let name = (transport.receiver?.hello.cluster).map(name(in:)), replicas[name]?.transport === transport,
             changing[name] == nil,
             !isStopping
         else { return }

@@ -5,7 +5,7 @@ internal import RaftStorage
 // Answers the requests of hosts, this one among them: begins and ends replicas, and takes a leader's steps.
 
 extension GroupHost {
-    func serve(_ request: GroupRequest, _ name: String, answer: @escaping Switchboard.Answer) {
+    func serve(_ request: GroupRequest, _ name: String, answer: @escaping HostConnections.Answer) {
         if let fault = FoundingRules.fault(ofName: name) { return answer(.failure(fault)) }
         guard !isStopping else { return answer(.failure(RaftError(.transport, "host \(id) is stopping"))) }
         guard changing[name] == nil else {
@@ -19,7 +19,7 @@ extension GroupHost {
             var claim = memory[claim: name]
             guard replica == nil, tombstones[name] == nil, ballot >= claim.promised else { break }
             // The caller may have been added after a restore, and know nothing of the name.
-            if let doubt = doubt(aboutCreating: name, without: board.beat.unreachable) {
+            if let doubt = doubt(aboutCreating: name, without: connections.beat.unreachable) {
                 return answer(.failure(RaftError(.transport, doubt)))
             }
             claim.promised = ballot
@@ -41,11 +41,11 @@ extension GroupHost {
                     "group \(name) begins with version \(founding.policy.applicationVersion), and host \(id) has \(template.applicationVersion); update its program"
                 return answer(.failure(RaftError(.invalidConfiguration, text)))
             }
-            return begin(Replica(name, incarnation, founding: founding, board), answer)
+            return begin(Replica(name, incarnation, founding: founding, connections), answer)
         case .catchUp:
             guard replica == nil, tombstones[name] == nil else { break }
             let incarnation = FoundingRules.incarnation(founding: name, in: directory)
-            return begin(Replica(name, incarnation, founding: nil, board), answer)
+            return begin(Replica(name, incarnation, founding: nil, connections), answer)
         case .join(let replaced, let move):
             guard tombstones[name] != .deleted else {
                 let text =
@@ -63,10 +63,11 @@ extension GroupHost {
                 replica?.move = move
             }
             guard let replica else {
-                return begin(Replica(name, Incarnation(rawValue: max(random.next(), 1)), founding: nil, board), answer)
+                return begin(
+                    Replica(name, Incarnation(rawValue: max(random.next(), 1)), founding: nil, connections), answer)
             }
             replica.joinCount += 1
-            replica.tendedAt = loop.now
+            replica.reconciledAt = loop.now
             // The leader's next step may remove a voter, and the move must outlive a crash after that.
             guard replica.incarnation == replaced else {
                 return memory.flush { [self] in serve(.inquire, name, answer: answer) }
@@ -109,7 +110,7 @@ extension GroupHost {
             (report.configuration, report.last) = (status.configuration, status.last)
             report.leader = status.role == .leader ? id : status.leader?.id
         }
-        if replica.port.isStopped { report.leader = nil }
+        if replica.transport.isStopped { report.leader = nil }
         guard let stored = log.header(of: replica.incarnation) else { return report }
         // The other two keys hold facts about the replica itself.
         report.met = stored.peers.filter { $0.key != 0 && $0.key != id }.sorted { $0.key < $1.key }.map(\.value)
@@ -126,7 +127,7 @@ extension GroupHost {
 
     // MARK: The life of a replica
 
-    private func begin(_ replica: Replica, _ answer: @escaping Switchboard.Answer) {
+    private func begin(_ replica: Replica, _ answer: @escaping HostConnections.Answer) {
         let name = replica.name
         changing[name] = []
         log.begin(replica.incarnation, of: name, founding: replica.founding) { [self] outcome in
@@ -154,7 +155,7 @@ extension GroupHost {
     }
 
     /// Answers with a committed configuration that is at least as new as the request.
-    private func confirm(_ name: String, _ answer: @escaping Switchboard.Answer) {
+    private func confirm(_ name: String, _ answer: @escaping HostConnections.Answer) {
         guard let node = replicas[name]?.node, node.withStatus({ $0.role == .leader }) else {
             return answer(.failure(notLeader(name)))
         }
@@ -174,7 +175,7 @@ extension GroupHost {
     }
 
     private func change(
-        _ name: String, _ request: MembershipRequest, since entry: LogID?, _ answer: @escaping Switchboard.Answer
+        _ name: String, _ request: MembershipRequest, since entry: LogID?, _ answer: @escaping HostConnections.Answer
     ) {
         guard let node = replicas[name]?.node else { return answer(.failure(notLeader(name))) }
         node.membership.perform(request, ifUnchangedSince: entry, timeout: template.electionTimeout.upperBound * 2) {
@@ -183,7 +184,9 @@ extension GroupHost {
         }
     }
 
-    private func move(_ name: String, from source: NodeID, to target: NodeID, _ answer: @escaping Switchboard.Answer) {
+    private func move(
+        _ name: String, from source: NodeID, to target: NodeID, _ answer: @escaping HostConnections.Answer
+    ) {
         guard let address = address(of: target) else { return answer(.failure(unknown(target))) }
         confirm(name) { [self] result in
             guard case .success(let confirmed) = result, let configuration = confirmed.configuration,
@@ -205,7 +208,7 @@ extension GroupHost {
                         of: confirmed.generation ?? 0, from: source,
                         beside: configuration.learners.contains(target)
                             ? [] : configuration.voters.filter { $0 != target })
-                    board.ask(target, .join(replacing: replaced, for: move), name) { joined in
+                    connections.ask(target, .join(replacing: replaced, for: move), name) { joined in
                         guard case .success(let report) = joined, report.knowledge == .replica,
                             report.incarnation != replaced
                         else { return answer(joined) }
@@ -217,10 +220,12 @@ extension GroupHost {
         }
     }
 
-    func address(of host: NodeID) -> String? { host == id ? board.beat.address : board.peers[host]?.address }
+    func address(of host: NodeID) -> String? {
+        host == id ? connections.beat.address : connections.peers[host]?.address
+    }
 
     func unknown(_ host: NodeID) -> RaftError {
-        let known = ([id] + board.peers.keys).sorted()
+        let known = ([id] + connections.peers.keys).sorted()
         return RaftError(
             .invalidConfiguration,
             "host \(id) knows the hosts \(known), but not \(host); start that one with the others among its `hosts`")

@@ -4,7 +4,7 @@ package import RaftStorage
 
 /// Runs the replicas of many groups on one log, one network and a few threads. It has no tasks, so the simulator
 /// runs it unchanged.
-package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @unchecked Sendable {
+package final class GroupHost<Machine: StateMachine>: HostConnectionsOwner, @unchecked Sendable {
     // @unchecked: belongs to its loop. What other threads may use has a lock, or moves to the loop first.
 
     package struct Loops: Sendable {
@@ -40,32 +40,34 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
         let name: String
         let incarnation: Incarnation
         let founding: ClusterConfiguration?
-        let port: Port
+        let transport: ReplicaTransport
         var node: RaftNode<Machine>?
         var loop: ReplicaLoop?
-        /// When it was last in order, or last looked after; see `GroupHost+Census.swift`.
-        var tendedAt: Instant
+        /// When it was last in order, or last reconciled; see `GroupHost+Scan.swift`.
+        var reconciledAt: Instant
         var joinCount = 0
         /// How many recoveries wait for the answers of the other hosts.
         var recoveryCount = 0
         var isChecking = false
-        /// Whether the next census looks after it, without waiting.
+        /// Whether the next scan reconciles it, without waiting.
         var isUrgent = false
         var peers: ReplicaPeers?
         var isGenerationNoted = false
         /// The unfinished move that it is the target of.
         var move: Move?
-        /// ``Switchboard/openedCount`` when it last told the other hosts of its recovery.
+        /// ``HostConnections/openedCount`` when it last told the other hosts of its recovery.
         var announcedAt: Int?
         /// The last entry that it has applied, and since which beat committed ones wait behind that.
         var applying = (index: LogIndex.zero, since: 0)
 
-        init(_ name: String, _ incarnation: Incarnation, founding: ClusterConfiguration?, _ board: Switchboard) {
+        init(
+            _ name: String, _ incarnation: Incarnation, founding: ClusterConfiguration?, _ connections: HostConnections
+        ) {
             self.name = name
             self.incarnation = incarnation
             self.founding = founding
-            port = Port(board)
-            tendedAt = board.loop.now
+            transport = ReplicaTransport(connections)
+            reconciledAt = connections.loop.now
         }
     }
 
@@ -77,7 +79,7 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
     let settings: HostConfiguration
     /// The settings of every replica.
     package let template: Configuration
-    let board: Switchboard
+    let connections: HostConnections
     package let log: SharedLog
     /// For the simulator: sees the stores of each replica that starts, and may wrap that of its snapshots.
     package var observer: ((_ name: String, ReplicaStore, SnapshotDirectory) throws -> any SnapshotStore)?
@@ -95,7 +97,7 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
     let memory: HostMemory
     /// Decides with which incarnations this host founds groups.
     var directory: Incarnation
-    var acquaintances: [NodeID: HostMemory.Acquaintance] = [:]
+    var metHosts: [NodeID: HostMemory.MetHost] = [:]
     /// Whether this run was found to have begun on an old copy of the directory.
     var isFenced = false
     var logWait: (progress: Int?, beatCount: Int) = (nil, 0)
@@ -136,7 +138,7 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
         var template = template
         template.zone = settings.zone ?? template.zone
         if let rate = settings.maximumSnapshotBytesPerSecond {
-            template.maximumSnapshotBytesPerSecond = rate / Switchboard.maximumTransferCount
+            template.maximumSnapshotBytesPerSecond = rate / HostConnections.maximumTransferCount
         }
         // The hosts' own heartbeats have one interval for all groups.
         template.timingBounds = nil
@@ -147,7 +149,7 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
         random = RandomSource(seed: seed)
         budget = MemoryBudget(byteCount: settings.maximumMemoryBytes)
         logBudget = GroupLog.Budget(grid)
-        board = Switchboard(
+        connections = HostConnections(
             id, hosts: hosts, zone: template.zone, timing: template.timing(recorded: nil), network, on: grid,
             logger: logger)
         log = try SharedLog(
@@ -162,7 +164,7 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
             log.close()
             throw RaftError(.wrongDirectory, "\(directory.path) cannot be used: \(conflict)")
         }
-        board.beat.groupCount = settings.layout?.names.count ?? 0
+        connections.beat.groupCount = settings.layout?.names.count ?? 0
         if let disk = memory.disk { self.directory = Incarnation(rawValue: disk) }
     }
 
@@ -199,15 +201,15 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
                         log.end(incarnation, of: header.name, .left) { _ in }
                         continue
                     }
-                    found.append(Replica(header.name, incarnation, founding: header.founding, board))
+                    found.append(Replica(header.name, incarnation, founding: header.founding, connections))
                     replicas[header.name] = found.last
                 }
                 for name in settings.skippedEntries.keys.sorted() where replicas[name] == nil {
                     logger.warning("skippedEntries names group \(name), of which this host has no replica")
                 }
                 sessionsSweptAt = loop.now
-                board.beat.isDraining = true
-                board.start(self)
+                connections.beat.isDraining = true
+                connections.start(self)
                 tick()
                 for name in memory.movingNames where replicas[name] == nil {
                     serve(.join(replacing: nil, for: memory[move: name]), name) { _ in }
@@ -219,7 +221,7 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
     private func start(_ replicas: [Replica], _ done: @escaping @Sendable () -> Void) {
         let all = Countdown(on: loop) { [self] in
             isStarted = true
-            if !isStopping { takeCensus() }
+            if !isStopping { scanReplicas() }
             done()
         }
         let waiting = Locked(replicas[...])
@@ -230,7 +232,7 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
     /// Each start that ends or is overdue begins the next one, so none waits for replicas that are large or hang.
     private func startNext(of waiting: Locked<ArraySlice<Replica>>, _ all: Countdown) {
         while !isStopping, let replica = waiting.withLock({ $0.popFirst() }) {
-            guard !replica.port.isStopped else { continue }
+            guard !replica.transport.isStopped else { continue }
             let (done, slot) = (all.add(), Locked<Countdown?>(all))
             let pass = Block { [self] in
                 if let all = slot.withLock({ $0.take() }) { startNext(of: waiting, all) }
@@ -273,12 +275,12 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
         let (snapshots, store) = (log.snapshots(of: replica.incarnation), ReplicaStore(log, replica.incarnation))
         let loop = ReplicaLoop(grid, share)
         replica.loop = loop
-        if !replica.port.isStopped { replica.port.replica = loop }
-        share.companions = { [port = replica.port] in port.parts + [store] }
+        if !replica.transport.isStopped { replica.transport.replica = loop }
+        share.companions = { [transport = replica.transport] in transport.parts + [store] }
         let own = NodeLoops(
             loop: loop, disk: loops.disk, apply: Machine.execution == .inline ? loop : loops.apply(),
             reads: loops.reads(), builds: loops.builds(), release: { share.release() })
-        let peers = ReplicaPeers(log, replica.incarnation, hold: replica.port.hold)
+        let peers = ReplicaPeers(log, replica.incarnation, hold: replica.transport.hold)
         replica.peers = peers
         let handler = GroupLog(replica.name, logger, logBudget)
         let groupLogger = Logger(label: logger.label) { _ in handler }
@@ -289,7 +291,7 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
             do {
                 return try RaftNode(
                     configuration: configuration, machine: try makeMachine(replica.name), store: store,
-                    transport: replica.port, loops: own,
+                    transport: replica.transport, loops: own,
                     bootstrap: try store.open().last == .zero ? replica.founding : nil,
                     snapshots: try observer?(replica.name, store, snapshots) ?? snapshots, peers: peers,
                     seed: random.next(), logger: groupLogger)
@@ -320,23 +322,23 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
     func keepStopped(_ replica: Replica, _ reason: RaftError) {
         startFailures.withLock { $0[replica.name] = reason }
         groups.withLock { $0[replica.name] = nil }
-        replica.port.stop()
+        replica.transport.stop()
     }
 
     /// Closes a replica's links, so that a leader does not look for a successor, and stops its node.
     func stop(_ replica: Replica?, _ end: LinkEnd, then done: @escaping @Sendable () -> Void) {
-        replica?.port.close(end)
+        replica?.transport.close(end)
         guard let node = replica?.node else { return loop.post(Block(done)) }
         node.stop { [loop] _ in loop.post(Block(done)) }
     }
 
     private func tick() {
-        guard board.owner != nil else { return }
+        guard connections.owner != nil else { return }
         watchLog()
         noteHosts()
-        board.tick()
+        connections.tick()
         // A replica that hangs in its start must not leave the others unwatched.
-        if isStarted || hasLasted(board.beatCount, patience), !isStopping, isCensusDue { takeCensus() }
+        if isStarted || hasLasted(connections.beatCount, patience), !isStopping, isScanDue { scanReplicas() }
         placeGroups()
         loop.after(template.heartbeatInterval, Block { [self] in tick() })
     }
@@ -347,7 +349,7 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
             Block { [self] in
                 isStopping = true
                 noteHosts()
-                board.beat.isDraining = true
+                connections.beat.isDraining = true
                 let nodes = Countdown(on: loop) { [self] in close(done) }
                 for node in replicas.sorted(by: { $0.key < $1.key }).compactMap(\.value.node) {
                     let stopped = nodes.add()
@@ -359,7 +361,7 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
 
     private func close(_ done: @escaping @Sendable () -> Void) {
         guard changing.isEmpty else { return loop.after(.milliseconds(10), Block { [self] in close(done) }) }
-        board.stop()
+        connections.stop()
         replicas = [:]
         groups.withLock { $0 = [:] }
         grid.end()
@@ -374,22 +376,22 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
     package func abandon() {
         for replica in replicas.values {
             replica.node?.abandon()
-            replica.port.stop()
+            replica.transport.stop()
             replica.loop?.abandon()
         }
-        board.stop()
+        connections.stop()
         (replicas, changing) = ([:], [:])
         groups.withLock { $0 = [:] }
         grid.end()
     }
 
-    // MARK: For the switchboard
+    // MARK: For the connections
 
     func name(in cluster: String) -> String {
         String(decoding: cluster.utf8.dropFirst(template.cluster.utf8.count + 1), as: UTF8.self)
     }
 
-    func port(for hello: Hello) -> Result<Port, LinkEnd> {
+    func transport(for hello: Hello) -> Result<ReplicaTransport, LinkEnd> {
         let name = name(in: hello.cluster)
         if tombstones[name] == .deleted {
             // 0.3.0 erases its replica at this word alone.
@@ -400,20 +402,20 @@ package final class GroupHost<Machine: StateMachine>: SwitchboardOwner, @uncheck
         guard let replica = replicas[name] else {
             return .failure(LinkEnd("host \(id) has no replica of group \(name.cut(toBytes: 200))"))
         }
-        guard !replica.port.isStopped else {
+        guard !replica.transport.isStopped else {
             let reason = stopReason(of: name).map { ": \($0.message)" } ?? ""
             return .failure(LinkEnd("the replica on host \(id) has stopped\(reason)"))
         }
-        return .success(replica.port)
+        return .success(replica.transport)
     }
 
-    func heardDeleted(_ port: Port) {
-        guard let cluster = port.receiver?.hello.cluster else { return }
+    func heardDeleted(_ transport: ReplicaTransport) {
+        guard let cluster = transport.receiver?.hello.cluster else { return }
         replicas[name(in: cluster)]?.isUrgent = true
     }
 
-    func met(_ hello: Hello, on port: Port) {
-        guard let replica = replicas[name(in: hello.cluster)], replica.port === port,
+    func met(_ hello: Hello, on transport: ReplicaTransport) {
+        guard let replica = replicas[name(in: hello.cluster)], replica.transport === transport,
             let peers = replica.peers, peers.incarnation(of: hello.node) == nil,
             replica.node?.withStatus({ $0.configuration?.member(hello.node)?.incarnation }) == hello.incarnation
         else { return }

@@ -6,7 +6,7 @@ internal import RaftStorage
 /// 0.3.0 refuses a log with notes, so during an upgrade they are only in memory, until ``makeDurable()``.
 final class HostMemory {
     /// Another host that this one has met.
-    struct Acquaintance: Equatable {
+    struct MetHost: Equatable {
         var address: String
         /// Whether the program has named it.
         var isListed: Bool
@@ -173,13 +173,13 @@ final class HostMemory {
 
     var hosts: [NodeID] { keys(after: "host ").compactMap { UInt64($0) }.map { NodeID($0) } }
 
-    subscript(host id: NodeID) -> Acquaintance? {
+    subscript(host id: NodeID) -> MetHost? {
         get {
             guard let (numbers, rest) = read("host \(id)") else { return nil }
             let disks = stride(from: 1, to: numbers.count - 3, by: 4).map { (at: Int) in
                 DiskState(id: numbers[at], run: numbers[at + 1], openedAt: numbers[at + 2], position: numbers[at + 3])
             }
-            return Acquaintance(address: String(decoding: rest, as: UTF8.self), isListed: numbers[0] != 0, disks: disks)
+            return MetHost(address: String(decoding: rest, as: UTF8.self), isListed: numbers[0] != 0, disks: disks)
         }
         set {
             guard let host = newValue else { return write("host \(id)", []) }

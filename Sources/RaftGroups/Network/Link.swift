@@ -13,17 +13,17 @@ final class Link: PeerLink, ReplyPath, @unchecked Sendable {
 
     let id: UInt64
     let host: NodeID
-    let port: Port
+    let transport: ReplicaTransport
     let isSnapshot: Bool
     private let loop: any Loop
     /// Nil while the link waits for a connection, and once it has ended.
-    var line: Line?
+    var connection: HostConnection?
     /// Of the end that sends requests; nil once the link has ended.
     var observer: (any PeerLinkObserver)?
     /// Of the end that replies: what the other end has said.
     let hello: Hello?
-    var isOpen = false { didSet { replica = port.replica } }
-    /// That of the port, which is not in the processor's cache when a message arrives.
+    var isOpen = false { didSet { replica = transport.replica } }
+    /// That of the transport, which is not in the processor's cache when a message arrives.
     private(set) var replica: ReplicaLoop?
     var isEnded = false
     /// Of a snapshot's link: when it began, or last made progress.
@@ -38,17 +38,18 @@ final class Link: PeerLink, ReplyPath, @unchecked Sendable {
     private var isBusy: Bool
 
     init(
-        _ id: UInt64, with host: NodeID, _ port: Port, observer: (any PeerLinkObserver)? = nil, hello: Hello? = nil,
+        _ id: UInt64, with host: NodeID, _ transport: ReplicaTransport, observer: (any PeerLinkObserver)? = nil,
+        hello: Hello? = nil,
         isSnapshot: Bool = false
     ) {
         self.id = id
         self.host = host
-        self.port = port
+        self.transport = transport
         self.observer = observer
         self.hello = hello
         self.isSnapshot = isSnapshot
         isBusy = isSnapshot
-        loop = port.loop
+        loop = transport.loop
     }
 
     private var isOnLoop: Bool { loop.isIsolatingCurrentContext() == true }
@@ -75,12 +76,12 @@ final class Link: PeerLink, ReplyPath, @unchecked Sendable {
 
     /// Sends a message once everything that the replica remembers of its peers is durable.
     func emit(_ message: HostMessage) {
-        guard let line else { return }
-        guard port.holdCount == 0 else { return port.held.append((self, message)) }
+        guard let connection else { return }
+        guard transport.holdCount == 0 else { return transport.held.append((self, message)) }
         switch message {
         // These requests must stay ordered with appends.
         case .request(_, .append), .request(_, .snapshot), .request(_, .forward), .request(_, .timeoutNow):
-            let (beat, size) = (port.board.beatCount, message.byteCount)
+            let (beat, size) = (transport.connections.beatCount, message.byteCount)
             if sent.beat != beat {
                 // Nothing can be overtaken after a whole interval without such a message.
                 if beat > sent.beat + 1, backlog.isEmpty { isBusy = isSnapshot }
@@ -88,8 +89,8 @@ final class Link: PeerLink, ReplyPath, @unchecked Sendable {
             }
             sent.byteCount += size
             if size > Self.largeBytes || sent.byteCount > Self.busyBytes { isBusy = true }
-            if isBusy { line.send(inTurn: message, of: self) } else { line.send(message) }
-        default: line.send(message)
+            if isBusy { connection.send(inTurn: message, of: self) } else { connection.send(message) }
+        default: connection.send(message)
         }
     }
 
@@ -98,7 +99,7 @@ final class Link: PeerLink, ReplyPath, @unchecked Sendable {
         let delay = unansweredSince.take().map { loop.now - $0 } ?? .zero
         guard case .received(let count) = reply.outcome, count > receivedBytes else { return }
         receivedBytes = count
-        if delay < port.board.timing.electionTimeout.lowerBound { advancedAt = loop.now }
+        if delay < transport.connections.timing.electionTimeout.lowerBound { advancedAt = loop.now }
     }
 
     func opened(to hello: Hello) {
@@ -111,13 +112,13 @@ final class Link: PeerLink, ReplyPath, @unchecked Sendable {
     func end(_ end: LinkEnd, tellsOtherEnd: Bool) {
         guard !isEnded else { return }
         isEnded = true
-        if let line = line.take() {
-            line.links[id] = nil
-            if tellsOtherEnd { line.send(.close(link: id, end)) }
+        if let connection = connection.take() {
+            connection.links[id] = nil
+            if tellsOtherEnd { connection.send(.close(link: id, end)) }
         }
         (backlog, early) = ([], [])
-        port.forget(self)
-        if rests, hello != nil { port.receiver?.connectionBroke(from: host) }
+        transport.forget(self)
+        if rests, hello != nil { transport.receiver?.connectionBroke(from: host) }
         observer.take()?.linkClosed(LinkFailure(end.reason, isRemoval: end.kind == .removed))
     }
 }

@@ -49,14 +49,14 @@ extension GroupHost {
     /// Called once per heartbeat interval.
     func placeGroups() {
         guard let layout = settings.layout, isStarted, !isStopping else { return }
-        for peer in board.peers.values {
-            let isHeard = peer.isReachable || board.isCalled(by: peer.id)
-            placement.silentSince[peer.id] = isHeard ? nil : placement.silentSince[peer.id] ?? board.beatCount
+        for peer in connections.peers.values {
+            let isHeard = peer.isReachable || connections.isCalled(by: peer.id)
+            placement.silentSince[peer.id] = isHeard ? nil : placement.silentSince[peer.id] ?? connections.beatCount
         }
         guard !placement.isBusy, placement.dueAt <= loop.now else { return }
         guard isFounder(of: layout) || isPlanner else {
             // This host then calls all members. Otherwise the planner, or the leader of a move, might never hear of it.
-            if board.beatCount % (Self.beatsUntilCalled * (replicas.isEmpty ? 1 : 10)) == 0 {
+            if connections.beatCount % (Self.beatsUntilCalled * (replicas.isEmpty ? 1 : 10)) == 0 {
                 survey(layout.names) { _, _ in }
             }
             return tell(nil)
@@ -78,12 +78,15 @@ extension GroupHost {
     }
 
     private var isPlanner: Bool {
-        !board.peers.values.contains { $0.id < id && $0.isReachable && $0.beat?.groupCount == board.beat.groupCount }
+        !connections.peers.values.contains {
+            $0.id < id && $0.isReachable && $0.beat?.groupCount == connections.beat.groupCount
+        }
     }
 
     private func isFounder(of layout: GroupLayout) -> Bool {
         memory.isFounding
-            || layout.bootstraps && replicas.isEmpty && tombstones.isEmpty && board.listed.keys.allSatisfy { $0 >= id }
+            || layout.bootstraps && replicas.isEmpty && tombstones.isEmpty
+                && connections.listed.keys.allSatisfy { $0 >= id }
     }
 
     private func tell(_ warning: String?, isProblem: Bool = false) {
@@ -117,17 +120,17 @@ extension GroupHost {
             if isFounding || answers && beat?.groupCount == layout.names.count && beat?.isDraining == false {
                 host.condition = .fit
             } else if let since = placement.silentSince[id], let limit = settings.replacesHostsAfter,
-                hasLasted(board.beatCount - since, limit)
+                hasLasted(connections.beatCount - since, limit)
             {
                 host.condition = .lost
             }
             return host
         }
-        let others = board.sortedPeers.map {
-            host($0.id, $0.beat, answers: $0.isReachable && board.isCalled(by: $0.id))
+        let others = connections.sortedPeers.map {
+            host($0.id, $0.beat, answers: $0.isReachable && connections.isCalled(by: $0.id))
         }
         return PlacementRules(
-            hosts: others + [host(id, board.beat, answers: true)], replicaCount: layout.replicaCount,
+            hosts: others + [host(id, connections.beat, answers: true)], replicaCount: layout.replicaCount,
             leaderZones: settings.leaderZones)
     }
 
@@ -142,11 +145,11 @@ extension GroupHost {
         guard generation.id == 0, unknown.count == reports.count || memory.isFounding else { return false }
         placement.dueAt = loop.now
         // A host that has called during the survey was not asked.
-        let unheard = board.sortedPeers.filter { peer in
+        let unheard = connections.sortedPeers.filter { peer in
             peer.beat == nil || !reports.allSatisfy { $0.contains { $0.host == peer.id } }
         }
         let awaited = Set(silent + unheard.map(\.id)).sorted()
-        if let other = board.sortedPeers.first(where: { $0.beat?.groupCount ?? reports.count != reports.count }) {
+        if let other = connections.sortedPeers.first(where: { $0.beat?.groupCount ?? reports.count != reports.count }) {
             tell(
                 "host \(other.id) has a groupCount of \(other.beat?.groupCount ?? 0), and this one of \(reports.count); run the same service on all hosts",
                 isProblem: true)
@@ -158,7 +161,7 @@ extension GroupHost {
             tell(
                 "no host has the groups of actors; bring their disks back, or restore a backup. For a new service, start the host with the lowest id with bootstrap",
                 isProblem: true)
-        } else if board.peers.isEmpty, board.beatCount < Self.beatsUntilCalled {
+        } else if connections.peers.isEmpty, connections.beatCount < Self.beatsUntilCalled {
             // The service may have grown from this host, which has forgotten the others with its disk.
             tell("waiting a moment for calls from the hosts of an existing service")
         } else {
@@ -178,7 +181,7 @@ extension GroupHost {
     }
 
     private func moveOne(_ layout: GroupLayout, _ reports: [Reports], _ all: Countdown) {
-        var groups = reports.map { PlacementRules.Group($0) { board.peers[$0]?.beat?.unreachable } }
+        var groups = reports.map { PlacementRules.Group($0) { connections.peers[$0]?.beat?.unreachable } }
         for (index, end) in placement.postponed where loop.now < end { groups[index].isSettled = false }
         guard let step = rules(layout).next(groups) else { return }
         let name = layout.names[step.group]

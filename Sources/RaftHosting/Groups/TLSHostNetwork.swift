@@ -7,15 +7,15 @@ struct TLSHostNetwork: HostNetwork {
     let wire: HostWire
 
     func start(accepting: @escaping @Sendable (NodeID, any HostChannel) -> any HostListener) {
-        wire.start { host, line in
-            let connection = TLSHostChannel(line: line)
+        wire.start { host, session in
+            let connection = TLSHostChannel(session: session)
             connection.listener = accepting(host, connection)
             return connection
         }
     }
 
     func dial(_ host: NodeID, at address: String, _ listener: any HostListener) {
-        let connection = TLSHostChannel(line: nil)
+        let connection = TLSHostChannel(session: nil)
         connection.listener = listener
         wire.dial(host, at: address, connection)
     }
@@ -27,23 +27,23 @@ struct TLSHostNetwork: HostNetwork {
 
 private final class TLSHostChannel: HostChannel, HostWire.Listener, @unchecked Sendable {
     // @unchecked: belongs to the host's loop.
-    private var line: HostWire.Line?
+    private var session: HostWire.Session?
     private var compressor = RequestCompressor()
     var listener: (any HostListener)?
 
-    init(line: HostWire.Line?) { self.line = line }
+    init(session: HostWire.Session?) { self.session = session }
 
     func send(_ messages: [HostMessage], isBulk: Bool) {
-        line?.send(HostCodec.encode(messages, compressor), isBulk: isBulk)
+        session?.send(HostCodec.encode(messages, compressor), isBulk: isBulk)
     }
 
     func close(_ reason: String) {
         listener = nil
-        line.take()?.close(reason)
+        session.take()?.close(reason)
     }
 
-    func opened(_ line: HostWire.Line) {
-        self.line = line
+    func opened(_ session: HostWire.Session) {
+        self.session = session
         listener?.opened(self)
     }
 
@@ -53,13 +53,13 @@ private final class TLSHostChannel: HostChannel, HostWire.Listener, @unchecked S
             listener?.received(messages, isBulk: isBulk)
         } catch {
             let reason = "a message cannot be read: \(error.message)"
-            line?.close(reason)
+            session?.close(reason)
             ended(reason, isBroken: false)
         }
     }
 
     func ended(_ reason: String, isBroken: Bool) {
-        line = nil
+        session = nil
         listener.take()?.ended(reason, isBroken: isBroken)
     }
 }

@@ -7,36 +7,36 @@ enum HostMoves {
 
     static func offer(_ table: inout ServiceTable) {
         let refusal = RPCStatus(.failedPrecondition, "there is no connection that can move now; try again later")
-        let begun = Locked<[Principal: (ticket: [UInt8], line: HostWire.Line)]>([:])
+        let begun = Locked<[Principal: (ticket: [UInt8], session: HostWire.Session)]>([:])
         table.add(
             begin,
             .connected { call, connection in
-                guard let line = connection.attachment as? HostWire.Line else { return call.fail(refusal) }
+                guard let session = connection.attachment as? HostWire.Session else { return call.fail(refusal) }
                 let ticket = Wire.bytes(UInt64.random(in: 0 ... .max))
-                begun.withLock { $0[call.principal] = (ticket, line) }
+                begun.withLock { $0[call.principal] = (ticket, session) }
                 call.respond(ticket)
             })
         table.add(
             resume,
             .connected { call, connection in
-                guard let (ticket, line) = begun.withLock({ $0.removeValue(forKey: call.principal) }),
-                    ticket == call.request, connection.attachment == nil, line.listener != nil, !line.isMoving
+                guard let (ticket, session) = begun.withLock({ $0.removeValue(forKey: call.principal) }),
+                    ticket == call.request, connection.attachment == nil, session.listener != nil, !session.isMoving
                 else { return call.fail(refusal) }
-                (line.successor, connection.attachment) = (connection, line)
+                (session.successor, connection.attachment) = (connection, session)
                 call.respond([])
             })
     }
 
-    /// Lets a dialled line move. One to a host of an older release stays where it is.
-    static func enable(for line: HostWire.Line, timeout: Duration) {
-        line.dialled?.moveBeforeExpiry { [weak line] next, done in
-            guard let current = line?.dialled, line?.isMoving == false else { return done(false) }
+    /// Lets a dialled session move. One to a host of an older release stays where it is.
+    static func enable(for session: HostWire.Session, timeout: Duration) {
+        session.dialled?.moveBeforeExpiry { [weak session] next, done in
+            guard let current = session?.dialled, session?.isMoving == false else { return done(false) }
             current.call(begin, [], timeout: timeout) { result in
                 guard case .success(let ticket) = result else { return done(false) }
                 next.call(resume, ticket, timeout: timeout) { done($0.failure == nil) }
             }
-        } didMove: { [weak line] in
-            line?.moved()
+        } didMove: { [weak session] in
+            session?.moved()
         }
     }
 }

@@ -4,9 +4,9 @@ package import Raft
 
 /// The TLS connections between hosts of many groups: two streams of bytes on each. Everything happens on one loop.
 package final class HostWire: Sendable {
-    /// Hears of one connection, never during a call of the wire or a line.
+    /// Hears of one connection, never during a call of the wire or a session.
     package protocol Listener: AnyObject, Sendable {
-        func opened(_ line: Line)
+        func opened(_ session: Session)
         func received(_ bytes: [UInt8], isBulk: Bool)
         func ended(_ reason: String, isBroken: Bool)
     }
@@ -41,7 +41,7 @@ package final class HostWire: Sendable {
     }
 
     /// Starts the server.
-    package func start(accepting: @escaping @Sendable (NodeID, Line) -> any Listener) {
+    package func start(accepting: @escaping @Sendable (NodeID, Session) -> any Listener) {
         var table = ServiceTable()
         HostMoves.offer(&table)
         for (method, handler) in calls.withLock({ exchange(&$0, with: []) }) {
@@ -59,26 +59,27 @@ package final class HostWire: Sendable {
                 if let host = connection.principal.node, admitted?.contains(host) == false {
                     return .failure(RPCStatus(.permissionDenied, Self.unlisted(host)))
                 }
-                if let line = connection.attachment as? Line, line.successor === connection {
-                    return line.adopt(stream) ? .success(line) : .failure(Self.disorder)
+                if let session = connection.attachment as? Session, session.successor === connection {
+                    return session.adopt(stream) ? .success(session) : .failure(Self.disorder)
                 }
                 guard connection.attachment == nil else { return .failure(Self.disorder) }
-                let line = Line()
-                (line.light.stream, line.accepted, connection.attachment) = (stream, connection, line)
-                return .success(line)
+                let session = Session()
+                (session.light.stream, session.accepted, connection.attachment) = (stream, connection, session)
+                return .success(session)
             })
         table.add(
             Self.bulk,
             .connectedStream { stream, connection in
-                if let line = connection.attachment as? Line, line.successor === connection {
-                    return line.adopt(stream) ? .success(line) : .failure(Self.disorder)
+                if let session = connection.attachment as? Session, session.successor === connection {
+                    return session.adopt(stream) ? .success(session) : .failure(Self.disorder)
                 }
-                guard let line = connection.attachment as? Line, line.light.stream != nil, line.bulk.stream == nil,
+                guard let session = connection.attachment as? Session, session.light.stream != nil,
+                    session.bulk.stream == nil,
                     let host = connection.principal.node
                 else { return .failure(Self.disorder) }
-                line.bulk.stream = stream
-                line.listener = accepting(host, line)
-                return .success(line)
+                session.bulk.stream = stream
+                session.listener = accepting(host, session)
+                return .success(session)
             })
         for server in transport.memberServers { server.serve(.peer, table, on: eventLoop) }
         transport.startServers()
@@ -97,12 +98,12 @@ package final class HostWire: Sendable {
             switch result {
             case .failure(let status): listener.ended(status.message, isBroken: false)
             case .success(let connection):
-                let line = Line()
-                (line.listener, line.dialled) = (listener, connection)
-                line.light.stream = connection.open(Self.light, line)
-                line.bulk.stream = connection.open(Self.bulk, line)
-                HostMoves.enable(for: line, timeout: self.limits.handshakeTimeout)
-                listener.opened(line)
+                let session = Session()
+                (session.listener, session.dialled) = (listener, connection)
+                session.light.stream = connection.open(Self.light, session)
+                session.bulk.stream = connection.open(Self.bulk, session)
+                HostMoves.enable(for: session, timeout: self.limits.handshakeTimeout)
+                listener.opened(session)
             }
         }
         begin(dial, to: host, timeout: limits.handshakeTimeout)

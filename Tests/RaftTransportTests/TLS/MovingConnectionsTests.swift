@@ -133,14 +133,14 @@ struct MovingConnectionsTests {
     /// Keeps numbered messages in flight in both lanes, and checks their order.
     private final class Host: HostWire.Listener, @unchecked Sendable {
         // @unchecked: `line` and the numbers belong to the loop.
-        var line: HostWire.Line?
+        var line: HostWire.Session?
         private var sent: [UInt8] = [0, 0]
         private var expected: [UInt8] = [0, 0]
         /// For each lane, the streams on which messages have arrived.
         let streams = Locked<[[RPCStream]]>([[], []])
         let faults = Locked<[String]>([])
 
-        func opened(_ line: HostWire.Line) {
+        func opened(_ line: HostWire.Session) {
             self.line = line
             for turn in 0..<16 { send(turn % 2) }
         }

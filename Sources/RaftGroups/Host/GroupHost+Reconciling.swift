@@ -1,24 +1,24 @@
 internal import Raft
 internal import RaftStorage
 
-// Looks after a replica that the census has found out of order: ends it on evidence, or completes what was interrupted.
+// Reconciles a replica that the scan has found out of order: ends it on evidence, or completes what was interrupted.
 
 extension GroupHost {
     private typealias Progress = (term: Term, last: LogID, joinCount: Int)
 
-    func tend(_ replica: Replica) {
+    func reconcile(_ replica: Replica) {
         let name = replica.name
         guard changing[name] == nil else { return }
-        (replica.tendedAt, replica.isUrgent) = (loop.now, false)
-        if replica.node?.withStatus({ Look($0).hasEnded }) == true { return end(name, .deleted) }
-        (replica.isChecking, replica.announcedAt) = (true, board.openedCount)
+        (replica.reconciledAt, replica.isUrgent) = (loop.now, false)
+        if replica.node?.withStatus({ ReplicaSummary($0).hasEnded }) == true { return end(name, .deleted) }
+        (replica.isChecking, replica.announcedAt) = (true, connections.openedCount)
         let before = progress(of: replica)
         // The old group may have moved to hosts that never call this replica.
         let lineage = report(name).lineage
         askAll(lineage.count > 1 ? .supersede(lineage) : .inquire, name) { [self] reports, failures in
             replica.isChecking = false
             if reports.contains(where: \.report.isStarting)
-                || failures.keys.contains(where: { board.peers[$0]?.line?.isOpen == true })
+                || failures.keys.contains(where: { connections.peers[$0]?.connection?.isOpen == true })
             {
                 replica.announcedAt = nil
             }
@@ -32,7 +32,7 @@ extension GroupHost {
             for (host, report) in reports where host == report.leader && host != id {
                 // Another group of the same name has no say: this may be the only copy of its data.
                 guard own.generation ?? report.generation == report.generation else { continue }
-                // A member's leader is not woken for nothing.
+                // Wake the leader only if this replica is moving or may have been removed.
                 if replica.move != nil || hasLeft(replica, report, since: before) {
                     consult(host, about: replica, since: before)
                 }
@@ -47,14 +47,14 @@ extension GroupHost {
     private func completeFounding(_ own: GroupReport, _ name: String, _ reports: Reports) {
         guard let configuration = own.configuration else { return }
         for host in FoundingRules.absentees(of: configuration, reports) {
-            board.ask(host, own.founding.map(GroupRequest.found) ?? .catchUp, name) { _ in }
+            connections.ask(host, own.founding.map(GroupRequest.found) ?? .catchUp, name) { _ in }
         }
     }
 
     /// Continues a replica's move, or removes the replica, by the committed configuration of its leader.
     private func consult(_ leader: NodeID, about replica: Replica, since before: Progress) {
         let name = replica.name
-        board.ask(leader, .confirm, name) { [self] result in
+        connections.ask(leader, .confirm, name) { [self] result in
             let own = report(name)
             guard let confirmed = try? result.get(), let configuration = confirmed.configuration,
                 isUndisturbed(replica),
@@ -63,7 +63,7 @@ extension GroupHost {
             if let move = replica.move, move.generation == confirmed.generation,
                 MoveRules.resumes(move, to: id, in: configuration)
             {
-                return board.ask(leader, .move(from: move.source, to: id), name) { [self] result in
+                return connections.ask(leader, .move(from: move.source, to: id), name) { [self] result in
                     guard isUndisturbed(replica), replica.move == move else { return }
                     switch result {
                     case .success(let report):

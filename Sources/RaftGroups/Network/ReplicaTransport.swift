@@ -1,9 +1,9 @@
 internal import Raft
 
 /// The transport of one replica: its links on the host's connections.
-final class Port: Transport, @unchecked Sendable {
+final class ReplicaTransport: Transport, @unchecked Sendable {
     // @unchecked: belongs to the host's loop, which is its node's.
-    let board: Switchboard
+    let connections: HostConnections
     let loop: any Loop
     /// Nil before the node has started, and after it has stopped.
     private(set) var receiver: (any PeerReceiver)?
@@ -15,9 +15,9 @@ final class Port: Transport, @unchecked Sendable {
     private(set) var holdCount = 0
     var held: [(link: Link, message: HostMessage)] = []
 
-    init(_ board: Switchboard) {
-        self.board = board
-        loop = board.loop
+    init(_ connections: HostConnections) {
+        self.connections = connections
+        loop = connections.loop
     }
 
     var linkCount: Int { links.count }
@@ -27,7 +27,7 @@ final class Port: Transport, @unchecked Sendable {
 
     func forget(_ link: Link) {
         links.removeAll { $0 === link }
-        board.forget(link)
+        connections.forget(link)
     }
 
     /// Holds back all messages until the result is called.
@@ -55,23 +55,24 @@ final class Port: Transport, @unchecked Sendable {
         guard !isStopped else { return }
         self.receiver = receiver
         // Not during this call.
-        loop.post(Block { [self] in for link in links where link.hello != nil && !link.isOpen { board.admit(link) } })
+        loop.post(
+            Block { [self] in for link in links where link.hello != nil && !link.isOpen { connections.admit(link) } })
     }
 
     func connect(to peer: NodeID, at address: String, observer: any PeerLinkObserver) -> any PeerLink {
-        board.connect(self, to: peer, at: address, observer, isSnapshot: false)
+        connections.connect(self, to: peer, at: address, observer, isSnapshot: false)
     }
 
     func connectForSnapshot(to peer: NodeID, at address: String, observer: any PeerLinkObserver) -> any PeerLink {
-        board.connect(self, to: peer, at: address, observer, isSnapshot: true)
+        connections.connect(self, to: peer, at: address, observer, isSnapshot: true)
     }
 
     func probe(_ peer: NodeID, at address: String, refused: @escaping @Sendable () -> Void) {
-        board.probe(peer, refused: refused)
+        connections.probe(peer, refused: refused)
     }
 
     func stop() {
         for link in links { link.observer = nil }
-        close(LinkEnd("the replica on host \(board.me) has stopped"))
+        close(LinkEnd("the replica on host \(connections.me) has stopped"))
     }
 }

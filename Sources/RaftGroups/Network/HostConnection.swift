@@ -4,7 +4,7 @@ internal import Raft
 /// One connection to another host, and what waits to be sent on it. What one pass of the loop sends leaves together.
 ///
 /// The requests of busy links take turns in the bulk lane, so that they delay neither the quiet links nor each other for long.
-final class Line: HostListener, Activated, @unchecked Sendable {
+final class HostConnection: HostListener, Activated, @unchecked Sendable {
     // @unchecked: belongs to the host's loop.
 
     /// The most bytes of bulk requests that the other host has not confirmed.
@@ -15,17 +15,17 @@ final class Line: HostListener, Activated, @unchecked Sendable {
 
     let host: NodeID
     let isDialled: Bool
-    private unowned let board: Switchboard
+    private unowned let connections: HostConnections
     private let loop: any Loop
-    private var connection: (any HostChannel)?
+    private var channel: (any HostChannel)?
     private(set) var isEnded = false
     var heardAt: Instant
     var isSilent = false
-    /// Whether nothing that the other host says counts.
+    /// Whether messages from the other host are dropped.
     var isIgnored = false
-    /// Whether the other host is of another generation. The line then stays silent.
+    /// Whether the other host is of another generation. The connection then stays silent.
     var isForeign = false
-    /// The links that this host has opened on a line that it has dialled, or else the other host's.
+    /// The links that this host has opened on a connection that it has dialled, or else the other host's.
     @exclusivity(unchecked) var links: [UInt64: Link] = [:]
 
     @exclusivity(unchecked) private var light: [HostMessage] = []
@@ -35,16 +35,16 @@ final class Line: HostListener, Activated, @unchecked Sendable {
     private var unconfirmedBytes = 0
     private var isPosted = false
 
-    init(to host: NodeID, isDialled: Bool, _ board: Switchboard, _ connection: (any HostChannel)? = nil) {
+    init(to host: NodeID, isDialled: Bool, _ connections: HostConnections, _ channel: (any HostChannel)? = nil) {
         self.host = host
         self.isDialled = isDialled
-        self.board = board
-        self.connection = connection
-        loop = board.loop
+        self.connections = connections
+        self.channel = channel
+        loop = connections.loop
         heardAt = loop.now
     }
 
-    var isOpen: Bool { connection != nil }
+    var isOpen: Bool { channel != nil }
     var sortedLinks: [Link] { links.values.sorted { $0.id < $1.id } }
 
     // MARK: Sending
@@ -52,7 +52,7 @@ final class Line: HostListener, Activated, @unchecked Sendable {
     func send(_ message: HostMessage) {
         guard !isEnded else { return }
         if !isDialled, message.byteCount > Link.largeBytes { bulk.append(message) } else { light.append(message) }
-        if light.count >= Self.maximumLightCount, let connection { flush(&light, to: connection, isBulk: false) }
+        if light.count >= Self.maximumLightCount, let channel { flush(&light, to: channel, isBulk: false) }
         post()
     }
 
@@ -70,45 +70,45 @@ final class Line: HostListener, Activated, @unchecked Sendable {
 
     func activate() {
         isPosted = false
-        guard let connection else { return }
+        guard let channel else { return }
         while unconfirmedBytes < Self.window, let link = busy.popFirst() {
             guard let message = link.backlog.popFirst() else { continue }
             unconfirmedBytes += message.byteCount
             bulk.append(message)
             if !link.backlog.isEmpty { busy.append(link) }
         }
-        flush(&light, to: connection, isBulk: false)
-        flush(&bulk, to: connection, isBulk: true)
+        flush(&light, to: channel, isBulk: false)
+        flush(&bulk, to: channel, isBulk: true)
     }
 
-    private func flush(_ messages: inout [HostMessage], to connection: any HostChannel, isBulk: Bool) {
+    private func flush(_ messages: inout [HostMessage], to channel: any HostChannel, isBulk: Bool) {
         var (start, byteCount) = (0, 0)
         for position in messages.indices {
             let size = messages[position].byteCount
             if position > start, byteCount + size > Self.maximumBatchBytes {
-                connection.send(Array(messages[start..<position]), isBulk: isBulk)
+                channel.send(Array(messages[start..<position]), isBulk: isBulk)
                 (start, byteCount) = (position, 0)
             }
             byteCount += size
         }
-        if start < messages.count { connection.send(start == 0 ? messages : Array(messages[start...]), isBulk: isBulk) }
+        if start < messages.count { channel.send(start == 0 ? messages : Array(messages[start...]), isBulk: isBulk) }
         messages.removeAll(keepingCapacity: messages.count <= 1024)
     }
 
     func close(_ reason: String) {
         guard !isEnded else { return }
         activate()
-        connection?.close(reason)
+        channel?.close(reason)
         ended(reason, isBroken: false)
     }
 
     // MARK: From the network
 
-    func opened(_ connection: any HostChannel) {
-        guard !isEnded else { return connection.close("it is no longer needed") }
-        self.connection = connection
+    func opened(_ channel: any HostChannel) {
+        guard !isEnded else { return channel.close("it is no longer needed") }
+        self.channel = channel
         heardAt = loop.now
-        board.opened(self)
+        connections.opened(self)
     }
 
     func received(_ messages: [HostMessage], isBulk: Bool) {
@@ -130,14 +130,14 @@ final class Line: HostListener, Activated, @unchecked Sendable {
     private func deliver(_ message: HostMessage, nextLink: UInt64?) {
         guard let nextLink, let (id, isAcknowledgement) = message.replication, id != nextLink,
             let replica = links[id]?.replica
-        else { return board.received(message, on: self) }
-        replica.run(isAcknowledgement: isAcknowledgement) { board.received(message, on: self) }
+        else { return connections.received(message, on: self) }
+        replica.run(isAcknowledgement: isAcknowledgement) { connections.received(message, on: self) }
     }
 
     func ended(_ reason: String, isBroken: Bool) {
         guard !isEnded else { return }
-        (isEnded, connection, light, bulk, busy) = (true, nil, [], [], [])
-        board.ended(self, reason, isBroken: isBroken)
+        (isEnded, channel, light, bulk, busy) = (true, nil, [], [], [])
+        connections.ended(self, reason, isBroken: isBroken)
     }
 }
 

@@ -2,29 +2,29 @@ internal import DequeModule
 internal import Logging
 internal import Raft
 
-/// What a ``Switchboard`` needs of its host.
-protocol SwitchboardOwner: AnyObject {
-    /// The port of the replica that this one calls, or the reason why there is none.
-    func port(for hello: Hello) -> Result<Port, LinkEnd>
-    /// Another host says that a group with the name of this port's is deleted.
-    func heardDeleted(_ port: Port)
+/// What a ``HostConnections`` needs of its host.
+protocol HostConnectionsOwner: AnyObject {
+    /// The transport of the replica that this one calls, or the reason why there is none.
+    func transport(for hello: Hello) -> Result<ReplicaTransport, LinkEnd>
+    /// Another host says that a group with the name of this transport's is deleted.
+    func heardDeleted(_ transport: ReplicaTransport)
     /// Whether the group was recovered without the replica that calls.
     func isSuperseded(_ hello: Hello) -> Bool
-    /// Another host says that of the replica of this port.
-    func heardSuperseded(_ port: Port)
-    /// A link of this port has opened, and has sent nothing yet.
-    func met(_ hello: Hello, on port: Port)
+    /// Another host says that of the replica of this transport.
+    func heardSuperseded(_ transport: ReplicaTransport)
+    /// A link of this transport has opened, and has sent nothing yet.
+    func met(_ hello: Hello, on transport: ReplicaTransport)
     /// Takes a beat, and returns false if its host runs on an old copy of its directory.
     func heard(_ beat: HostBeat, from host: NodeID) -> Bool
     /// Hears of a host of another generation, and returns true if this one has joined that.
     func heard(of other: HostGeneration, from host: NodeID) -> Bool
-    func serve(_ request: GroupRequest, _ group: String, answer: @escaping Switchboard.Answer)
+    func serve(_ request: GroupRequest, _ group: String, answer: @escaping HostConnections.Answer)
 }
 
 extension LinkEnd: Error {}
 
 /// Keeps one connection to each other host, and carries the links of all groups and the hosts' own questions on them.
-final class Switchboard: @unchecked Sendable {
+final class HostConnections: @unchecked Sendable {
     // @unchecked: belongs to the host's loop.
     typealias Answer = @Sendable (Result<GroupReport, RaftError>) -> Void
 
@@ -32,7 +32,7 @@ final class Switchboard: @unchecked Sendable {
     final class Peer {
         let id: NodeID
         var address: String
-        var line: Line?
+        var connection: HostConnection?
         /// Why the last connection has failed; nil once one is open.
         var failure: String?
         var dialsAt = Instant.zero
@@ -52,7 +52,7 @@ final class Switchboard: @unchecked Sendable {
             self.address = address
         }
 
-        var isReachable: Bool { line.map { $0.isOpen && !$0.isSilent } ?? false }
+        var isReachable: Bool { connection.map { $0.isOpen && !$0.isSilent } ?? false }
     }
     struct Question {
         let host: NodeID
@@ -68,13 +68,13 @@ final class Switchboard: @unchecked Sendable {
     let loop: any Loop
     let logger: Logger
     /// Nil once the host has stopped.
-    weak var owner: (any SwitchboardOwner)?
+    weak var owner: (any HostConnectionsOwner)?
     var beat: HostBeat
     private(set) var beatCount = 0
     private(set) var peers: [NodeID: Peer] = [:]
     /// Whether a piece has arrived since the host last reset this.
     var hasReceivedSnapshot = false
-    var accepted: [Line] = []
+    var accepted: [HostConnection] = []
     var questions: [UInt64: Question] = [:]
     private let network: any HostNetwork
     let timing: ClusterTiming
@@ -102,22 +102,22 @@ final class Switchboard: @unchecked Sendable {
 
     var sortedPeers: [Peer] { peers.values.sorted { $0.id < $1.id } }
 
-    func start(_ owner: any SwitchboardOwner) {
+    func start(_ owner: any HostConnectionsOwner) {
         self.owner = owner
-        network.start { [self] host, connection in
-            let line = Line(to: host, isDialled: false, self, connection)
+        network.start { [self] host, channel in
+            let connection = HostConnection(to: host, isDialled: false, self, channel)
             if self.owner == nil || host == me {
-                loop.post(Block { line.close("host \(self.me) has stopped, or has called itself") })
+                loop.post(Block { connection.close("host \(self.me) has stopped, or has called itself") })
             } else {
-                accepted.append(line)
+                accepted.append(connection)
             }
-            return line
+            return connection
         }
     }
 
     func stop() {
         owner = nil
-        for line in sortedPeers.compactMap(\.line) + accepted { line.close("host \(me) has stopped") }
+        for connection in sortedPeers.compactMap(\.connection) + accepted { connection.close("host \(me) has stopped") }
         failQuestions("host \(me) has stopped") { _ in true }
     }
 
@@ -128,16 +128,19 @@ final class Switchboard: @unchecked Sendable {
         beat.unreachable = sortedPeers.filter { !$0.isReachable }.map(\.id)
         beginTransfers()
         for peer in sortedPeers {
-            if peer.line == nil, now >= peer.dialsAt { dial(peer) }
-            if let line = peer.line, line.isOpen { line.send(.beat(beat)) }
+            if peer.connection == nil, now >= peer.dialsAt { dial(peer) }
+            if let connection = peer.connection, connection.isOpen { connection.send(.beat(beat)) }
             peer.oneWayCount = peer.isReachable != isCalled(by: peer.id) ? peer.oneWayCount + 1 : 0
         }
-        for line in sortedPeers.compactMap(\.line) + accepted
-        where line.isOpen && !line.isSilent && now - line.heardAt >= timing.electionTimeout.lowerBound {
-            line.isSilent = true
-            for link in line.sortedLinks where link.rests { link.port.receiver?.connectionBroke(from: line.host) }
+        for connection in sortedPeers.compactMap(\.connection) + accepted
+        where connection.isOpen && !connection.isSilent && now - connection.heardAt >= timing.electionTimeout.lowerBound
+        {
+            connection.isSilent = true
+            for link in connection.sortedLinks where link.rests {
+                link.transport.receiver?.connectionBroke(from: connection.host)
+            }
         }
-        failQuestions("it does not answer") { $0.deadline <= now || peers[$0.host]?.line?.isSilent == true }
+        failQuestions("it does not answer") { $0.deadline <= now || peers[$0.host]?.connection?.isSilent == true }
     }
 
     // MARK: Hosts
@@ -156,7 +159,7 @@ final class Switchboard: @unchecked Sendable {
     /// Stops calling a host, until it calls or a group needs it.
     func forget(_ host: NodeID) {
         guard let peer = peers[host] else { return }
-        peer.line?.close("it is forgotten")
+        peer.connection?.close("it is forgotten")
         peers[host] = nil
         for link in peer.parked.values.sorted(by: { $0.id < $1.id }) {
             link.end(LinkEnd("it is forgotten"), tellsOtherEnd: false)
@@ -164,26 +167,26 @@ final class Switchboard: @unchecked Sendable {
     }
 
     func dial(_ peer: Peer) {
-        guard peer.line == nil, owner != nil else { return }
-        let line = Line(to: peer.id, isDialled: true, self)
-        peer.line = line
-        network.dial(peer.id, at: peer.address, line)
+        guard peer.connection == nil, owner != nil else { return }
+        let connection = HostConnection(to: peer.id, isDialled: true, self)
+        peer.connection = connection
+        network.dial(peer.id, at: peer.address, connection)
     }
 
-    func opened(_ line: Line) {
-        guard let peer = peers[line.host] else { return }
+    func opened(_ connection: HostConnection) {
+        guard let peer = peers[connection.host] else { return }
         openedCount += 1
         if peer.failure.take() != nil { logger.notice("host \(peer.id) can be reached again") }
-        line.send(.beat(beat))
+        connection.send(.beat(beat))
         for link in peer.parked.values.sorted(by: { $0.id < $1.id }) { begin(link) }
         for id in questions.keys.sorted() where questions[id]?.host == peer.id {
-            if let message = questions[id]?.message.take() { line.send(message) }
+            if let message = questions[id]?.message.take() { connection.send(message) }
         }
     }
 
-    func ended(_ line: Line, _ reason: String, isBroken: Bool) {
-        accepted.removeAll { $0 === line }
-        if let peer = peers[line.host], peer.line === line {
+    func ended(_ connection: HostConnection, _ reason: String, isBroken: Bool) {
+        accepted.removeAll { $0 === connection }
+        if let peer = peers[connection.host], peer.connection === connection {
             // The host may have moved, or may not know its address behind a gateway. So both are tried in turns.
             let addresses = [listed[peer.id], peer.beat?.address].compactMap { $0 }
             let other = peer.failure == nil ? nil : addresses.first { $0 != peer.address }
@@ -193,14 +196,16 @@ final class Switchboard: @unchecked Sendable {
             }
             // Soon after a connection that has worked; otherwise the other host's own call ends the pause.
             peer.dialsAt = loop.now + (peer.failure == nil ? .zero : timing.heartbeatInterval * 5)
-            (peer.line, peer.failure) = (nil, reason)
+            (peer.connection, peer.failure) = (nil, reason)
             for link in peer.parked.values.sorted(by: { $0.id < $1.id }) where !isPatient(link) {
                 link.end(LinkEnd(reason), tellsOtherEnd: false)
             }
             failQuestions(reason) { $0.host == peer.id }
         }
-        for link in line.sortedLinks {
-            if isBroken, !line.isDialled, !link.rests { link.port.receiver?.connectionBroke(from: line.host) }
+        for link in connection.sortedLinks {
+            if isBroken, !connection.isDialled, !link.rests {
+                link.transport.receiver?.connectionBroke(from: connection.host)
+            }
             link.end(LinkEnd(reason), tellsOtherEnd: false)
         }
     }
@@ -227,11 +232,12 @@ final class Switchboard: @unchecked Sendable {
     // MARK: Links that this host opens
 
     func connect(
-        _ port: Port, to host: NodeID, at address: String, _ observer: any PeerLinkObserver, isSnapshot: Bool
+        _ transport: ReplicaTransport, to host: NodeID, at address: String, _ observer: any PeerLinkObserver,
+        isSnapshot: Bool
     ) -> Link {
         lastID += 1
-        let link = Link(lastID, with: host, port, observer: observer, isSnapshot: isSnapshot)
-        port.add(link)
+        let link = Link(lastID, with: host, transport, observer: observer, isSnapshot: isSnapshot)
+        transport.add(link)
         guard host != ClusterConfiguration.endMark else { return link }
         learn(host, at: address)
         if isSnapshot {
@@ -248,12 +254,14 @@ final class Switchboard: @unchecked Sendable {
 
     private func begin(_ link: Link) {
         guard let peer = peers[link.host] else { return }
-        if let line = peer.line, line.isOpen, let hello = link.port.receiver?.hello {
+        if let connection = peer.connection, connection.isOpen, let hello = link.transport.receiver?.hello {
             peer.parked[link.id] = nil
-            link.line = line
-            line.links[link.id] = link
+            link.connection = connection
+            connection.links[link.id] = link
             link.emit(.open(link: link.id, hello))
-        } else if let reason = link.port.isStopped ? "this replica is ending" : isPatient(link) ? nil : peer.failure {
+        } else if let reason = link.transport.isStopped
+            ? "this replica is ending" : isPatient(link) ? nil : peer.failure
+        {
             loop.post(Block { link.end(LinkEnd(reason), tellsOtherEnd: false) })
         } else {
             peer.parked[link.id] = link
@@ -294,7 +302,8 @@ final class Switchboard: @unchecked Sendable {
 
     /// - Parameter answer: called once, later, on the loop.
     func ask(_ host: NodeID, _ request: GroupRequest, _ group: String, answer: @escaping Answer) {
-        guard host != me, let peer = peers[host], peer.isReachable || peer.failure == nil && peer.line?.isOpen != true,
+        guard host != me, let peer = peers[host],
+            peer.isReachable || peer.failure == nil && peer.connection?.isOpen != true,
             owner != nil
         else {
             return loop.post(
@@ -308,7 +317,7 @@ final class Switchboard: @unchecked Sendable {
         questions[lastID] = Question(
             host: host, deadline: loop.now + timing.electionTimeout.upperBound * 3,
             message: peer.isReachable ? nil : message, answer: answer)
-        if peer.isReachable { peer.line?.send(message) } else { dial(peer) }
+        if peer.isReachable { peer.connection?.send(message) } else { dial(peer) }
     }
 
     private func unreachable(_ host: NodeID, _ reason: String) -> RaftError {

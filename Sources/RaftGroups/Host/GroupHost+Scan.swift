@@ -6,31 +6,31 @@ internal import RaftStorage
 // Watching each node instead would cost every one of its steps.
 
 extension GroupHost {
-    static var beatsPerCensus: Int { 5 }
-    /// How many groups get a new leader, and how many are looked after, in one census.
+    static var beatsPerScan: Int { 5 }
+    /// How many groups get a new leader, and how many are reconciled, in one scan.
     private static var maximumActionCount: Int { 250 }
 
     /// Looking at thousands of resting replicas is most of an idle host's work.
-    var isCensusDue: Bool { board.beatCount % (Self.beatsPerCensus * (status.restingCount > 2000 ? 3 : 1)) == 0 }
+    var isScanDue: Bool { connections.beatCount % (Self.beatsPerScan * (status.restingCount > 2000 ? 3 : 1)) == 0 }
 
     /// Returns the replicas that lead.
     @discardableResult
-    func takeCensus() -> [Replica] {
+    func scanReplicas() -> [Replica] {
         var (counted, leading, troubled): (HostStatus, [Replica], [Replica]) = (HostStatus(), [], [])
         let (now, patience) = (loop.now, patience)
         var (arrived, joined): ([Replica], [Replica]) = ([], [])
         for replica in replicas.values {
-            let look = replica.node?.withStatus { Look($0) } ?? Look()
-            if look.isResting { counted.restingCount += 1 }
-            if look.role == .stopped {
+            let summary = replica.node?.withStatus { ReplicaSummary($0) } ?? ReplicaSummary()
+            if summary.isResting { counted.restingCount += 1 }
+            if summary.role == .stopped {
                 counted.stoppedCount += 1
-            } else if !look.hasLeader {
+            } else if !summary.hasLeader {
                 counted.leaderlessCount += 1
             }
-            if look.role == .leader { leading.append(replica) }
-            if !look.hasBacklog || look.applied != replica.applying.index {
-                replica.applying = (look.applied, board.beatCount)
-            } else if hasLasted(board.beatCount - replica.applying.since, patience) {
+            if summary.role == .leader { leading.append(replica) }
+            if !summary.hasBacklog || summary.applied != replica.applying.index {
+                replica.applying = (summary.applied, connections.beatCount)
+            } else if hasLasted(connections.beatCount - replica.applying.since, patience) {
                 counted.stalledGroups.insert(replica.name)
             }
             if replica.founding == nil, !replica.isGenerationNoted { joined.append(replica) }
@@ -40,32 +40,34 @@ extension GroupHost {
                 } else {
                     counted.moves[replica.name] = move.source
                 }
-            } else if look.isInOrder {
-                replica.tendedAt = now
+            } else if summary.isInOrder {
+                replica.reconciledAt = now
             }
-            let hasNews = look.isRecovered && look.role != .stopped && replica.announcedAt != board.openedCount
+            let hasNews =
+                summary.isRecovered && summary.role != .stopped && replica.announcedAt != connections.openedCount
             let isDue =
-                look.hasEnded || look.isRemoved || replica.isUrgent || hasNews || now - replica.tendedAt >= patience
+                summary.hasEnded || summary.isRemoved || replica.isUrgent || hasNews
+                || now - replica.reconciledAt >= patience
             if isDue, !replica.isChecking { troubled.append(replica) }
         }
         (counted.groupCount, counted.leaderCount, counted.isDraining) = (replicas.count, leading.count, isDrained)
-        counted.unreachableHosts = board.sortedPeers.filter { !$0.isReachable }.map(\.id)
-        counted.addresses = board.sortedPeers.map(\.address)
+        counted.unreachableHosts = connections.sortedPeers.filter { !$0.isReachable }.map(\.id)
+        counted.addresses = connections.sortedPeers.map(\.address)
         (counted.liveLogBytes, counted.memoryBytes) = (log.liveBytes, budget.usedByteCount)
         counted.problem = problem
         published.withLock { $0 = counted }
-        (board.beat.leaderCount, board.beat.isDraining) = (
-            leading.count, isDrained || isStopping || board.beat.isStalled
+        (connections.beat.leaderCount, connections.beat.isDraining) = (
+            leading.count, isDrained || isStopping || connections.beat.isStalled
         )
         for replica in joined.sorted(by: { $0.name < $1.name }) {
             guard let generation = replica.node?.clusterGenerationID else { continue }
             (memory[generationOf: replica.incarnation], replica.isGenerationNoted) = (generation, true)
         }
         for replica in arrived.sorted(by: { $0.name < $1.name }) { endMove(of: replica) }
-        for replica in troubled.sorted(by: { ($0.tendedAt, $0.name) < ($1.tendedAt, $1.name) }).prefix(
+        for replica in troubled.sorted(by: { ($0.reconciledAt, $0.name) < ($1.reconciledAt, $1.name) }).prefix(
             Self.maximumActionCount)
         {
-            tend(replica)
+            reconcile(replica)
         }
         avoidUnfitHosts(leading)
         handOver(stalled: counted.stalledGroups)
@@ -74,7 +76,7 @@ extension GroupHost {
         return leading
     }
 
-    struct Look {
+    struct ReplicaSummary {
         var role = NodeRole.stopped
         var (isResting, hasLeader, isRemoved, hasEnded, isInOrder) = (false, false, false, false, false)
         var (isRecovered, hasBacklog, applied) = (false, false, LogIndex.zero)
@@ -95,20 +97,20 @@ extension GroupHost {
 
     // MARK: Leaders
 
-    func possibleLeaders(where isFit: (Switchboard.Peer) -> Bool) -> [BalanceRules.Host] {
-        board.sortedPeers.filter { $0.isReachable && isFit($0) }.compactMap { peer in
+    func possibleLeaders(where isFit: (HostConnections.Peer) -> Bool) -> [BalanceRules.Host] {
+        connections.sortedPeers.filter { $0.isReachable && isFit($0) }.compactMap { peer in
             peer.beat.map { BalanceRules.Host(peer.id, $0, leaderZones: settings.leaderZones) }
         }
     }
 
     private func balance(_ leading: inout [Replica]) {
-        let isUrgent = board.beat.isDraining
-        let others = possibleLeaders { board.isCalled(by: $0.id) && (isUrgent || $0.avoidedUntil <= loop.now) }
+        let isUrgent = connections.beat.isDraining
+        let others = possibleLeaders { connections.isCalled(by: $0.id) && (isUrgent || $0.avoidedUntil <= loop.now) }
         var rules = BalanceRules(
-            own: .init(id, board.beat, leaderZones: settings.leaderZones), others: others,
+            own: .init(id, connections.beat, leaderZones: settings.leaderZones), others: others,
             balances: settings.balancesLeaders)
-        // The others count every census, and their beats must bring the result of the last transfers.
-        guard rules.mayGive, isUrgent || board.beatCount % (Self.beatsPerCensus * 3) == 0 else { return }
+        // The others count every scan, and their beats must bring the result of the last transfers.
+        guard rules.mayGive, isUrgent || connections.beatCount % (Self.beatsPerScan * 3) == 0 else { return }
         leading.sort { $0.name < $1.name }
         var left = Self.maximumActionCount
         // Those that rest first, because their callers notice nothing.

@@ -1,6 +1,6 @@
 extension HostWire {
     /// One connection. Its messages stay in order when it moves to a new socket; Protos/host.proto describes how.
-    package final class Line: RPCStreamHandler, @unchecked Sendable {
+    package final class Session: RPCStreamHandler, @unchecked Sendable {
         // @unchecked: belongs to the wire's loop.
 
         final class Lane {
@@ -90,7 +90,7 @@ extension HostWire {
         package func streamEnded(_ status: RPCStatus?, on stream: RPCStream) {
             let lane = lane(of: stream)
             if status == nil, stream === lane.stream, lane.next != nil { return advance(lane) }
-            // If the end of a former stream is lost, the host that has dialled ends the line.
+            // If the end of a former stream is lost, the host that has dialled ends the session.
             if stream === lane.stream || stream === lane.next { end(status) }
         }
 
