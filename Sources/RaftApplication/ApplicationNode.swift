@@ -34,8 +34,8 @@ public final class ApplicationNode<Machine: Application>: Sendable {
         }
         let clock = NodeTime(of: configuration.id, loop, wallClock: wallClock)
         var configuration = configuration
-        configuration.codesValues = true
-        configuration.forwardCheck = ForwardCheck<HostedCommand<Machine.Command>> { command, _, _ in
+        configuration.environment.codesValues = true
+        configuration.environment.forwardCheck = ForwardCheck<HostedCommand<Machine.Command>> { command, _, _ in
             switch command.content {
             case .bare, .command: nil
             case .upkeep, .repair: "only the leader fires timers, finishes effects and repairs them"
@@ -43,7 +43,7 @@ public final class ApplicationNode<Machine: Application>: Sendable {
         }
         // Commands that travel in a group would get no time.
         configuration.usesFastPath = false
-        configuration.clocks = ClockExchange(for: watch(clock)) { wallClock().nanoseconds }
+        configuration.environment.clocks = ClockExchange(for: watch(clock)) { wallClock().nanoseconds }
         self.clock = clock
         raft = try makeNode(configuration)
         state = raft.state.part { $0.application }

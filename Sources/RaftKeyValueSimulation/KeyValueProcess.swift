@@ -68,7 +68,7 @@ final class KeyValueProcess: @unchecked Sendable {
             try KeyValueMachine(
                 directory: directory, initialMapBytes: 1 << 10, maximumMapBytes: 1 << 30, mountID: "\(boot)",
                 indexRunCount: profile.indexRunCount))
-        let isWitness = parts.configuration.isWitness
+        let isWitness = parts.configuration.environment.isWitness
         machine.value.isWitness = isWitness
         if machine.value.lastApplied != nil {
             groundTruth.tally.met(.stateKept)

@@ -93,7 +93,7 @@ final class DurableNode<Machine: StateMachine>: Sendable {
         try configuration.change(
             by: {
                 configure(&$0)
-                $0.isWitness = Machine.self is WitnessMachine.Type
+                $0.environment.isWitness = Machine.self is WitnessMachine.Type
             }, for: tls.principal)
         try options.clients.validate()
         guard Machine.makesSnapshots || options.backup == nil else {
@@ -118,7 +118,7 @@ final class DurableNode<Machine: StateMachine>: Sendable {
         wanted.maximumRejoinCount = options.rejoins ? options.maximumRejoinCount : nil
         let host = try await NodeServer.open(wanted, logger: settings.logger)
         // On a full disk the node must start all the same; `raft` can also tell by the data.
-        if !configuration.isWitness { try? ProgramMark(in: settings.directory).leave("\(Served.self)") }
+        if !configuration.environment.isWitness { try? ProgramMark(in: settings.directory).leave("\(Served.self)") }
         if !Machine.makesSnapshots {
             settings.logger.warning(
                 "\(Served.self) makes no snapshots: the log in \(host.shared.directory.path) grows for ever, and each start applies all of it. Make \(Served.self) Codable and Sendable, or give it makesSnapshots, snapshot() and restore(_:through:)"

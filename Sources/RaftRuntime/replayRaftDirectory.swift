@@ -62,7 +62,7 @@ public func replayRaftDirectory<Machine: StateMachine>(
         }
     }
     let check = ReplayCheck(earlier: mark, fingerprint: StateFingerprint.of) { _ in }
-    settings.replayCheck = check
+    settings.environment.replayCheck = check
     let (state, warnings) = try replay.run(
         machine(), from: replay.oldest, through: replay.last.index, settings: settings)
     return RaftReplay(

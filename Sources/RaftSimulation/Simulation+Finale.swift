@@ -50,7 +50,7 @@ extension Simulation {
         guard !atHand.isEmpty else { return nil }
         let lost = nodes.filter { node in !atHand.contains { $0 === node } }
         // An operator may choose any of them with data, and is told if another one holds more.
-        let data = atHand.filter { !$0.settings.isWitness }
+        let data = atHand.filter { !$0.settings.environment.isWitness }
         guard !data.isEmpty else { return nil }
         var choice = Int(random.next() % UInt64(data.count))
         var compared = atHand

@@ -216,7 +216,7 @@ extension Simulation {
     private func settle(_ core: [SimulatedNode]) throws(Violation) {
         func rank(_ node: SimulatedNode) -> LeadershipPreference? {
             // The configuration may not yet say that a node is a witness.
-            node.settings.isWitness ? .never : node.node?.status.configuration?.wish(for: node.id)
+            node.settings.environment.isWitness ? .never : node.node?.status.configuration?.wish(for: node.id)
         }
         let voters = core.filter { $0.node?.status.configuration?.isVoter($0.id) == true }
         let isMixed = Set(voters.map(rank)).count > 1

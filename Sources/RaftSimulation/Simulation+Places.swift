@@ -59,7 +59,8 @@ extension Simulation {
         guard let leader = leader(of: core), case let rest = core.filter({ $0 !== leader }),
             checker.canServe(rest.map(\.id))
         else { return }
-        let far = rest.filter { $0.settings.zone != leader.settings.zone && !$0.settings.isWitness }.map(\.id)
+        let far = rest.filter { $0.settings.zone != leader.settings.zone && !$0.settings.environment.isWitness }.map(
+            \.id)
         let previous = network.cut
         say("cut off from \(far): \(leader.id)")
         network.setCut(

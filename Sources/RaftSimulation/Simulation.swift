@@ -91,7 +91,7 @@ public final class Simulation {
         majority = MajorityChecker(profile)
         nodes = (ids + spares).map { id in
             var own = profile.settings(of: id)
-            own.hooks = tally
+            own.environment.hooks = tally
             let setting = SimulatedNode.Setting(
                 configuration: own, members: ids.contains(id) ? members : nil, segmentBytes: profile.segmentBytes,
                 diskLatency: profile.diskLatency, applyLatency: profile.applyLatency(of: id),
@@ -116,7 +116,8 @@ public final class Simulation {
         }
         replayed = faults
         checker.messages = MessageChecker()
-        checker.messages?.olderNodes = Set(nodes.filter { $0.settings.supportedVersion != .newest }.map(\.id))
+        checker.messages?.olderNodes = Set(
+            nodes.filter { $0.settings.environment.supportedVersion != .newest }.map(\.id))
         // Messages are checked by the checker of the cluster that the node belongs to.
         let all = nodes
         func truth(_ id: NodeID) -> SafetyChecker { all[Int(id.rawValue) - 1].checker }
@@ -311,7 +312,8 @@ public final class Simulation {
             // Half of the operators say where a new member is.
             guard let own = node(id)?.settings, own.zone != nil, scheduler.nanoseconds % 2 == 0 else { break }
             let request = ConfigurationRequest.add(
-                id, address: address, promotedWhenReady: isPromoted, zone: own.zone, isWitness: own.isWitness)
+                id, address: address, promotedWhenReady: isPromoted, zone: own.zone,
+                isWitness: own.environment.isWitness)
             node(asked)?.change(request, guardedBy: guarding)
             return
         case .rot(let id, _, _, _), .crashAtInstall(let id, _, _):

@@ -13,7 +13,7 @@ extension SimulationProfile {
         var own = hasZones ? configuration.withoutTimers(within: layout.timingBounds) : configuration
         own.id = id
         own.zone = ClusterLayout.name(ofZone: layout.zone(of: id))
-        own.isWitness = id == witness
+        own.environment.isWitness = id == witness
         // The key-value service has commands that its first release does not know.
         if name == .keyvalue { own.applicationVersion = 1 }
         // A witness applies no commands, so its program need not know the newest ones.
@@ -21,7 +21,7 @@ extension SimulationProfile {
         if olderNodes != 0 {
             // The newer nodes have a command that the older ones cannot apply. So they need the next cluster version.
             let isOlder = olderNodes >> Int(id.rawValue - 1) & 1 == 1
-            own.supportedVersion = isOlder ? .first : .newest
+            own.environment.supportedVersion = isOlder ? .first : .newest
             own.applicationVersion = isOlder ? 0 : 1
         }
         guard variation != 0 else { return own }

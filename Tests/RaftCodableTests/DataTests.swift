@@ -43,7 +43,7 @@ struct DataTests {
         var nodes: [RaftNode<Files>] = []
         for id in [1, 2] as [NodeID] {
             var configuration = Configuration(id: id)
-            if id == 2 { configuration.supportedVersion = oldest }
+            if id == 2 { configuration.environment.supportedVersion = oldest }
             configuration.maximumCommandBytes = 3000
             nodes.append(
                 try RaftNode(

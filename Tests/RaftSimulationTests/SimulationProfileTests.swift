@@ -43,7 +43,7 @@ struct SimulationProfileTests {
             var expected = profile.configuration
             (expected.zone, expected.timingBounds) = ("zone-1", profile.layout.timingBounds)
             let own = profile.settings(of: 1)
-            #expect(expected.hasOwnTiming && !own.hasOwnTiming)
+            #expect(expected.environment.hasOwnTiming && !own.environment.hasOwnTiming)
             let other = zip(lines(own), lines(expected)).filter { $0 != $1 && !$0.contains("hasOwnTiming") }
             #expect(other.isEmpty, "seed \(seed): \(other)")
         }

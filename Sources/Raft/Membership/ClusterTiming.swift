@@ -60,7 +60,7 @@ extension Configuration {
     package func timing(recorded: ClusterTiming?, isLeader: Bool = false) -> ClusterTiming {
         var chosen = ClusterTiming(heartbeatInterval: heartbeatInterval, electionTimeout: electionTimeout)
         guard let recorded else { return chosen }
-        if !hasOwnTiming, let timingBounds {
+        if !environment.hasOwnTiming, let timingBounds {
             guard recorded.electionTimeout.lowerBound < timingBounds.lowerBound else { return recorded }
             chosen = .needed(for: [], leaseWindow: nil, within: timingBounds)
         }

@@ -35,13 +35,13 @@ extension ConfigurationRequest {
     /// The refusal of an address at which this leader could not call.
     package func refusalOfAddress(_ settings: Configuration) -> RaftError? {
         // Hosts call each other at the addresses of the hosts.
-        guard settings.needsPorts, settings.share == nil else { return nil }
+        guard settings.environment.needsPorts, settings.environment.share == nil else { return nil }
         let address: MemberAddress
         switch membership {
         case .add(_, let text, _)?, .changeAddress(_, let text)?: address = MemberAddress(text)
         default: return nil
         }
-        if address.peer == nil, settings.needsPeerAddresses {
+        if address.peer == nil, settings.environment.needsPeerAddresses {
             return RaftError(
                 .invalidConfiguration,
                 "change refused: members call each other at separate listeners; write \(address.client)+HOST:PORT, with that of the member after the +"
@@ -56,7 +56,8 @@ extension ClusterConfiguration {
 
     /// Raises the version for the first address with a part for members, which earlier releases cannot call.
     func versionedForAddresses(after old: ClusterConfiguration, _ settings: Configuration) -> ClusterConfiguration {
-        guard settings.needsPorts, settings.share == nil, hasPeerAddresses, !old.hasPeerAddresses,
+        guard settings.environment.needsPorts, settings.environment.share == nil, hasPeerAddresses,
+            !old.hasPeerAddresses,
             case .next(let raised) = MembershipChange.outcome(
                 of: .version(.peerAddresses, application: nil), in: self, unfitness: { _ in nil })
         else { return self }

@@ -46,7 +46,7 @@ extension NodeState {
 extension LeaderRules {
     /// Called once per heartbeat, and before a stream ends. Hosts recognize old copies of their whole directory instead.
     func noteStoredIndexes(_ state: inout NodeState) {
-        guard state.settings.share == nil else { return }
+        guard state.settings.environment.share == nil else { return }
         let (configuration, committed) = (state.membership.current, state.commitIndex)
         let own = StoredIndex(node: state.me, incarnation: state.incarnation, index: min(state.durableIndex, committed))
         state.storedIndexes.note(own, in: configuration)

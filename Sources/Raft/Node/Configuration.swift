@@ -11,9 +11,6 @@ public struct Configuration: Sendable {
     /// Use this when all members get new addresses at once and cannot tell each other: start every member with the new
     /// addresses. The elected leader then writes them into the log.
     public var addresses: [NodeID: String] = [:]
-    /// True if ``addresses`` holds the members' initial addresses, which may be out of date. They are tried as well,
-    /// but never written into the log.
-    package var addressesAreOld = false
 
     /// How long a follower waits for a leader before it starts an election. Drawn at random from this range each time
     /// (Raft §5.2).
@@ -22,17 +19,15 @@ public struct Configuration: Sendable {
     /// members from the round trips between them: see ``timingBounds``. Either way, a node lengthens its elections while
     /// their answers arrive too late.
     public var electionTimeout: ClosedRange<Duration> = .milliseconds(1000)...(.milliseconds(2000)) {
-        didSet { hasOwnTiming = true }
+        didSet { environment.hasOwnTiming = true }
     }
     /// How often a leader sends heartbeats. A value that you set wins, like ``electionTimeout``.
-    public var heartbeatInterval: Duration = .milliseconds(100) { didSet { hasOwnTiming = true } }
-    /// Whether this node's operator has chosen the timers.
-    private(set) var hasOwnTiming = false
+    public var heartbeatInterval: Duration = .milliseconds(100) { didSet { environment.hasOwnTiming = true } }
     /// The bounds for the minimum election timeout that the leader derives from round trips and pauses. It records the
     /// timers in the cluster's configuration, so that they are the same on every member (``ClusterTiming``). This node
     /// never waits less than its own lower bound, whatever is recorded. Nil turns this off.
     public var timingBounds: ClosedRange<Duration>? = .milliseconds(400)...(.seconds(10))
-    var derivesTiming: Bool { !hasOwnTiming && timingBounds != nil }
+    var derivesTiming: Bool { !environment.hasOwnTiming && timingBounds != nil }
 
     /// Whether this node, as leader, raises the version of the cluster (``ClusterVersion``) and of the program's commands
     /// (``applicationVersion``) by itself, once every member supports the next one. Set it to false on all members before an
@@ -50,32 +45,12 @@ public struct Configuration: Sendable {
     /// Whether a node of RaftRuntime starts, with a warning, although its log leads to another state than in its last run.
     /// Members whose snapshots cover the changed entries keep the earlier state.
     public var acceptsChangedReplay = false
-    /// Nil if replays are not checked, and a stop makes no snapshot.
-    package var replayCheck: ReplayCheck?
-    /// The newest cluster version that this node reads and writes. A simulation lowers it to play an older release.
-    package var supportedVersion = ClusterVersion.newest
     /// Whether tasks that wait for ``RaftNode/propose(_:options:)`` are continued in batches. That is several times faster with
     /// many tasks, but relies on details of Swift's runtime. So it is on by default only with compilers that were tested,
     /// on Linux. Otherwise each task waits with an ordinary continuation.
     public var usesFastPath = isFastPathTested
-    /// Set by the node if its commands or its state are `Encodable`.
-    var dataForm: DataForm?
-    /// Whether the state machine encodes `Codable` values, although neither it nor its commands are `Codable`.
-    package var codesValues = false
-    /// Set for applications and witnesses.
-    package var clocks: ClockExchange?
-    /// Where the node notes the command that it is applying.
-    package var applyMarks: ApplyMarks?
-    /// Whether the transport needs addresses of the form `host:port`.
-    package var needsPorts = false
-    /// Whether this node reaches other members only at a ``MemberAddress/peer``.
-    package var needsPeerAddresses = false
-    /// A ``ForwardCheck`` for the commands of the node's state machine.
-    package var forwardCheck: (any AnyObject & Sendable)?
-    /// The budget at the start. With one, a snapshot that finds no room to be restored is tried again.
-    package var stateBudget: StateBudget?
     var versions: SupportedVersions {
-        SupportedVersions(cluster: supportedVersion, application: applicationVersion)
+        SupportedVersions(cluster: environment.supportedVersion, application: applicationVersion)
     }
 
     /// The data center, rack or cloud zone of this node. The leader records it in the cluster's configuration, unless an
@@ -147,15 +122,6 @@ public struct Configuration: Sendable {
     public var maximumSessionReplyBytes = 64 << 10
     /// Receives what this node does for traced commands. Nil for no tracing, which costs nothing.
     public var tracer: (any NodeTracer)?
-    /// Whether this node is a witness. Follows from its state machine, ``WitnessMachine``.
-    package var isWitness = false
-    /// Whether this incarnation follows one whose data was set aside, and asks for its place.
-    package var isRejoining = false
-    /// Until it has applied this entry or its whole log, this node leads only if no other member does. For a state machine
-    /// that is being rebuilt.
-    package var leadsAfterApplying: LogIndex = 0
-    /// What the data directory says about the node's earlier runs.
-    package var past = StateFloor.Past.withinLog
     /// Whether the program's own ``ReadConsistency/local`` and ``ReadConsistency/atLeast(_:)`` reads fail with
     /// ``RaftError/Code/unavailable`` until the node has applied what it had before its start, or what the cluster had when
     /// it joined. The reads of remote clients always do.
@@ -163,12 +129,6 @@ public struct Configuration: Sendable {
     /// Whether a node whose ``StateMachine/stateDigest`` differs from that of a majority of the voters stops serving, and
     /// replaces its state with the leader's snapshot. Set it only if every build of the program computes the same digest.
     public var replacesOutvotedState = false
-    /// Nil unless the node is one of many groups on a host.
-    package var share: HostShare?
-    /// Hooks for simulations. Nil in production.
-    package var hooks: (any SimulationHooks)?
-    /// Nil in production.
-    package var applyObserver: (any ApplyObserver)?
 
     /// When the node builds snapshots on its own, if its state machine supports them. ``RaftNode/triggerSnapshot()``
     /// works with any policy.
@@ -193,6 +153,8 @@ public struct Configuration: Sendable {
     /// declared size. The leader then reports why the transfer fails, and tries again. This node's own snapshots may
     /// have any size.
     public var maximumSnapshotBytes = 1 << 40
+
+    package var environment = NodeEnvironment()
 
     public init(id: NodeID, cluster: String = "raft") {
         self.id = id

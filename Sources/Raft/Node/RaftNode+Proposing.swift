@@ -127,7 +127,7 @@ extension RaftNode {
         if command.requiredVersion > 0, let refusal = refusal(ofVersion: command.requiredVersion) { throw refusal }
         var payload: [UInt8] = []
         options.session?.encode(into: &payload)
-        if let form = settings.dataForm {
+        if let form = settings.environment.dataForm {
             encode(command, in: form, into: &payload)
         } else {
             command.encode(into: &payload)

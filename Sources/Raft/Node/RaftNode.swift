@@ -57,10 +57,10 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
         logger: Logger = Logger(label: "raft")
     ) throws(RaftError) {
         var configuration = configuration
-        if Machine.self is WitnessMachine.Type { configuration.isWitness = true }
+        if Machine.self is WitnessMachine.Type { configuration.environment.isWitness = true }
         let types: [Any.Type] = [Machine.self, Machine.Command.self]
-        configuration.dataForm =
-            configuration.codesValues || types.contains { $0 is any Encodable.Type } ? DataForm() : nil
+        configuration.environment.dataForm =
+            configuration.environment.codesValues || types.contains { $0 is any Encodable.Type } ? DataForm() : nil
         try configuration.validate()
         if let window = bootstrap?.leaseWindow, let reason = configuration.unfitness(ofLeaseWindow: window) {
             throw RaftError(.invalidConfiguration, reason)
@@ -82,7 +82,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
             settings: configuration)
         self.applier = applier
         gate = applier.gate
-        gate.begin(bootstrap == nil ? configuration.past : .founding)
+        gate.begin(bootstrap == nil ? configuration.environment.past : .founding)
         supervisor = Supervisor(
             settings: configuration, loops: loops, store: store, transport: transport, mailbox: mailbox,
             applier: applier, reader: reader, peers: peers, snapshots: snapshots, seed: seed, deadlines: deadlines,
@@ -189,7 +189,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
 
     /// Why the node serves no clients at the moment; nil once it has caught up. See
     /// ``Configuration/refusesReadsUntilCaughtUp``.
-    public var unavailableReason: String? { settings.isWitness ? nil : gate.reason }
+    public var unavailableReason: String? { settings.environment.isWitness ? nil : gate.reason }
 
     /// Ends the node as if its process had been killed: nothing is closed, and callers get no answer. Call it only
     /// after the node's loops have ended.

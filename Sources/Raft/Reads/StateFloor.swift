@@ -69,7 +69,7 @@ package struct StateFloor: Sendable {
 extension NodeState {
     /// Called once, before the first role.
     mutating func beginFloor(isFounding: Bool) -> StateFloor.Past {
-        let past = isFounding && isPristine ? .founding : settings.past
+        let past = isFounding && isPristine ? .founding : settings.environment.past
         floor = StateFloor(past, logEnd: log.last.index)
         if past == .outvoted { repair = .waiting }
         return past

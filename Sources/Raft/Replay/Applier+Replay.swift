@@ -6,9 +6,11 @@ extension Applier {
     /// This is part of the start. So a program that is refused has not voted, raised a version or made a snapshot, and the
     /// earlier one can take its place.
     func checkReplay(_ start: ApplierStart) throws(RaftError) {
-        guard let check = settings.replayCheck, let mark = check.earlier, machine.lastApplied == nil else { return }
+        guard let check = settings.environment.replayCheck, let mark = check.earlier, machine.lastApplied == nil else {
+            return
+        }
         // The mark of an outvoted state is wrong, and the state is about to be replaced.
-        guard settings.past != .outvoted else { return }
+        guard settings.environment.past != .outvoted else { return }
         let (first, last) = (lastAppliedID.index.next, mark.entry.index)
         guard first <= last, last <= start.logEnd.index,
             !settings.skippedEntries.contains(where: { (first...last).contains($0.index) }),
@@ -48,18 +50,18 @@ extension Applier {
 
     /// Marks the state every second, or as often as half a percent of the time allows.
     func markRegularly() {
-        guard settings.replayCheck != nil, failure == nil, !isClosed else { return }
+        guard settings.environment.replayCheck != nil, failure == nil, !isClosed else { return }
         let began = loop.now
         markState()
         // A host may have thousands of states.
-        let factor = settings.share == nil ? 1 : 60
+        let factor = settings.environment.share == nil ? 1 : 60
         let pause = min(max(.seconds(1), (loop.now - began) * 200) * factor, .seconds(300))
         loop.after(pause, Block { [weak self] in self?.onLoop { $0.markRegularly() } })
     }
 
     /// - Parameter isReplaced: whether the state has come from a snapshot, perhaps of an entry that is marked already.
     func markState(isReplaced: Bool = false) {
-        guard let check = settings.replayCheck, failure == nil else { return }
+        guard let check = settings.environment.replayCheck, failure == nil else { return }
         let entry = lastAppliedID
         guard check.state.withLock({ exchange(&$0.marked, with: entry) }) != entry || isReplaced else { return }
         // A state in files is not replayed.

@@ -5,7 +5,8 @@ extension RaftNode {
     /// mistakes, or be left with snapshots that it cannot read.
     func afterLastSnapshot(_ stop: @escaping @Sendable () -> Void) {
         // A host makes those of its replicas itself, and none for one that leaves.
-        guard let check = settings.replayCheck, settings.share == nil, settings.snapshotPolicy != .manual,
+        guard let check = settings.environment.replayCheck, settings.environment.share == nil,
+            settings.snapshotPolicy != .manual,
             check.state.withLock({ !exchange(&$0.isStopping, with: true) && $0.isSmall }),
             let store = (applier as? Applier<Machine>)?.builder?.store,
             withStatus({ $0.applicationVersion }) >= settings.applicationVersion,

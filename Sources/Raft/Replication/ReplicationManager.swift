@@ -102,7 +102,7 @@ actor ReplicationManager {
         let id = StreamID(rawValue: nextID)
         let stream = ReplicationStream(
             id: id, peer: peer, loop: loop, mailbox: mailbox, reader: reader,
-            maximumBytes: settings.maximumAppendBytes, share: settings.share,
+            maximumBytes: settings.maximumAppendBytes, share: settings.environment.share,
             onOpen: { [self] incarnation, hello in onLoop { $0.opened(peer, id, incarnation, hello) } },
             onFailure: { [self] reason in onLoop { $0.failed(peer, id, reason) } })
         slots[at].slot.stream = stream

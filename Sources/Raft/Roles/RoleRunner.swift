@@ -38,7 +38,7 @@ final class RoleRunner<Rules: RoleRules> {
         _ rules: inout Rules, _ state: inout NodeState, _ effects: inout Effects, _ messages: inout [Message],
         _ now: Instant
     ) -> NextRole? {
-        state.settings.clocks?.prepare(&messages, &state, isLeader: Rules.self == LeaderRules.self)
+        state.settings.environment.clocks?.prepare(&messages, &state, isLeader: Rules.self == LeaderRules.self)
         state.now = now
         let before = StepInvariants(state)
         var transition = Transition.stay
@@ -120,7 +120,7 @@ final class RoleRunner<Rules: RoleRules> {
     private static func report(
         _ rules: inout Rules, _ state: inout NodeState, _ role: NodeRole, _ status: inout NodeStatus, _ withPeers: Bool
     ) -> RoleReport {
-        if let share = state.settings.share {
+        if let share = state.settings.environment.share {
             share.settle(&state, uncommitted: rules.uncommittedBytes)
             share.unawaited = rules.unawaited(state)
         }

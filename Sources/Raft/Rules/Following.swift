@@ -270,7 +270,7 @@ enum Following {
             return .become(.stopped(loss))
         }
         if path.isReusable { state.leaderPath = (request.stream, path) }
-        if request.rests, state.settings.share != nil { state.restTerm = state.currentTerm }
+        if request.rests, state.settings.environment.share != nil { state.restTerm = state.currentTerm }
         state.floor?.leaderCommit = request.leaderCommit
         if let digest = request.outvoted { state.noteOutvoted(digest, &effects) }
         relaySnapshot(request, &state, &effects)
@@ -282,7 +282,7 @@ enum Following {
             digest: state.digests.newest,
             zone: state.membership.current?.zone(of: state.me) == nil ? state.settings.zone : nil,
             takesPassedOn: path.isReusable)
-        reply.isWitness = state.settings.isWitness
+        reply.isWitness = state.settings.environment.isWitness
         reply.neededState = state.neededState
         reply.pauseMilliseconds = state.pauses.longestMilliseconds(now: state.now)
         if let budget = state.stateBudget {

@@ -33,7 +33,7 @@ enum Housekeeping {
             state.orderApply(&effects)
         case .digested(let digest):
             // A witness lacks the data, so its state differs from that of the others.
-            if !state.settings.isWitness { state.digests.note(digest) }
+            if !state.settings.environment.isWitness { state.digests.note(digest) }
         case .writeFailed(let error), .applyFailed(let error):
             return .become(.stopped(error))
         case .logRoom(let shortage):
@@ -90,7 +90,7 @@ enum Housekeeping {
         guard state.removedBy == nil else { return }
         state.removedBy = member
         // On a host this is the end of every move, and the host removes the replica itself.
-        guard state.settings.share == nil else { return }
+        guard state.settings.environment.share == nil else { return }
         effects.warn(
             "node \(member) reports that this node was removed from the cluster; it no longer starts elections. Stop it, or add it again with an empty data directory"
         )

@@ -31,8 +31,8 @@ package struct SessionEvent: Sendable {
 }
 
 extension Configuration {
-    func reached(_ mark: Mark) { hooks?.reached(mark) }
-    func shouldInject(_ point: Disturbance) -> Bool { hooks?.shouldInject(point) ?? false }
+    func reached(_ mark: Mark) { environment.hooks?.reached(mark) }
+    func shouldInject(_ point: Disturbance) -> Bool { environment.hooks?.shouldInject(point) ?? false }
 }
 
 /// A point at which a simulation can cause something that is always legal but rare.

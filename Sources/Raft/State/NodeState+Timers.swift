@@ -17,7 +17,9 @@ extension NodeState {
     /// rebuilds its state.
     private var delaysElection: Bool { preference == .never || logShortage != nil || standsBack || isRebuilding }
 
-    var isRebuilding: Bool { repair != nil || lastApplied < min(settings.leadsAfterApplying, log.last.index) }
+    var isRebuilding: Bool {
+        repair != nil || lastApplied < min(settings.environment.leadsAfterApplying, log.last.index)
+    }
 
     /// Restarts the wait for a leader. With derived timers it ends in the first third of their range: candidates that begin
     /// together agree on one of them, and only their later rounds need the whole range.

@@ -192,7 +192,7 @@ struct NodeState: ~Copyable, Sendable {
     var oldestWriteAge: Duration { writes.oldestSince.map { now - $0 } ?? .zero }
 
     /// Whether this node may win an election. A witness has no data to lead with.
-    var mayLead: Bool { mayVote && !settings.isWitness }
+    var mayLead: Bool { mayVote && !settings.environment.isWitness }
 
     var isResting: Bool { restTerm == currentTerm && leader != nil }
 
@@ -207,7 +207,7 @@ struct NodeState: ~Copyable, Sendable {
     /// The reason why this node must stop: the others know it as a witness and send it no commands, but its state machine
     /// needs them.
     var refusalAsWitness: RaftError? {
-        guard let configuration = membership.current, configuration.hasWitnesses, !settings.isWitness,
+        guard let configuration = membership.current, configuration.hasWitnesses, !settings.environment.isWitness,
             configuration.isWitness(me), configuration.member(me)?.incarnation == incarnation
         else { return nil }
         return RaftError(
@@ -219,7 +219,7 @@ struct NodeState: ~Copyable, Sendable {
     /// The reason why this node must not accept a configuration: it is too old for what may follow. Completes a sentence
     /// that begins with the node.
     func incompatibility(with configuration: ClusterConfiguration) -> String? {
-        configuration.incompatibility(with: settings.versions, isWitness: settings.isWitness)
+        configuration.incompatibility(with: settings.versions, isWitness: settings.environment.isWitness)
     }
 
     /// The time until which this node's vote, even for itself, could violate a lease of the last known leader. Nil if
@@ -251,7 +251,7 @@ struct NodeState: ~Copyable, Sendable {
 
     /// Why there is no leader. Nil while this node knows one, or no reason.
     var noLeaderReason: String? {
-        if settings.isRejoining, leader == nil, membership.current == nil {
+        if settings.environment.isRejoining, leader == nil, membership.current == nil {
             return "it has set its data aside, and waits until a leader takes it back; that needs a majority without it"
         }
         // A witness does not campaign, so it remembers the last leader.

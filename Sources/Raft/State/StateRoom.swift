@@ -24,12 +24,12 @@ struct StateRoom {
 
     var ofLog: RaftError?
     var ofState: RaftError?
-    /// Replaces ``Configuration/stateBudget``.
+    /// Replaces ``NodeEnvironment/stateBudget``.
     var budget: StateBudget?
 }
 
 extension NodeState {
-    var stateBudget: StateBudget? { room.budget ?? settings.stateBudget }
+    var stateBudget: StateBudget? { room.budget ?? settings.environment.stateBudget }
 
     /// Whether the leader should send no entries for now. They cannot be purged before they are applied, so they could take
     /// the room that applying them needs.

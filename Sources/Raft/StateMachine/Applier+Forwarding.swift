@@ -9,13 +9,13 @@ extension Applier {
         func command(_ bytes: ArraySlice<UInt8>, _ kind: EntryKind) throws -> Proposal {
             func decode() throws {
                 let command = try Machine.Command(decoding: bytes)
-                guard let check = settings.forwardCheck as? ForwardCheck<Machine.Command>,
+                guard let check = settings.environment.forwardCheck as? ForwardCheck<Machine.Command>,
                     let reason = check.refusal(command, request, standing)
                 else { return }
                 throw RaftError(.notAuthorized, reason)
             }
             // So that this leader learns whether a command needs the next version.
-            if let form = settings.dataForm { try form.using({ .first }, decode) } else { try decode() }
+            if let form = settings.environment.dataForm { try form.using({ .first }, decode) } else { try decode() }
             guard let codec = OutputCodec<Machine.Output>.found else {
                 throw RaftError(
                     .corrupt,

@@ -33,7 +33,7 @@ extension Applier {
         try machine.restore(&contents, through: last, sessions: table.records)
         localProperties.restore(&machine)
         // Until the configuration says that this node is a witness, it may get a snapshot with state.
-        if settings.isWitness, codec == nil { table = SessionTable() }
+        if settings.environment.isWitness, codec == nil { table = SessionTable() }
         table.keepsChanges = Machine.sessions == .kept
         sessions = table
         sessionsFrom = (last.index, isStart)
@@ -42,7 +42,7 @@ extension Applier {
 
     /// Encodes an output in the form that every member can read at this entry.
     private func encode(_ output: Machine.Output, _ codec: OutputCodec<Machine.Output>) -> [UInt8] {
-        guard let form = settings.dataForm else { return codec.encode(output) }
+        guard let form = settings.environment.dataForm else { return codec.encode(output) }
         let version = configuration?.configuration.policy.version ?? .first
         return form.using({ version }, { codec.encode(output) })
     }
@@ -193,14 +193,14 @@ extension Applier {
             counts.refused += refused
             counts.expired += expired
         }
-        guard let hooks = settings.hooks else { return }
+        guard let hooks = settings.environment.hooks else { return }
         if !run.expired.isEmpty { hooks.reached(.sessionExpired) }
         if run.displacedCount > 0 { hooks.reached(.sessionMadeRoom) }
         for step in run.steps { notify(hooks, step) }
         for end in run.expired {
             hooks.expired(end.session, unheardSince: end.unheardSince, by: end.by, on: settings.id)
         }
-        if let last = run.steps.last, !settings.isWitness {
+        if let last = run.steps.last, !settings.environment.isWitness {
             hooks.sessions(sessions.digest, through: last.id.index, on: settings.id)
         }
     }

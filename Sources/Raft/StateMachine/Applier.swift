@@ -74,7 +74,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
         builder: SnapshotBuilder? = nil, settings: Configuration = Configuration(id: 1)
     ) {
         self.settings = settings
-        failedCommand = FailedCommand(marks: settings.applyMarks, cluster: settings.cluster)
+        failedCommand = FailedCommand(marks: settings.environment.applyMarks, cluster: settings.cluster)
         gate = ServingGate(of: settings.id)
         codec = Machine.sessions == .none ? nil : OutputCodec<Machine.Output>.found
         self.builder = Machine.makesSnapshots ? builder : nil
@@ -185,7 +185,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
             try checkReplay(start)
             markRegularly()
             digest()
-            settings.applyObserver?.began(machine, at: lastApplied, settings)
+            settings.environment.applyObserver?.began(machine, at: lastApplied, settings)
             done(.success(lastApplied == 0 ? applied : lastAppliedID))
         } catch {
             failure = error
@@ -203,9 +203,9 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
         }
         do {
             // A recorded witness gets no commands, so what it has applied before is out of date.
-            let isEmpty = settings.isWitness && configuration.configuration.isWitness(settings.id)
+            let isEmpty = settings.environment.isWitness && configuration.configuration.isWitness(settings.id)
             let version = configuration.configuration.policy.applicationVersion
-            let (form, known) = (settings.dataForm, configuration.configuration.policy.version)
+            let (form, known) = (settings.environment.dataForm, configuration.configuration.policy.version)
             // A state with objects is encoded at once.
             func take() throws -> StateSnapshot { try machine.snapshot(for: version) }
             let state = isEmpty ? StateSnapshot { _ in } : try form?.using({ known }, take) ?? take()
@@ -246,7 +246,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
         do {
             var contents = SnapshotContents(try result.get())
             try restore(&contents, through: manifest.last, isStart: false)
-        } catch let error as RaftError where error.code == .outOfSpace && settings.stateBudget != nil {
+        } catch let error as RaftError where error.code == .outOfSpace && settings.environment.stateBudget != nil {
             // The pause is long, because each attempt fills the disk.
             return awaitRoom(
                 for: "\(manifest)", error, .seconds(10), then: .restore(manifest, result, installs: installs))
@@ -260,7 +260,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
         configuration = (manifest.configurationID, manifest.configuration)
         clusterGenerationID = manifest.bootstrap ?? clusterGenerationID
         digest()
-        settings.applyObserver?.began(machine, at: lastApplied, settings)
+        settings.environment.applyObserver?.began(machine, at: lastApplied, settings)
         markState(isReplaced: true)
         node.post(.snapshotInstalled(manifest))
     }
@@ -291,7 +291,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
     /// The last entry of a run that begins at `first`. Limited by the apply pace, and by the next entry after which
     /// members compare their states.
     func runEnd(from first: LogIndex) -> LogIndex {
-        if settings.applyObserver != nil { return first }
+        if settings.environment.applyObserver != nil { return first }
         let spacing = StateDigest.spacing
         let next = (first.previous.rawValue / spacing + 1).multipliedReportingOverflow(by: spacing)
         return min(first.advanced(by: pace.limit - 1), next.overflow ? LogIndex(.max) : LogIndex(next.partialValue))
@@ -382,7 +382,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
         lastAppliedID = through
         if through.index.rawValue % StateDigest.spacing == 0 { digest() }
         noteConfigurations(entries)
-        if settings.applyObserver != nil { showToObserver(entries) }
+        if settings.environment.applyObserver != nil { showToObserver(entries) }
         guard !calls.isEmpty || run != nil else { return }
         WakeupBatch.begin()
         if let run { resume(calls, entries, run) } else { resume(calls, entries) }

@@ -50,8 +50,8 @@ final class NodeHandle: PeerReceiver, KnowsMembers, Sendable {
             cluster: settings.cluster, node: settings.id, incarnation: Incarnation(rawValue: 0), bootstrap: nil,
             configuration: .zero)
         hello.versions = settings.versions
-        hello.isWitness = settings.isWitness
-        hello.isRejoining = settings.isRejoining
+        hello.isWitness = settings.environment.isWitness
+        hello.isRejoining = settings.environment.isRejoining
         published = Locked(
             Published(hello: hello, status: NodeStatus(notStarted: settings.id, cluster: settings.cluster)))
     }

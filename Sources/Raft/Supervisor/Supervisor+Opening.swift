@@ -46,7 +46,7 @@ extension Supervisor {
     ) throws(RaftError) {
         // The state of this node would silently differ from that of the others.
         if let newest = recovery.membership.current,
-            let reason = newest.incompatibility(with: settings.versions, isWitness: settings.isWitness)
+            let reason = newest.incompatibility(with: settings.versions, isWitness: settings.environment.isWitness)
         {
             throw RaftError(.wrongDirectory, "node \(settings.id) cannot continue with its data: it \(reason)")
         }

@@ -90,7 +90,8 @@ actor Supervisor: Activated {
                 logger: logger, note: log))
         self.handle = handle
         writer = LogWriter(
-            loop: loop, disk: loops.disk, store: store, mailbox: mailbox, hooks: settings.hooks, share: settings.share)
+            loop: loop, disk: loops.disk, store: store, mailbox: mailbox, hooks: settings.environment.hooks,
+            share: settings.environment.share)
         let address: @Sendable (NodeID) -> String? = { handle.address(of: $0) }
         streams = ReplicationManager(
             loop: loop, mailbox: mailbox, transport: transport, reader: reader, settings: settings,
@@ -124,7 +125,8 @@ actor Supervisor: Activated {
         loops.loop.post(
             AwaitedBlock { [self] in
                 onLoop {
-                    $0.begin(initialConfiguration: $0.settings.isRejoining ? nil : initialConfiguration) { result in
+                    $0.begin(initialConfiguration: $0.settings.environment.isRejoining ? nil : initialConfiguration) {
+                        result in
                         switch result {
                         case .success: call.succeed()
                         case .failure(let error): call.fail(error)
@@ -252,7 +254,7 @@ actor Supervisor: Activated {
         // Read the clock only after taking the messages. A lease that was valid when a message was sent may have
         // expired by now.
         let now = loops.loop.now
-        if settings.hooks != nil { shortenStep() }
+        if settings.environment.hooks != nil { shortenStep() }
         if let deadline, now > deadline, now - deadline > handle.timing(settings).electionTimeout.lowerBound {
             // The role must see this before the messages that have been waiting, because another leader may have been
             // elected.
@@ -283,7 +285,7 @@ actor Supervisor: Activated {
         arm()
         stepCount &+= 1
         // Not in the few steps of a group that stays idle, and then rarely, because objects seldom move.
-        if stepCount == 32, let share = settings.share { share.workingSet = workingSet(role, share) }
+        if stepCount == 32, let share = settings.environment.share { share.workingSet = workingSet(role, share) }
     }
 
     private func workingSet(_ role: any RoleActor, _ share: HostShare) -> WorkingSet {
@@ -327,7 +329,7 @@ actor Supervisor: Activated {
 
     private func arm() {
         guard let deadline, armed.map({ deadline < $0 }) ?? true else { return }
-        if settings.share != nil { overtaken = armed }
+        if settings.environment.share != nil { overtaken = armed }
         armed = deadline
         loops.loop.after(max(deadline - loops.loop.now, .zero), StepTimer(self, due: deadline))
     }
@@ -336,7 +338,7 @@ actor Supervisor: Activated {
         if overtaken == due { overtaken = nil }
         if armed == due { armed = overtaken.take() }
         notePause(since: due)
-        guard settings.share != nil else { return run() }
+        guard settings.environment.share != nil else { return run() }
         // Under load most deadlines move before they are reached. A step costs much more among many groups than alone.
         if let deadline, loops.loop.now < deadline { arm() } else { loops.loop.post(self) }
     }

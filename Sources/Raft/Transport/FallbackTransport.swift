@@ -35,7 +35,7 @@ final class FallbackTransport: Transport {
         // Shorter than any election timeout.
         patience = settings.heartbeatInterval
         known = Locked(
-            settings.addressesAreOld
+            settings.environment.addressesAreOld
                 ? Known(addresses: settings.addresses.mapValues { [$0] }, given: [:]) : Known(given: settings.addresses)
         )
     }

@@ -53,7 +53,7 @@ final class Duties<Machine: Application>: Sendable {
         self.clock = clock
         self.logger = logger
         loop = node.loop
-        isOnHost = settings.share != nil
+        isOnHost = settings.environment.share != nil
         maximumReportCount = min(max((settings.maximumCommandBytes - 16) / 24, 1), 1000)
         node.onLeadershipChange { [self] change in
             let term: Term? = if case .gained(let term) = change { term } else { nil }

@@ -35,7 +35,7 @@ package final class HostSimulation: @unchecked Sendable {
         template.snapshotPolicy = SnapshotPolicy(entryCount: pick([10, 100, 10_000]), logBytes: nil)
         template.maximumKeptEntries = pick([0, 5, 100])
         template.maximumKeptBytes = 4 << 10
-        template.needsPorts = true
+        template.environment.needsPorts = true
         settings.maximumLogBytes = pick([32 << 10, 32 << 10, 128 << 10])
         settings.maximumMemoryBytes = pick([8 << 10, 1 << 20])
         settings.restsIdleGroups = pick([true, true, true, false])

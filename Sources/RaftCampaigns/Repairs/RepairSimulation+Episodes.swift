@@ -33,7 +33,7 @@ extension RepairSimulation {
             node.fileSystem.crash(using: &random)
         }
         _ = try node.damagedData.finish(now: 0, using: &random)
-        node.settings.isRejoining = try node.damagedData.isRejoining()
+        node.settings.environment.isRejoining = try node.damagedData.isRejoining()
         node.isRotten = false
         world.checker.beganAnew(node.id)
         node.start()
@@ -51,7 +51,7 @@ extension RepairSimulation {
 
     private func start(_ node: SimulatedNode) {
         node.start()
-        if !node.settings.isRejoining { outages[node.id]?.until = now }
+        if !node.settings.environment.isRejoining { outages[node.id]?.until = now }
     }
 
     /// I43: an old copy is noticed, also by a leader that has never heard from the node.
@@ -97,7 +97,7 @@ extension RepairSimulation {
     }
 
     private func awaitReplacement(of node: SimulatedNode) throws {
-        guard !node.settings.isWitness else { return try pass(Self.delay * 2) }
+        guard !node.settings.environment.isWitness else { return try pass(Self.delay * 2) }
         if pick([true, false]) {
             var chosen: SimulatedNode?
             try wait("L18", "no standby replaces node \(node.id)") {

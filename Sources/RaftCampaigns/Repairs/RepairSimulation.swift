@@ -91,7 +91,7 @@ package final class RepairSimulation {
         try world.step()
         if world.checker.committedMembers != judged { try judge() }
         guard let node = world.scheduler.lastNode.flatMap(world.node), let running = node.node else { return }
-        if node.settings.isRejoining { try node.discardDamagedData() }
+        if node.settings.environment.isRejoining { try node.discardDamagedData() }
         let id = running.withStatus { $0.role == .leader ? $0.configurationID : .zero }
         guard id > appended else { return }
         appended = id
@@ -140,7 +140,7 @@ package final class RepairSimulation {
     private func settle() throws {
         let places = world.nodes.prefix(world.profile.nodeCount).map(\.place).sorted()
         try wait("L18", "the cluster has not repaired itself") {
-            guard let members, !members.isJoint, !world.nodes.contains(where: \.settings.isRejoining) else {
+            guard let members, !members.isJoint, !world.nodes.contains(where: \.settings.environment.isRejoining) else {
                 return false
             }
             return world.nodes.allSatisfy { node in
@@ -159,14 +159,14 @@ package final class RepairSimulation {
 
 extension SimulatedNode {
     /// Its true zone and kind.
-    var place: String { "\(settings.zone ?? "")\(settings.isWitness ? " witness" : "")" }
+    var place: String { "\(settings.zone ?? "")\(settings.environment.isWitness ? " witness" : "")" }
 
     var damagedData: DamagedData { DamagedData(in: path, cluster: settings.cluster, node: id, fileSystem: fileSystem) }
 
     /// I41: the old data is deleted only when the new incarnation holds every committed entry that the old one had.
     fileprivate func discardDamagedData() throws {
         guard let status = node?.status, try damagedData.discard(ifReplacedBy: status, now: 0) else { return }
-        settings.isRejoining = false
+        settings.environment.isRejoining = false
         let had = zip(checker.lost[id]?.entries ?? [], checker.committed).prefix { $0.prefix == $1.prefix }.count
         if max(checker.mirrors[id]?.entries.count ?? 0, Int(checker.snapshotEnd(of: id).rawValue)) < had {
             checker.fail("I41", "node \(id) deleted its old data before it had entry \(had) again")

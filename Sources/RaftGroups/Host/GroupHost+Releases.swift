@@ -30,7 +30,7 @@ extension GroupHost {
     private func objection(to replica: Incarnation, of name: String, _ check: ReplayCheck) -> RaftError? {
         let (store, snapshots) = (ReplicaStore(log, replica), log.snapshots(of: replica))
         var settings = configuration(of: name)
-        settings.replayCheck = check
+        settings.environment.replayCheck = check
         guard let replay = try? TrialReplay(log: store, recovered: store.open(), store: snapshots) else { return nil }
         guard replay.applicationVersion <= settings.applicationVersion else {
             return RaftError(

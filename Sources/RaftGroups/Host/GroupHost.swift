@@ -270,8 +270,10 @@ package final class GroupHost<Machine: StateMachine>: HostConnectionsOwner, @unc
         }
         let share = HostShare(
             budget, rests: settings.restsIdleGroups, noticeDelay: template.heartbeatInterval / 4, avoided: avoided)
-        configuration.share = share
-        if memory[isOutvoted: replica.incarnation], template.replacesOutvotedState { configuration.past = .outvoted }
+        configuration.environment.share = share
+        if memory[isOutvoted: replica.incarnation], template.replacesOutvotedState {
+            configuration.environment.past = .outvoted
+        }
         let (snapshots, store) = (log.snapshots(of: replica.incarnation), ReplicaStore(log, replica.incarnation))
         let loop = ReplicaLoop(grid, share)
         replica.loop = loop

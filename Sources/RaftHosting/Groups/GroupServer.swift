@@ -54,7 +54,7 @@ package final class GroupServer<Machine: StateMachine>: Sendable {
                 "made a new data directory \(directory.path). If host \(template.id) had replicas, `raft group list` shows them as missing; bring them back with `raft group replace-host \(template.id) \(template.id)`"
             )
         }
-        template.applyMarks = ApplyMarks.open(in: directory.path, hasGroups: true, logger: logger)
+        template.environment.applyMarks = ApplyMarks.open(in: directory.path, hasGroups: true, logger: logger)
         if let warning = TLSTransport.warning(for: template) { logger.warning("\(warning)") }
         wire = HostWire(
             server: shared.server, peerServer: shared.listeners.peers, routes: shared.routes,
@@ -88,7 +88,7 @@ package final class GroupServer<Machine: StateMachine>: Sendable {
         host.assemble = { [replays, weak shared] plan in
             guard let shared else { throw RaftError(.stopped, "the host has stopped") }
             var plan = plan
-            plan.configuration.replayCheck = replays.check(of: plan.incarnation)
+            plan.configuration.environment.replayCheck = replays.check(of: plan.incarnation)
             let (node, services) = try program.assemble(plan, shared)
             return (node, services)
         }

@@ -6,13 +6,14 @@ extension NodeServer {
     /// The node's settings, with a check of its replay against the mark in the directory.
     package func checkingReplay(_ fingerprint: @escaping @Sendable (Any) -> StateFingerprint) -> Configuration {
         var (configuration, earlier) = (configuration, ReplayMark?.none)
-        guard !configuration.isWitness else { return configuration }
+        guard !configuration.environment.isWitness else { return configuration }
         do { earlier = try replayMark.read() } catch {
             logger.warning("this start cannot check that the log leads to the same state as before: \(error)")
         }
         let hasWarned = Locked(false)
-        configuration.replayCheck = ReplayCheck(earlier: earlier, build: Release.build ?? "", fingerprint: fingerprint)
-        {
+        configuration.environment.replayCheck = ReplayCheck(
+            earlier: earlier, build: Release.build ?? "", fingerprint: fingerprint
+        ) {
             [file = replayMark, thread = shared.preparation, logger] mark in
             file.set(mark)
             thread.post(

@@ -74,11 +74,11 @@ package final class NodeServer: Sendable {
         try settings.check(
             ClusterConfiguration.newest(recovered.configurations, snapshot: start.snapshot), start.settings, logger)
         var completed = start.settings
-        completed.needsPeerAddresses = shared.routes.isSeparate
-        if completed.isWitness {
-            completed.clocks = ClockExchange { UTC.nanoseconds }
+        completed.environment.needsPeerAddresses = shared.routes.isSeparate
+        if completed.environment.isWitness {
+            completed.environment.clocks = ClockExchange { UTC.nanoseconds }
         } else if start.starter == .program {
-            completed.applyMarks = ApplyMarks.open(in: directory.path, hasGroups: false, logger: logger)
+            completed.environment.applyMarks = ApplyMarks.open(in: directory.path, hasGroups: false, logger: logger)
         }
         (self.shared, self.log, self.rejoiner) = (shared, log, rejoiner)
         (configuration, snapshot, backup) = (completed, start.snapshot, settings.backup)
@@ -100,7 +100,7 @@ package final class NodeServer: Sendable {
         var configuration = configuration
         let marks = ServingMarks(in: directory.path)
         let past = try marks.take(logEnd: recovered.last)
-        if configuration.past == .withinLog || past == .outvoted { configuration.past = past }
+        if configuration.environment.past == .withinLog || past == .outvoted { configuration.environment.past = past }
         var loops = NodeLoops.with(shared.loop)
         loops.release = { [release = loops.release, resources = shared.resources] in
             release()
@@ -122,7 +122,7 @@ package final class NodeServer: Sendable {
 
     /// Offers the node to clients and operators. Call it just before the node starts. It keeps the node until ``close(_:)``.
     package func serve<Machine>(_ member: Member<Machine>, _ own: MachineServices) {
-        let (node, isWitness) = (member.node, configuration.isWitness)
+        let (node, isWitness) = (member.node, configuration.environment.isWitness)
         var admin = AdminService(
             node: node, snapshots: member.snapshots, shared: shared, isWitness: isWitness,
             holdsVersion: !configuration.raisesClusterVersion, own: own)
@@ -140,7 +140,7 @@ package final class NodeServer: Sendable {
             guard node.gate.isOpen, status.stopReason == nil else { return }
             try? marks.leave(servedThrough: node.gate.lastApplied, logEnd: status.last)
         }
-        if rejoiner.isEnabled || configuration.isRejoining {
+        if rejoiner.isEnabled || configuration.environment.isRejoining {
             shared.every(Rejoiner.interval) { [thread = shared.preparation, rejoiner] in
                 thread.post(Block { rejoiner.check(node.status) })
             }

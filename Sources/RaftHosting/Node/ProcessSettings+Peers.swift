@@ -45,7 +45,7 @@ extension ProcessSettings {
     /// Checks the addresses in the log, and those that the operator has given to replace them.
     func check(_ newest: ClusterConfiguration?, _ settings: Configuration, _ logger: Logger) throws(RaftError) {
         guard let newest else { return }
-        let given = settings.addressesAreOld ? [:] : settings.addresses
+        let given = settings.environment.addressesAreOld ? [:] : settings.addresses
         if newest.policy.version < .peerAddresses, !newest.hasPeerAddresses,
             let address = given.values.sorted().first(where: { MemberAddress($0).peer != nil })
         {

@@ -105,7 +105,7 @@ public final class NodeService: Sendable {
         }
         settings.timingBounds = configuration.timingBounds
         settings.zone = configuration.zone
-        settings.isWitness = configuration.isWitness
+        settings.environment.isWitness = configuration.isWitness
         settings.replacesOutvotedState = true
         settings.raisesClusterVersion = configuration.raisesClusterVersion
         settings.applicationVersion = KeyValueCommand.newestVersion
@@ -161,15 +161,15 @@ public final class NodeService: Sendable {
             onEnd: traces?.add)
         var settings = host.configuration
         settings.tracer = spans
-        settings.past = past
-        settings.forwardCheck = ForwardCheck { ForwardedCallers.refusal(of: $0, $1, from: $2) }
+        settings.environment.past = past
+        settings.environment.forwardCheck = ForwardCheck { ForwardedCallers.refusal(of: $0, $1, from: $2) }
         budget.fit(&settings)
         if !isWitness {
             try machine.limitWork(toBytes: budget.workBytes)
-            settings.stateBudget = StateBudget(
+            settings.environment.stateBudget = StateBudget(
                 capacity: UInt64(configuration.quota ?? budget.quota), maximumBacklogBytes: budget.workBytes)
         }
-        if machine.wasDamaged { settings.leadsAfterApplying = host.recovered.last.index }
+        if machine.wasDamaged { settings.environment.leadsAfterApplying = host.recovered.last.index }
         let (damage, relay) = (DamageResponse(logger: logger), StateEventRelay())
         machine.onDamage = { damage.note($0) }
         machine.observer = { relay.notify($0) }

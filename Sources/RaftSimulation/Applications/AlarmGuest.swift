@@ -63,9 +63,9 @@ final class AlarmGuest: SimulationGuest, @unchecked Sendable {
     func makeNode(_ parts: NodeParts) throws -> any RunningNode {
         let id = parts.configuration.id
         note(parts.members)
-        guard !parts.configuration.isWitness else {
+        guard !parts.configuration.environment.isWitness else {
             var configuration = parts.configuration
-            configuration.clocks = ClockExchange { [unowned self] in
+            configuration.environment.clocks = ClockExchange { [unowned self] in
                 wallClock(of: id, at: world?.scheduler.now ?? .zero).sinceEpoch.nanoseconds
             }
             return try parts.makeNode(WitnessMachine(), configuration)

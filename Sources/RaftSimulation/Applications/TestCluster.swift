@@ -74,7 +74,7 @@ public final class TestCluster<Machine: StateMachine> {
         profile.configuration.maximumKeptEntries = 5
         configure(&profile.configuration)
         try profile.configuration.validate()
-        if profile.configuration.comparesCodableStates { profile.configuration.applyObserver = determinism }
+        if profile.configuration.comparesCodableStates { profile.configuration.environment.applyObserver = determinism }
         (profile.layout, profile.network, profile.leaseWindow) = (ClusterLayout(), NetworkProfile(), nil)
         (profile.makesSnapshots, profile.segmentBytes) = (Machine.makesSnapshots, 64 << 10)
         profile.faults = [.crashes, .powerFailures, .partitions, .clogs, .transfers, .pauses]

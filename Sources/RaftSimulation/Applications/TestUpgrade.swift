@@ -16,7 +16,7 @@ final class TestUpgrade: @unchecked Sendable {
         let isNew = upgraded.contains(id)
         let isCompared = parts.configuration.comparesCodableStates && !parts.configuration.acceptsChangedReplay
         parts.configuration.applicationVersion = isNew ? new.version : old.version
-        parts.configuration.replayCheck = ReplayCheck(
+        parts.configuration.environment.replayCheck = ReplayCheck(
             earlier: marks[id], build: isNew ? "new" : "old", fingerprint: StateFingerprint.of
         ) { [self] in
             marks[id] = $0

@@ -4,7 +4,7 @@ extension SimulatedNode {
     /// Creates the node for a process that starts, with the state machine that belongs to it.
     func makeNode(_ parts: NodeParts) throws -> any RunningNode {
         if let guest { return try guest.makeNode(parts) }
-        if settings.isWitness { return try parts.makeNode(WitnessMachine(), parts.configuration) }
+        if settings.environment.isWitness { return try parts.makeNode(WitnessMachine(), parts.configuration) }
         let (checker, id) = (checker, id)
         return try parts.makeNode(
             SimulatedStore(

@@ -19,9 +19,9 @@ extension SimulatedNode {
 
     /// Replaces an older release by the current one, which runs from the next start on.
     func update() {
-        guard settings.supportedVersion != .newest else { return }
+        guard settings.environment.supportedVersion != .newest else { return }
         crash(losingPower: false)
-        settings.supportedVersion = .newest
+        settings.environment.supportedVersion = .newest
         settings.applicationVersion = 1
         checker.ownLimits[id] = settings
         checker.messages?.olderNodes.remove(id)

@@ -103,7 +103,7 @@ struct ScenarioSettings {
         var own = common.with(options[id] ?? [])
         own.id = id
         own.zone = places[id].flatMap { $0.isNamed ? $0.zone : nil }
-        own.isWitness = witnesses.contains(id)
+        own.environment.isWitness = witnesses.contains(id)
         return own
     }
 

@@ -39,7 +39,7 @@ final class ScenarioWorld: @unchecked Sendable {
         checker.tally.sessions = SessionChecker { [unowned checker] in checker.fail($0, $1) }
         nodes = ids.map { [scheduler, network, checker, members] id in
             var own = settings.configuration(of: id)
-            own.hooks = checker.tally
+            own.environment.hooks = checker.tally
             let setting = SimulatedNode.Setting(
                 configuration: own, members: settings.joining.contains(id) ? nil : members, segmentBytes: 16 << 10,
                 diskLatency: settings.diskLatency, preparesSegments: settings.preparesSegments,

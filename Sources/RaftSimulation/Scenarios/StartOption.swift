@@ -17,7 +17,7 @@ extension Configuration {
             switch option {
             case .electionTimeout(let range): changed.electionTimeout = range
             case .heartbeat(let interval): changed.heartbeatInterval = interval
-            case .release(let version): changed.supportedVersion = version
+            case .release(let version): changed.environment.supportedVersion = version
             case .applicationVersion(let version): changed.applicationVersion = version
             }
         }

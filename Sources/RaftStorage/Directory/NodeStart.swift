@@ -45,7 +45,7 @@ package struct NodeStart {
         by starter: Starter
     ) {
         self.settings = settings
-        self.settings.needsPorts = true
+        self.settings.environment.needsPorts = true
         self.path = path
         self.origin = origin
         self.members = members
@@ -90,7 +90,7 @@ package struct NodeStart {
         )
     }
 
-    package mutating func note(isRejoining: Bool) { settings.isRejoining = isRejoining }
+    package mutating func note(isRejoining: Bool) { settings.environment.isRejoining = isRejoining }
 
     private func checkInitialMembers() throws(RaftError) {
         guard let members else { return }
@@ -120,9 +120,9 @@ package struct NodeStart {
         let (addresses, areOld) = try newAddresses(log.configurations, snapshot: snapshot)
         try checkWitness(incarnation, in: newest)
         try checkData(incarnation, in: newest, snapshot: snapshot)
-        if settings.isWitness { notes += try dropRestoredState(directory) }
+        if settings.environment.isWitness { notes += try dropRestoredState(directory) }
         settings.addresses.merge(addresses) { own, _ in own }
-        settings.addressesAreOld = areOld
+        settings.environment.addressesAreOld = areOld
         settings.skippedEntries.formUnion(try directory.skippedEntries())
         notes += begin(directory)
         notes += warnings(incarnation, in: newest).map(Note.warning)
@@ -182,7 +182,8 @@ package struct NodeStart {
     /// The cluster records the incarnation of a new member first, so a witness may start again before. Only a restored one
     /// that is killed between the two records is refused, too, and must be added again.
     package func checkWitness(_ incarnation: Incarnation, in newest: ClusterConfiguration?) throws(RaftError) {
-        guard settings.isWitness, let newest, newest.isVoter(id), let member = newest.member(id), !member.isWitness
+        guard settings.environment.isWitness, let newest, newest.isVoter(id), let member = newest.member(id),
+            !member.isWitness
         else { return }
         // The incarnation of a sole member is not recorded.
         guard newest.members.count == 1 || (newest.policy.version >= .places && member.incarnation == incarnation)
@@ -201,7 +202,7 @@ package struct NodeStart {
     ) throws(RaftError) {
         let isRecorded = newest?.member(id).map { $0.isWitness && $0.incarnation == incarnation } ?? false
         let lacksState = snapshot?.byteCount == 0 && (starter == .server || snapshot?.unfitnessAsBackup != nil)
-        guard !settings.isWitness, isRecorded || lacksState else { return }
+        guard !settings.environment.isWitness, isRecorded || lacksState else { return }
         throw RaftError(
             .invalidConfiguration,
             "node \(id) is a witness of this cluster and has no data; start it with \(starter == .server ? "--witness" : "WitnessMachine"), or remove it and add it again with an empty data directory"

@@ -104,7 +104,8 @@ package struct RecoveryOrder {
                 )
             }
             var settings = settings
-            settings.replayCheck = (try? ReplayMarkFile(in: source, of: survivor.incarnation).read()).flatMap(check)
+            settings.environment.replayCheck = (try? ReplayMarkFile(in: source, of: survivor.incarnation).read())
+                .flatMap(check)
             try recovery.apply(into: directory, settings: settings, machine: machine)
         }
         try fileSystem.remove(path)

@@ -55,7 +55,7 @@ struct PlaceChecksTests {
     private func start(zone: String? = nil, isWitness: Bool = false) -> NodeStart {
         var configuration = Configuration(id: 2)
         configuration.zone = zone
-        configuration.isWitness = isWitness
+        configuration.environment.isWitness = isWitness
         return NodeStart(configuration, in: "data", .refuse, members: nil, by: .server)
     }
 

@@ -18,7 +18,7 @@ struct MemberAddressTests {
     @Test("The first address with two parts raises the cluster version")
     func version() throws {
         var settings = Configuration(id: 1)
-        settings.needsPorts = true
+        settings.environment.needsPorts = true
         let plain = try ClusterConfiguration(voters: [.init(id: 1, address: "a:1")])
         let split = try ClusterConfiguration(voters: [.init(id: 1, address: "a:1+a:2")])
         #expect(split.versionedForAddresses(after: plain, settings).policy.version == .peerAddresses)
@@ -28,7 +28,7 @@ struct MemberAddressTests {
     @Test("A leader records no address that it could not call")
     func changes() {
         var settings = Configuration(id: 1)
-        settings.needsPorts = true
+        settings.environment.needsPorts = true
         func accepts(_ address: String) -> [Bool] {
             let requests: [ConfigurationRequest] = [
                 .membership(.changeAddress(2, to: address)),
@@ -37,7 +37,7 @@ struct MemberAddressTests {
             return requests.map { $0.refusalOfAddress(settings) == nil }
         }
         #expect(accepts("a:1") == [true, true] && accepts("a:1+a:2") == [true, true])
-        settings.needsPeerAddresses = true
+        settings.environment.needsPeerAddresses = true
         #expect(accepts("a:1") == [false, false] && accepts("a:1+a:2") == [true, true])
     }
 }

@@ -45,7 +45,9 @@ final class FloorLab {
 
     func start(_ id: NodeID, past: StateFloor.Past = .withinLog, isStrict: Bool = true) throws {
         var settings = Configuration(id: id)
-        (settings.past, settings.refusesReadsUntilCaughtUp, settings.replacesOutvotedState) = (past, isStrict, true)
+        (settings.environment.past, settings.refusesReadsUntilCaughtUp, settings.replacesOutvotedState) = (
+            past, isStrict, true
+        )
         let disk = disks[id] ?? Disk(log: MemoryLogStore(incarnation: Incarnation(rawValue: id.rawValue)))
         let total = Locked<Int64>(0)
         (disks[id], totals[id]) = (disk, total)

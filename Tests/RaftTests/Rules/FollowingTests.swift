@@ -159,7 +159,7 @@ struct FollowingTests {
         let new = try reply(
             Self.follower {
                 $0.zone = "paris"
-                $0.isWitness = true
+                $0.environment.isWitness = true
             })
         #expect(new.zone == "paris" && new.isWitness && new.takesPassedOn)
         let known = Desk(
@@ -169,7 +169,7 @@ struct FollowingTests {
                 members: [1, 2, 3].map { .init(id: $0, address: "n:\($0)", zone: "rome", isWitness: $0 == 1) })
         ) {
             $0.zone = "paris"
-            $0.isWitness = true
+            $0.environment.isWitness = true
         }
         let later = try reply(known)
         #expect(later.zone == nil && later.isWitness)

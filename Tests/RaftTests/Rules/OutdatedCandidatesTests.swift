@@ -6,7 +6,9 @@ import Testing
 struct OutdatedCandidatesTests {
     /// Node 3 is a witness that knows of entry 4. Node 2 was the leader, and has stopped.
     private func witness() -> Desk<FollowerRules> {
-        let desk = Desk(FollowerRules(), me: 3, term: 2, log: [1, 1, 2, 2], leader: 2) { $0.isWitness = true }
+        let desk = Desk(FollowerRules(), me: 3, term: 2, log: [1, 1, 2, 2], leader: 2) {
+            $0.environment.isWitness = true
+        }
         desk.begin()
         return desk
     }

@@ -44,7 +44,7 @@ struct StateRoomTests {
 
     @Test("Only committed entries count as a backlog, because others may need more entries to be committed")
     func backlog() {
-        let desk = Health.leader(promotedWhenReady: false) { $0.stateBudget = budget }
+        let desk = Health.leader(promotedWhenReady: false) { $0.environment.stateBudget = budget }
         func isBacklogged() -> Bool { desk.state.isBacklogged }
         desk.step([.applied(through: desk.state.commitIndex), .command("some bytes")])
         #expect(!isBacklogged())

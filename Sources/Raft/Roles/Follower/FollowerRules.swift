@@ -93,7 +93,7 @@ struct FollowerRules: RoleRules {
         earlyPreVotes.endStep(&state, &effects)
         if state.isResting {
             state.electionTimer.stop()
-        } else if state.electionTimer.deadline == nil, stopAt == nil, state.settings.share != nil {
+        } else if state.electionTimer.deadline == nil, stopAt == nil, state.settings.environment.share != nil {
             state.resetElectionTimer()
         }
     }

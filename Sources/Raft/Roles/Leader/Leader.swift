@@ -74,7 +74,9 @@ extension LeaderRules {
             beginTransfer(to: target, call, state, &effects)
         case .changeMembership(let order):
             // A sole member may have written what needs the next version.
-            if progress.isEmpty, state.settings.dataForm?.isNeeded == true { adaptToPlaces(&state, &effects) }
+            if progress.isEmpty, state.settings.environment.dataForm?.isNeeded == true {
+                adaptToPlaces(&state, &effects)
+            }
             changeMembership(order, &state, &effects)
         case .awaitCopies(let zones, let call):
             copies.append((max(state.commitIndex, openingIndex), zones, call))

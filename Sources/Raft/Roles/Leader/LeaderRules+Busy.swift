@@ -28,7 +28,7 @@ extension LeaderRules {
 
     /// Heartbeats show members how recent their state is, so that they can serve ``ReadConsistency/noOlderThan(_:)``.
     mutating func keepHeartbeatsRegular(_ state: borrowing NodeState) {
-        guard state.settings.share != nil else { return }
+        guard state.settings.environment.share != nil else { return }
         heartbeatDelay.regularUntil = state.now + state.timing.heartbeatInterval * HeartbeatDelay.regularCount
     }
 

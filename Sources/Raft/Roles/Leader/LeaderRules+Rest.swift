@@ -87,7 +87,7 @@ extension LeaderRules {
             let isAwaited =
                 configuration.member(peer.peer)?.isPromotedWhenReady == true
                 || (configuration.preference(of: peer.peer) == .preferred && state.preference != .preferred
-                    && state.settings.share?.avoids(peer.peer) != true)
+                    && state.settings.environment.share?.avoids(peer.peer) != true)
             return peer.matchIndex == last && peer.notice.toldIndex == last && !isAwaited
         }
     }

@@ -202,7 +202,7 @@ extension LeaderRules {
         _ cause: LeadershipTransfer.Cause, includesNever: Bool = false, _ state: borrowing NodeState,
         _ effects: inout Effects, to isSuited: (Progress) -> Bool
     ) {
-        let share = cause == .isPreferred || cause == .neverLeads ? state.settings.share : nil
+        let share = cause == .isPreferred || cause == .neverLeads ? state.settings.environment.share : nil
         func isWanted(_ peer: Progress) -> Bool { isSuited(peer) && share?.avoids(peer.peer) != true }
         guard fittestSuccessor(state, includesNever: includesNever, where: isWanted) != nil else { return }
         if state.membership.current.map({ $0.policy.durableZones > 1 }) == true {

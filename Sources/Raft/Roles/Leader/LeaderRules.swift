@@ -43,7 +43,7 @@ struct LeaderRules: RoleRules {
 
     mutating func begin(_ state: inout NodeState, _ effects: inout Effects) -> Transition {
         state.leader = state.me
-        if state.settings.share?.rests == true { rest = Rest() }
+        if state.settings.environment.share?.rests == true { rest = Rest() }
         state.electionTimer.stop()
         state.stopRelayingSnapshot(&effects)
         let peers = state.membership.current?.members.map(\.id).filter { $0 != state.me } ?? []

@@ -10,6 +10,6 @@ package protocol ApplyObserver: AnyObject, Sendable {
 extension Applier {
     @inline(never)
     func showToObserver(_ entries: [EntryBatch]) {
-        settings.applyObserver?.applied(CommandBatch(entries), to: machine, output: outputs.first, settings)
+        settings.environment.applyObserver?.applied(CommandBatch(entries), to: machine, output: outputs.first, settings)
     }
 }

@@ -10,7 +10,7 @@ final class CodedDigester: Sendable {
     private let builder: SnapshotBuilder?
 
     init(_ settings: Configuration, builder: SnapshotBuilder?) {
-        progress = Locked((DigestPace(isShared: settings.share != nil), false))
+        progress = Locked((DigestPace(isShared: settings.environment.share != nil), false))
         applicationVersion = settings.applicationVersion
         self.builder = builder
     }

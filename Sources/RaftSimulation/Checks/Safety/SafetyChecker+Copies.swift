@@ -103,7 +103,7 @@ extension SafetyChecker {
 
     private func canRead(_ configuration: ClusterConfiguration, _ id: NodeID) -> Bool {
         let own = ownLimits[id] ?? limits
-        return own.supportedVersion >= configuration.policy.version
+        return own.environment.supportedVersion >= configuration.policy.version
             && own.applicationVersion >= configuration.policy.applicationVersion
     }
 

@@ -411,7 +411,7 @@ struct FollowerRulesTests {
     @Test("A node that rebuilds its state takes no leadership until it has applied its log")
     func rebuilding() {
         let desk = Desk(FollowerRules(), term: 2, log: [1, 2], leader: 2, lastContact: .zero) {
-            $0.leadsAfterApplying = 9
+            $0.environment.leadsAfterApplying = 9
         }
         let order = PeerRequest.timeoutNow(TimeoutNowRequest(term: 2, leader: 2, lastLog: LogID(2, 2)))
         desk.expect(desk.request(order))

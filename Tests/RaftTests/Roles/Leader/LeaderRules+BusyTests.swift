@@ -13,7 +13,7 @@ struct BusyGroupTests {
 
         init(configure: (inout Configuration) -> Void = { _ in }) throws {
             bench = try Bench {
-                $0.share = HostShare(MemoryBudget(byteCount: 1 << 20), rests: true, noticeDelay: .ms(25))
+                $0.environment.share = HostShare(MemoryBudget(byteCount: 1 << 20), rests: true, noticeDelay: .ms(25))
                 // Six heartbeat intervals, as on a host.
                 $0.electionTimeout = .ms(600)...(.ms(1000))
                 configure(&$0)
@@ -104,7 +104,7 @@ struct BusyGroupTests {
     @Test("A sole voter commits as soon as its write is durable")
     func soleVoter() throws {
         let bench = try Bench(members: [1]) {
-            $0.share = HostShare(MemoryBudget(byteCount: 1 << 20), rests: true, noticeDelay: .ms(25))
+            $0.environment.share = HostShare(MemoryBudget(byteCount: 1 << 20), rests: true, noticeDelay: .ms(25))
         }
         bench.start()
         bench.node?.mailbox.post(.propose(Proposal(kind: .blank, payload: [], call: PendingBarrier { _ in })))

@@ -91,9 +91,11 @@ extension LeaderRules {
     }
 
     private func refusal(of order: PendingMembershipChange, _ state: borrowing NodeState) -> RaftError? {
-        if let refusal = order.request.refusalOfText(needsPorts: state.settings.needsPorts) { return refusal }
+        if let refusal = order.request.refusalOfText(needsPorts: state.settings.environment.needsPorts) {
+            return refusal
+        }
         if let refusal = order.request.refusalOfAddress(state.settings) { return refusal }
-        if case .standby = order.request, state.settings.share != nil {
+        if case .standby = order.request, state.settings.environment.share != nil {
             return RaftError(.invalidConfiguration, "groups on hosts have no standbys; use `raft group replace-host`")
         }
         if let transfer {

@@ -12,7 +12,7 @@ extension LeaderRules {
 
     /// Begins at most one change, and notes why the others wait. Called once per heartbeat.
     mutating func repairMembers(_ state: inout NodeState, _ effects: inout Effects) {
-        guard state.settings.share == nil, let configuration = state.membership.current else { return }
+        guard state.settings.environment.share == nil, let configuration = state.membership.current else { return }
         var notes: [String] = []
         for member in configuration.members where member.id != state.me {
             if wantsToRejoin(member, configuration) {

@@ -23,7 +23,7 @@ extension LeaderRules {
     ) {
         guard let common = commonVersions(configuration, state) else { return }
         policy.version = max(policy.version, min(common.cluster, .bytes))
-        if state.settings.dataForm?.isNeeded != true {
+        if state.settings.environment.dataForm?.isNeeded != true {
             policy.version = min(policy.version, max(configuration.policy.version, .places))
         }
         // The first version has no place for it.

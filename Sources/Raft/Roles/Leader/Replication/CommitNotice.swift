@@ -12,7 +12,7 @@ extension LeaderRules {
     /// Tells peers soon what is committed, if no append does so before. Their watches and their readers wait for that.
     mutating func tellCommitted(_ state: borrowing NodeState, _ effects: inout Effects) {
         // On a host, an acknowledgement may have waited for this notice; see ``Unawaited``.
-        let planned = state.settings.share == nil ? nil : nextNotice
+        let planned = state.settings.environment.share == nil ? nil : nextNotice
         nextNotice = nil
         for at in progress.indices {
             guard min(progress[at].matchIndex, state.commitIndex) > progress[at].notice.toldIndex,
@@ -23,7 +23,7 @@ extension LeaderRules {
             }
             let due =
                 progress[at].notice.tellAt ?? planned ?? state.now
-                + (state.settings.share?.noticeDelay ?? Self.noticeDelay)
+                + (state.settings.environment.share?.noticeDelay ?? Self.noticeDelay)
             if due <= state.now {
                 progress[at].notice.tellAt = nil
                 sendHeartbeat(at, state, &effects)

@@ -52,7 +52,7 @@ extension LeaderRules {
     ) {
         let snapshots = state.snapshots
         guard let manifest = snapshots.newest, snapshots.damaged == nil else { return }
-        guard snapshots.building == nil || state.settings.share != nil else { return }
+        guard snapshots.building == nil || state.settings.environment.share != nil else { return }
         guard !relaySnapshot(manifest, to: at, state, &effects) else { return }
         order(manifest, at, stream, state, &effects)
     }

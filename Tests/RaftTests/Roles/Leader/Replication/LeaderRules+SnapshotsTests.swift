@@ -9,7 +9,7 @@ struct LeaderSnapshotsTests {
         let desk = Desk(LeaderRules(), term: 3, vote: 1, log: [1, 1, 2, 2, 2], commit: 5, makesSnapshots: true) {
             $0.snapshotPolicy = .manual
             $0.maximumKeptEntries = 0
-            $0.share = share
+            $0.environment.share = share
         }
         desk.begin()
         desk.step([.durable(desk.lastWrite!)])

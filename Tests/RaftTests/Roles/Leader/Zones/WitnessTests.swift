@@ -226,7 +226,7 @@ struct WitnessTests {
 
         func witness(_ voters: [NodeID] = [1, 2, 3]) -> Desk<FollowerRules> {
             Desk(FollowerRules(), term: 2, log: [1, 2], voters: voters, leader: 2, lastContact: .zero) {
-                $0.isWitness = true
+                $0.environment.isWitness = true
             }
         }
         let follower = witness()
@@ -246,7 +246,7 @@ struct WitnessTests {
     @Test("A witness reports no digest of its state, which differs from that of the others")
     func digests() {
         for isWitness in [false, true] {
-            let desk = Desk(FollowerRules(), log: [1]) { $0.isWitness = isWitness }
+            let desk = Desk(FollowerRules(), log: [1]) { $0.environment.isWitness = isWitness }
             desk.step([.digested(StateDigest(index: 1, value: 7))])
             #expect((desk.state.digests.newest == nil) == isWitness)
         }
@@ -264,7 +264,7 @@ struct WitnessTests {
             let desk = Desk(
                 FollowerRules(), log: [1],
                 configuration: try ClusterConfiguration(voterSets: [[1, 2, 3]], members: members)
-            ) { $0.isWitness = isWitness }
+            ) { $0.environment.isWitness = isWitness }
             return desk.state.refusalAsWitness
         }
         #expect(try refusal(isWitness: false)?.code == .invalidConfiguration)

@@ -1,0 +1,54 @@
+/// What the modules of this package tell a node about the place where it runs. No program sets any of it.
+package struct NodeEnvironment: Sendable {
+    // MARK: The process
+
+    /// Whether this node's operator has chosen the timers.
+    package internal(set) var hasOwnTiming = false
+    /// Whether the transport needs addresses of the form `host:port`.
+    package var needsPorts = false
+    /// Whether this node reaches other members only at a ``MemberAddress/peer``.
+    package var needsPeerAddresses = false
+    /// Nil unless the node is one of many groups on a host.
+    package var share: HostShare?
+
+    // MARK: The data directory
+
+    /// True if ``Configuration/addresses`` holds the members' initial addresses, which may be out of date. They are tried as well,
+    /// but never written into the log.
+    package var addressesAreOld = false
+    /// What the data directory says about the node's earlier runs.
+    package var past = StateFloor.Past.withinLog
+    /// Whether this incarnation follows one whose data was set aside, and asks for its place.
+    package var isRejoining = false
+    /// Until it has applied this entry or its whole log, this node leads only if no other member does. For a state machine
+    /// that is being rebuilt.
+    package var leadsAfterApplying: LogIndex = 0
+    /// Nil if replays are not checked, and a stop makes no snapshot.
+    package var replayCheck: ReplayCheck?
+    /// Where the node notes the command that it is applying.
+    package var applyMarks: ApplyMarks?
+
+    // MARK: The state machine
+
+    /// Whether this node is a witness. Follows from its state machine, ``WitnessMachine``.
+    package var isWitness = false
+    /// Set by the node if its commands or its state are `Encodable`.
+    var dataForm: DataForm?
+    /// Whether the state machine encodes `Codable` values, although neither it nor its commands are `Codable`.
+    package var codesValues = false
+    /// Set for applications and witnesses.
+    package var clocks: ClockExchange?
+    /// A ``ForwardCheck`` for the commands of the node's state machine.
+    package var forwardCheck: (any AnyObject & Sendable)?
+    /// The budget at the start. With one, a snapshot that finds no room to be restored is tried again.
+    package var stateBudget: StateBudget?
+
+    // MARK: Simulations
+
+    /// The newest cluster version that this node reads and writes. A simulation lowers it to play an older release.
+    package var supportedVersion = ClusterVersion.newest
+    /// Hooks for simulations. Nil in production.
+    package var hooks: (any SimulationHooks)?
+    /// Nil in production.
+    package var applyObserver: (any ApplyObserver)?
+}
