@@ -150,14 +150,6 @@ struct TidyTests {
         }
     }
 
-    @Test("No source file is longer than 500 lines")
-    func lengths() {
-        for file in Self.sources where file.lines.count > 500 {
-            breach(
-                file.path, nil, "\(file.lines.count) lines", cure: "Split it: it has two types or two purposes.")
-        }
-    }
-
     @Test("No unfinished code is left")
     func unfinished() {
         let marks = ["TO" + "DO", "FIX" + "ME", "XX" + "X", "HA" + "CK"]

@@ -495,4 +495,206 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
             }
         }
     }
+
+    // MARK: Opening
+
+    // Brings the state machine to a state from which the log continues, at a start.
+
+    /// Opens the state machine. If its state is lost, or too old for the log, restores the newest snapshot that it can. An
+    /// older snapshot is used if the log continues from it.
+    func opened(_ start: ApplierStart) throws(RaftError) -> LogID? {
+        do { try machine.open(logEnd: start.logEnd) } catch {
+            throw RaftError(.stateMachine, "the state machine could not be opened: \(error)")
+        }
+        if builder != nil { localProperties = machine.localProperties() }
+        start.findings.withLock { [warnings = localProperties.warnings] in $0.warnings += warnings }
+        let applied = machine.lastApplied
+        if let applied, applied.index > start.logEnd.index {
+            throw RaftError(
+                .stateMachine, "the state machine has applied entry \(applied), but the log ends at \(start.logEnd)")
+        }
+        if let applied, applied.index >= start.purged.index {
+            try openSessions()
+            return applied
+        }
+        if start.purged == .zero, start.snapshots.isEmpty { return applied }
+        var failures: [RaftError] = []
+        for manifest in start.snapshots {
+            guard let store = builder?.store else { break }
+            do {
+                try restore(manifest, from: store)
+                return manifest.last
+            } catch {
+                failures.append(error)
+                start.findings.withLock {
+                    $0.unusable.append(manifest.id)
+                    $0.warnings.append(error.message)
+                }
+            }
+        }
+        // The whole log is there, so an empty state machine can apply all of it again.
+        if start.purged == .zero, applied == nil { return nil }
+        if let intact = failures.first(where: { $0.code != .corrupt }) {
+            throw RaftError(
+                intact.code,
+                "\(intact.message). The log begins after entry \(start.purged), so the node cannot start without it. The snapshot was not changed: remove the cause, such as a full disk or a program that cannot read the state, and start again"
+            )
+        }
+        let found = failures.isEmpty ? "there is none" : failures.map(\.message).joined(separator: "; ")
+        throw RaftError(
+            .corrupt,
+            "the log begins after entry \(start.purged), and no snapshot that it continues from can be read: \(found). Damaged snapshots were renamed; nothing else was changed. Remove this member and add it again with an empty directory and a new id"
+        )
+    }
+
+    /// - Throws: ``RaftError/Code/corrupt`` only if a checksum fails. Only then is the snapshot set aside.
+    private func restore(_ manifest: SnapshotManifest, from store: any SnapshotStore) throws(RaftError) {
+        // Verify before the state machine discards its state.
+        var contents = SnapshotContents(try store.verifiedReader(of: manifest))
+        do { try restore(&contents, through: manifest.last, isStart: true) } catch {
+            throw RaftError(
+                (error as? RaftError)?.code == .outOfSpace ? .outOfSpace : .stateMachine,
+                "\(manifest) is intact, but the state machine could not restore it: \(error)")
+        }
+    }
+
+    // MARK: Answers
+
+    /// Passes each output to the caller who proposed the command. Outputs are in the order of the commands; entries
+    /// that are not commands have none.
+    func resume(_ calls: [(index: LogIndex, call: PendingCall)], _ entries: [EntryBatch]) {
+        var next = 0
+        var position = 0
+        for batch in entries {
+            var at = 0
+            while at < batch.count, next < calls.count {
+                let kind = batch.kind(at: at)
+                var count = 1
+                if kind == .command || kind == .blank, calls[next].index == batch.firstIndex.advanced(by: at) {
+                    let (index, call) = calls[next]
+                    if kind == .blank {
+                        unsafeDowncast(call, to: PendingBarrier.self).succeed(index)
+                    } else if position < outputs.count {
+                        let most = min(batch.count - at, calls.count - next, outputs.count - position)
+                        count = unsafeDowncast(call, to: TypedCall<Machine.Output>.self)
+                            .succeed(from: outputs, at: position, maximumCount: most)
+                    } else {
+                        call.fail(unknown)
+                    }
+                    next += count
+                }
+                if kind == .command { position += count }
+                at += count
+            }
+        }
+    }
+
+    // MARK: Room
+
+    /// Prepares another attempt at a run: at a shorter one, which frees more as it goes, or else after a pause.
+    func postpone(_ run: CommittedRun, _ reason: RunPostponed) throws(RaftError) {
+        // The table has taken the run's entries already.
+        try openSessions()
+        switch reason {
+        case .tooLong(let end): pace.shorten(to: end.distance(above: run.first))
+        case .noRoom(let error):
+            let count = run.through.distance(above: run.first) + 1
+            guard count == 1 else { return pace.shorten(to: count / 2) }
+            isPaused = true
+            awaitRoom(for: "entry \(run.first)", error, .seconds(1), then: .retryRun)
+        }
+    }
+
+    func awaitRoom(for subject: String, _ error: RaftError, _ pause: Duration, then message: ApplierMessage) {
+        if shortage == nil {
+            shortage = RaftError(.outOfSpace, "\(subject) waits for room to be applied: \(error.message)")
+            node.post(.stateRoom(.shortage(shortage)))
+        }
+        loop.after(pause, Block { [mailbox] in mailbox.post(message) })
+    }
+
+    func endShortage() {
+        (shortage, isPaused) = (nil, false)
+        node.post(.stateRoom(.shortage(nil)))
+    }
+
+    // MARK: Skipping
+
+    /// Describes why the state machine stopped. If one command caused it, includes the id of its entry, which an
+    /// operator may need to skip it.
+    func reason(_ error: any Error, _ first: LogIndex, _ last: LogIndex) -> String {
+        guard let id = failedCommand.id else {
+            return "the state machine failed while it applied entries \(first) to \(last): \(error)"
+        }
+        guard !failedCommand.isDecoded else { return "the state machine failed at entry \(id): \(error)" }
+        return
+            "entry \(id) is not a command that this node can decode: \(error). Run the version that wrote it, or a later one. If no version can decode it, skip it on every member: see \"An entry that stops every member\" in docs/operations/repair.md"
+    }
+
+    /// Removes the entries that an operator has ordered to skip, and fails the calls that wait for them.
+    func leaveOut(
+        _ entries: [EntryBatch], _ calls: [(index: LogIndex, call: PendingCall)]
+    ) -> ([EntryBatch], [(index: LogIndex, call: PendingCall)]) {
+        var left: Set<LogIndex> = []
+        let replaced = Machine.Command.self as? any ReplacedWhenSkipped.Type
+        let entries = entries.map { batch in
+            batch.leavingOut(settings.skippedEntries, &left) { replaced?.replacement(forSkipped: $0) }
+        }
+        guard !left.isEmpty else { return (entries, calls) }
+        let error = RaftError(
+            .stateMachine, "this node skips the command's entry (skippedEntries)", outcome: .unknown
+        )
+        for (index, call) in calls where left.contains(index) { call.fail(error) }
+        return (entries, calls.filter { !left.contains($0.index) })
+    }
+
+    // MARK: Traces
+
+    /// Reports the traced entries among those that were just applied. Older ones came with a snapshot instead.
+    func noteTraced(_ applied: ClosedRange<LogIndex>, since began: Instant) {
+        let now = loop.now
+        for entry in traced where applied.contains(entry.index) {
+            var step = TracedStep(
+                name: .apply, parent: entry.span, node: settings.id, entry: entry.index, began: began, ended: now)
+            step.entryCount = applied.upperBound.distance(above: applied.lowerBound) + 1
+            settings.tracer?.record(step, now: now)
+        }
+        traced.removeAll { $0.index <= applied.upperBound }
+    }
+}
+
+extension SnapshotStore {
+    /// Reads all of a snapshot, and sets it aside if it is damaged.
+    ///
+    /// - Throws: ``RaftError/Code/corrupt`` for damage, and another code if the snapshot could not be read this time.
+    func verifiedReader(of manifest: SnapshotManifest) throws(RaftError) -> any SnapshotReader {
+        do {
+            let reader = try reader(of: manifest.id)
+            try reader.verify()
+            return reader
+        } catch let error as RaftError where error.code == .corrupt {
+            try? setAside(manifest.id)
+            throw RaftError(.corrupt, "\(manifest) is damaged and was renamed: \(error.message)")
+        } catch {
+            throw RaftError(.storage, "\(manifest) could not be read: \(error)")
+        }
+    }
+}
+
+// A committed entry that finds no room on the disk waits for it.
+
+/// Thrown by a state machine that has applied nothing of a run, and is exactly as it was before. It must keep its sessions
+/// (``SessionSupport/kept``), or have none.
+package enum RunPostponed: Error {
+    /// The run needs too much at once. It should end before this entry, which is not its first.
+    case tooLong(upTo: LogIndex)
+    case noRoom(RaftError)
+}
+
+// Names the entry at which the state machine stops, and skips entries on an operator's order.
+
+/// A command that its leader would only propose again if it were left out.
+package protocol ReplacedWhenSkipped: SendableMetatype {
+    /// Returns the command to apply in place of a skipped one; nil for none.
+    static func replacement(forSkipped payload: [UInt8]) -> [UInt8]?
 }

@@ -424,4 +424,238 @@ package struct DeclaredMutant: Sendable, Hashable {
             "Who begins to lead again lets clients' leases end when it had last known them to",
             from: "etcd, leases begin anew with a leader", in: "RaftServer/Leases/LeaseExpirer", profile: .keyvalue),
     ]
+
+    // MARK: Places
+
+    /// Those of the rules that this library adds to Raft: witnesses, copies in zones, timers, versions and relays.
+    static let ofAddedRules: [DeclaredMutant] = [
+        .init(
+            "52.1", "probed-is-absent", "A witness stands in for a voter that is being probed",
+            from: "an earlier release", in: "Raft/Roles/Leader/Zones/Witness", with: [.witness]),
+        .init(
+            "52.2", "behind-is-absent", "A witness stands in for a voter that answers but is behind",
+            from: "an earlier release", in: "Raft/Roles/Leader/Zones/Witness", with: [.witness]),
+        .init(
+            "52.3", "unheard-is-absent", "A witness stands in for a voter that has not answered a new leader yet",
+            from: "an earlier release", in: "Raft/Roles/Leader/Zones/Witness", with: [.witness]),
+        .init(
+            "52.4", "nobody-is-absent", "A witness never stands in",
+            from: "the witness's purpose", in: "Raft/Roles/Leader/Zones/Witness", with: [.witness]),
+        .init(
+            "52.5", "told-witness-counts", "A witness counts for what it was told before a voter with data returned",
+            from: "the rule for witnesses", in: "Raft/Roles/Leader/Replication/Commitment", with: [.witness]),
+        .init(
+            "52.6", "witness-known-late", "A witness counts as a voter with data until it has answered a heartbeat",
+            from: "an earlier release", in: "Raft/Roles/Leader/Leader", with: [.witness]),
+        .init(
+            "52.7", "tolerance-without-copies", "A voter may fail, says the status, while writes are on one disk",
+            from: "an earlier release", in: "Raft/Roles/Leader/LeaderRules+Health", with: [.witness]),
+        .init(
+            "52.8", "witness-told-without-zones", "A witness learns of entries that lack their second zone",
+            from: "an earlier release", in: "Raft/Roles/Leader/Zones/DataCopies", with: [.witness, .copies]),
+        .init(
+            "52.9", "witness-needs-version", "A new witness gets no entries because its program has older commands",
+            from: "an earlier release", in: "Raft/Roles/Leader/Membership/LeaderRules+Versions", profile: .churn,
+            with: [.witness]),
+        .init(
+            "52.10", "stalled-is-present", "A voter that answers but stores nothing stops the writes for ever",
+            from: "the rule for witnesses", in: "Raft/Roles/Leader/Zones/Witness",
+            scenario: "75-witness-and-a-hanging-disk"),
+        .init(
+            "52.11", "witness-refuses-snapshot", "The server's witness takes its empty snapshot for damaged",
+            from: "an earlier release", in: "RaftKeyValue/KeyValueMachine", profile: .keyvalue, with: [.witness]),
+        .init(
+            "52.12", "witness-told-without-quorum", "A witness learns of entries that it cannot help to commit",
+            from: "an earlier release", in: "Raft/Roles/Leader/Zones/Witness",
+            scenario: "75-witness-and-a-leader-without-a-quorum"),
+        .init(
+            "53.1", "no-zone-is-a-zone", "Members without a recorded zone count as one more zone",
+            from: "an earlier release", in: "Raft/Roles/Leader/Zones/DataCopies", profile: .churn, with: [.copies]),
+        .init(
+            "53.2", "witness-is-a-zone", "A witness counts as a copy in its zone",
+            from: "the rule for copies", in: "Raft/Roles/Leader/Zones/DataCopies",
+            scenario: "76-leader-releases-the-witness"),
+        .init(
+            "53.3", "commit-without-zones", "A commit does not wait for the other zones",
+            from: "the rule for copies", in: "Raft/Roles/Leader/Replication/Commitment", with: [.copies]),
+        .init(
+            "53.4", "leader-without-zones-stays", "A leader that reaches too few zones keeps leading",
+            from: "an earlier release", in: "Raft/Roles/Leader/Zones/LeaderRules+Zones", with: [.copies]),
+        .init(
+            "53.5", "change-loses-zone", "A change is accepted after which too few zones answer",
+            from: "an earlier release", in: "Raft/Roles/Leader/Zones/LeaderRules+Zones", profile: .churn,
+            with: [.copies]),
+        .init(
+            "53.6", "successor-without-zones", "Leadership goes back to a preferred member that reaches too few zones",
+            from: "the rule for copies", in: "Raft/Roles/Leader/Zones/LeaderRules+Zones",
+            scenario: "76-preferred-leader-lacks-a-zone"),
+        .init(
+            "54.1", "rounds-never-longer", "Elections keep their length when answers come too late",
+            from: "an earlier release", in: "Raft/State/ElectionPace", with: [.slowdown]),
+        .init(
+            "54.2", "slow-disks-never-lead", "Every leader steps down when all disks have become slow",
+            from: "an earlier release", in: "Raft/State/ElectionPace", with: [.slowdown]),
+        .init(
+            "54.3", "timers-never-longer", "Derived timers do not follow a network that has become slower",
+            from: "the rule for timers", in: "Raft/Membership/ClusterTiming", with: [.slowdown, .zones]),
+        .init(
+            "54.4", "timers-never-derived", "The leader records no timers",
+            from: "the rule for timers", in: "Raft/Roles/Leader/Zones/DerivedTimers", with: [.zones]),
+        .init(
+            "54.5", "recorded-timers-win", "Recorded timers win over those that the operator has set",
+            from: "an earlier release", in: "Raft/Membership/ClusterTiming", scenario: "77-own-timers-win"),
+        .init(
+            "55.1", "older-release-gets-entries", "A member of an older release is sent entries that it cannot read",
+            from: "the rule for versions", in: "Raft/Roles/Leader/Membership/LeaderRules+Versions", profile: .churn),
+        .init(
+            "55.2", "downgraded-keep-leader",
+            "Members that cannot read a raise of the version keep its leader in office",
+            from: "an earlier release", in: "Raft/Roles/Leader/LeaderRules", scenario: "78-downgrade-races-with-a-raise"
+        ),
+        .init(
+            "56.1", "relayed-counts-as-stored", "Entries count as stored when a relay is asked to pass them on",
+            from: "the rule for relays", in: "Raft/Roles/Leader/Replication/Relay", with: [.zones]),
+        .init(
+            "56.2", "lost-relay-not-repeated", "Entries that a relay has lost are not sent again",
+            from: "the rule for relays", in: "Raft/Roles/Leader/Replication/Relay", with: [.zones]),
+        .init(
+            "57.1", "campaign-one-change-back", "A node campaigns only if it voted before the last change of members",
+            from: "an earlier release", in: "Raft/State/NodeState", scenario: "53-redirected-change-taken-back"),
+        .init(
+            "57.2", "deferred-without-deadline", "A deferred change waits beyond its deadline",
+            from: "an earlier release", in: "Raft/Roles/Leader/Membership/LeaderRules+Membership",
+            scenario: "53-deferred-request-has-a-deadline"),
+    ]
+
+    // MARK: Repairs
+
+    static let ofRepairs: [DeclaredMutant] = [
+        .init(
+            "70.1", "rejoins-as-learner", "A voter that rejoins stays a learner", from: "the rules for rejoining",
+            in: "Raft/Membership/MembershipChange+Repairs", profile: .repairs),
+        .init(
+            "70.2", "rejoins-with-vote", "A new incarnation takes over the vote of the old one",
+            from: "the rules for rejoining", in: "Raft/Membership/MembershipChange+Repairs", profile: .repairs),
+        .init(
+            "70.3", "old-data-deleted-early", "What was set aside is deleted before it is replaced",
+            from: "the rules for rejoining", in: "RaftStorage/Directory/DamagedData", profile: .repairs),
+        .init(
+            "70.4", "rejoiner-bootstraps", "A node forgets that it rejoins, and bootstraps again",
+            from: "the rules for rejoining", in: "RaftStorage/Directory/DamagedData", profile: .repairs),
+        .init(
+            "70.5", "old-copy-known-to-one", "Only the leader that saw the acknowledgements notices an old copy",
+            from: "the rules for rejoining", in: "Raft/Membership/StoredIndexes", profile: .repairs),
+        .init(
+            "70.6", "false-old-copy", "A member that is behind counts as an old copy", from: "the rules for rejoining",
+            in: "Raft/Membership/StoredIndexes", profile: .repairs),
+        .init(
+            "71.1", "standby-at-once", "A standby does not wait for the delay", from: "the rules for standbys",
+            in: "Raft/Roles/Leader/Membership/LeaderRules+Repairs", profile: .repairs),
+        .init(
+            "71.2", "standby-ignores-pause", "A standby acts while standbys are paused", from: "the rules for standbys",
+            in: "Raft/Roles/Leader/Membership/LeaderRules+Repairs", profile: .repairs),
+        .init(
+            "71.3", "standby-of-any-zone", "A standby replaces a voter of another zone", from: "the rules for standbys",
+            in: "Raft/Roles/Leader/Membership/LeaderRules+Repairs", profile: .repairs),
+        .init(
+            "71.4", "standby-of-any-kind", "A standby with data replaces a witness", from: "the rules for standbys",
+            in: "Raft/Roles/Leader/Membership/LeaderRules+Repairs", profile: .repairs),
+        .init(
+            "71.5", "dead-rejoiner-not-replaced", "A voter that dies while it rejoins is never replaced",
+            from: "the rules for standbys", in: "Raft/Roles/Leader/Membership/LeaderRules+Repairs", profile: .repairs),
+    ]
+
+    // MARK: Hosts
+
+    static let ofHosts: [DeclaredMutant] = [
+        .init(
+            "61.1", "cleaning-drops-entries", "A segment is removed without a copy of its entries",
+            from: "the shared log", in: "RaftStorage/Groups/SharedLog+Cleaning", profile: .hosts),
+        .init(
+            "61.2", "cleaning-drops-tombstones", "A segment is removed without a copy of its tombstones",
+            from: "the shared log", in: "RaftStorage/Groups/SharedLog+Cleaning", profile: .hosts),
+        .init(
+            "61.3", "shared-ack-before-sync", "A group's write counts before the shared sync", from: "the shared log",
+            in: "RaftStorage/Groups/SharedLog", profile: .hosts),
+        .init(
+            "61.4", "shared-log-never-cleaned", "The log grows for ever", from: "the shared log",
+            in: "RaftStorage/Groups/SharedLog+Cleaning", profile: .hosts),
+        .init(
+            "61.5", "missing-segment-unnoticed", "A host starts without its oldest segment", from: "the shared log",
+            in: "RaftStorage/Groups/LogBeginning", profile: .hosts),
+        .init(
+            "62.1", "founds-after-lost-disk", "A founder's incarnation does not depend on its directory",
+            from: "the life of a group", in: "RaftGroups/Rules/FoundingRules", profile: .hosts),
+        .init(
+            "62.2", "member-is-tidied-away", "A host removes a replica that is still a member",
+            from: "the life of a group", in: "RaftGroups/Rules/MoveRules", profile: .hosts),
+        .init(
+            "62.3", "left-replica-stays", "A host keeps a replica that has moved away", from: "the life of a group",
+            in: "RaftGroups/Rules/MoveRules", profile: .hosts),
+        .init(
+            "62.4", "move-ends-as-learner", "A move is done once the target is a learner", from: "the life of a group",
+            in: "RaftGroups/Rules/MoveRules", profile: .hosts),
+        .init(
+            "62.5", "tombstone-goes-by-name", "A tombstone ends every group of its name", from: "the life of a group",
+            in: "RaftGroups/Rules/EndingRules", profile: .hosts),
+        .init(
+            "62.6", "founds-without-agreement", "A group is founded although another call has claimed its name",
+            from: "the life of a group", in: "RaftGroups/Rules/FoundingRules", profile: .hosts),
+        .init(
+            "63.1", "rests-beside-silent-host", "A host's silence wakes no group", from: "the rule for rest",
+            in: "RaftGroups/Network/HostConnections", profile: .hosts),
+        .init(
+            "63.2", "rests-after-closed-link", "A closed link wakes no follower", from: "the rule for rest",
+            in: "RaftGroups/Network/Link", profile: .hosts),
+        .init(
+            "64.1", "drained-host-leads", "A drained host keeps its leaderships", from: "the rule for leaders",
+            in: "RaftGroups/Rules/BalanceRules", profile: .hosts),
+        .init(
+            "65.1", "recovery-ends-old-replica-first", "A recovery ends the old replica before the new one begins",
+            from: "the recovery of a group", in: "RaftGroups/Host/GroupHost+Recovery", profile: .hosts),
+        .init(
+            "65.2", "recovery-asks-nobody", "A group is recovered although its majority answers",
+            from: "the recovery of a group", in: "RaftGroups/Host/GroupHost+Recovery", profile: .hosts),
+        .init(
+            "65.3", "superseded-replica-stays", "An old replica outlives the recovery of its group",
+            from: "the recovery of a group", in: "RaftGroups/Network/HostMessage", profile: .hosts),
+        .init(
+            "65.4", "recovery-overlooks-starting-host", "A replica that is starting counts as lost",
+            from: "the recovery of a group", in: "RaftGroups/Host/GroupHost+Recovery", profile: .hosts),
+        .init(
+            "65.5", "recovery-overlooks-stopped-replica", "A stopped replica counts as lost",
+            from: "the recovery of a group", in: "RaftGroups/Rules/EndingRules", profile: .hosts),
+    ]
+
+    // MARK: Applications
+
+    static let ofApplications: [DeclaredMutant] = [
+        .init(
+            "58.1", "timer-fires-early", "A timer fires with any entry for timers", from: "the rule for timers",
+            in: "RaftApplication/Time/TimerTable", profile: .application),
+        .init(
+            "58.2", "moved-timer-stays", "A timer that was set again keeps its earlier time",
+            from: "the rule for timers", in: "RaftApplication/Time/TimerTable", profile: .application),
+        .init(
+            "58.3", "snapshot-without-timers", "A restored member has no timers", from: "the rule for timers",
+            in: "RaftApplication/Hosting/HostedApplication", profile: .application),
+        .init(
+            "59.1", "time-goes-back", "An entry gets its leader's time even if that is earlier",
+            from: "the rule for time", in: "RaftApplication/ApplicationContext", profile: .application),
+        .init(
+            "59.2", "one-clock-is-enough", "A leader trusts its own clock against a quorum", from: "the rule for time",
+            in: "RaftApplication/Time/MemberClocks", profile: .application),
+        .init(
+            "60.1", "failed-effect-is-done", "An effect that has failed is not tried again",
+            from: "the rule for effects", in: "RaftApplication/Hosting/DutyRules", profile: .application),
+        .init(
+            "60.2", "snapshot-without-effects", "A restored member has no effects", from: "the rule for effects",
+            in: "RaftApplication/Hosting/HostedApplication", profile: .application),
+        .init(
+            "60.3", "effects-share-an-id", "All effects of an entry have one id", from: "the rule for effects",
+            in: "RaftApplication/ApplicationContext", profile: .application),
+        .init(
+            "60.4", "lost-report-not-repeated", "Effects stay in the state if the entry about their end is refused",
+            from: "the rule for effects", in: "RaftApplication/Hosting/DutyRules", profile: .application),
+    ]
 }

@@ -479,4 +479,213 @@ package final class SimulatedNode: @unchecked Sendable {
         votelessSince = isVoteless ? votelessSince ?? scheduler.now : nil
         return nil
     }
+
+    // MARK: Machine
+
+    /// Creates the node for a process that starts, with the state machine that belongs to it.
+    func makeNode(_ parts: NodeParts) throws -> any RunningNode {
+        if let guest { return try guest.makeNode(parts) }
+        if settings.environment.isWitness { return try parts.makeNode(WitnessMachine(), parts.configuration) }
+        let (checker, id) = (checker, id)
+        return try parts.makeNode(
+            SimulatedStore(
+                willApply: parts.willApply,
+                onApply: { checker.applied($0, at: $1, on: id, state: $2) },
+                onRestore: { checker.restored($0, after: $1, through: $2, on: id) }), parts.configuration)
+    }
+
+    // MARK: State
+
+    /// A line about the node's state, for reports.
+    var line: String {
+        guard let status = node?.status else {
+            return "node \(id): down\(stopReason.map { ", because \($0)" } ?? "")\(isRotten ? ", rotten" : "")"
+        }
+        let peers = status.peers.map {
+            " [\($0.id): match \($0.matchIndex), next \($0.nextIndex), \($0.inflightCount) out, \($0.isProbing ? "probing, " : $0.isReceivingSnapshot ? "snapshot, " : "")\($0.isReachable ? "reachable" : "lost"), heard \($0.sinceHeard)]"
+        }
+        return
+            "node \(id): \(status.role) term \(status.currentTerm) log \(status.last) durable \(status.durableIndex) commit \(status.commitIndex) applied \(status.lastApplied) purged \(status.purged) snapshot \(status.snapshot.map { "\($0.last)" } ?? "none")\(isPaused ? ", paused" : "")\(peers.joined())"
+    }
+
+    // MARK: Damage
+
+    // Flipped bits on the node's disk.
+
+    /// A file name that refers to the newest snapshot.
+    static let newestSnapshot = "snapshots/newest"
+
+    func rot(_ file: String, perMille: Int, bit: Int) {
+        let file = file == Self.newestSnapshot ? newestSnapshotFile ?? file : file
+        guard let count = fileSystem.contents(of: "\(path)/\(file)")?.count, count > 0 else { return }
+        damage(file, at: count * perMille / 1000, bit: bit)
+    }
+
+    private var newestSnapshotFile: String? {
+        // The names begin with the index, so the last one is the newest.
+        let names = (try? fileSystem.list("\(path)/snapshots")) ?? []
+        return names.last { $0.hasSuffix(".snapshot") }.map { "snapshots/\($0)" }
+    }
+
+    /// Flips one bit of a file. ``damageableFiles`` lists the files.
+    package func damage(_ file: String, at offset: Int, bit: Int) {
+        isRotten = true
+        checker.rotted(id)
+        if file == newestSnapshotFile, !isUp { checker.damagedSnapshot(of: id) }
+        fileSystem.damage("\(path)/\(file)", at: offset, mask: 1 << UInt8(bit))
+    }
+
+    /// The names and sizes of the log, vote and snapshot files.
+    package var damageableFiles: [(name: String, byteCount: Int)] {
+        let snapshots = ((try? fileSystem.list("\(path)/snapshots")) ?? []).map { "snapshots/\($0)" }
+        return (files + snapshots).compactMap { name in
+            fileSystem.contents(of: "\(path)/\(name)").map { (name, $0.count) }
+        }
+    }
+
+    /// The segment with the end of the log, and the position of the end in thousandths of the file.
+    var logEnd: (file: String, perMille: Int)? {
+        for file in files.reversed() where file.hasSuffix(".segment") {
+            guard let bytes = fileSystem.contents(of: "\(path)/\(file)"), bytes.count > 4096,
+                let last = bytes[4096...].lastIndex(where: { $0 != 0 })
+            else { continue }
+            return (file, last * 1000 / bytes.count)
+        }
+        return nil
+    }
+
+    /// The files that can be damaged, in order.
+    package var files: [String] {
+        let names = ((try? fileSystem.list("\(path)/log")) ?? []).map { "log/\($0)" }
+        return ["vote", "identity", "peers"].filter { fileSystem.contents(of: "\(path)/\($0)") != nil } + names
+    }
+
+    // MARK: Orders
+
+    // Actions of an operator.
+
+    /// Restarts a node with an empty directory, so that it can join again. Returns false, and does nothing, unless its
+    /// removal is committed.
+    func beginAnew() -> Bool {
+        guard checker.isRemoved(id) else { return false }
+        crash(losingPower: false)
+        fileSystem.loseEverything()
+        loseGuestState()
+        members = nil
+        powerFailure = nil
+        checker.beganAnew(id)
+        start()
+        return true
+    }
+
+    /// Replaces an older release by the current one, which runs from the next start on.
+    func update() {
+        guard settings.environment.supportedVersion != .newest else { return }
+        crash(losingPower: false)
+        settings.environment.supportedVersion = .newest
+        settings.applicationVersion = 1
+        checker.ownLimits[id] = settings
+        checker.messages?.olderNodes.remove(id)
+    }
+
+    /// Replaces the node by a new one with the same id and an empty disk, in the cluster of this checker.
+    func join(_ checker: SafetyChecker) {
+        crash(losingPower: false)
+        fileSystem.loseEverything()
+        members = nil
+        powerFailure = nil
+        isRotten = false
+        joins(checker)
+    }
+
+    /// Copies the data directory of another node to this node's disk. Returns the path of the copy.
+    func copyData(of other: SimulatedNode) throws -> String {
+        var place = "/copy-of-\(other.id)"
+        // A recovery that was refused has left its copies.
+        while try fileSystem.kind(of: place) != nil { place += "-again" }
+        for directory in ["", "/log", "/snapshots"] { try fileSystem.makeDirectory(place + directory) }
+        for (path, bytes) in other.fileSystem.snapshot().sorted(by: { $0.key < $1.key })
+        where path.hasPrefix(other.path + "/") {
+            fileSystem.setContents(of: place + path.dropFirst(other.path.count), to: bytes)
+        }
+        return place
+    }
+
+    func ask(_ request: MembershipRequest, guardedBy guarding: MemberGuard = .nothing) {
+        change(.membership(request), guardedBy: guarding)
+    }
+
+    /// Asks for a change of the members, or of what the configuration says about places.
+    package func change(_ request: ConfigurationRequest, guardedBy guarding: MemberGuard = .nothing) {
+        guard let node else { return }
+        let status = node.status
+        let seen: LogID? =
+            switch guarding {
+            case .nothing: nil
+            case .present: status.configurationID
+            case .past: configurations.earlier
+            }
+        let isOutdated = seen.map { checker.isOutdated($0, status) } ?? false
+        let count = checker.committed.count
+        checker.asked(request)
+        node.change(request, ifUnchangedSince: seen, timeout: .seconds(3)) {
+            [checker, id, scheduler, lifetime] result in
+            guard case .success = result else { return }
+            // Wait until the checker has seen the entries that this step has committed.
+            scheduler.schedule(after: 0, lifetime: lifetime) { checker.checkDone(request, since: count, by: id) }
+            if isOutdated {
+                checker.fail(
+                    "I12",
+                    "leader \(id) accepted a change for configuration \(seen!), although another one was in force: \(request)"
+                )
+            }
+        }
+    }
+
+    func hangMachine(nanoseconds: Int64) { if isUp { loops[2].hang(nanoseconds: nanoseconds) } }
+    func hangReads(nanoseconds: Int64) { if isUp { loops[3].hang(nanoseconds: nanoseconds) } }
+
+    func crash(atInstallDamaging place: (perMille: Int, bit: Int)) {
+        guard isUp, snapshots != nil else { return }
+        _ = snapshots?.takeReceived()
+        crashAtInstall = place
+        // From this moment on the snapshot counts as damaged, even if it arrives later.
+        isRotten = true
+        checker.rotted(id)
+    }
+
+    func endBeforeInstall(_ place: (perMille: Int, bit: Int)) {
+        checker.reached(.crashBeforeInstall)
+        crash(losingPower: false)
+        rot(Self.newestSnapshot, perMille: place.perMille, bit: place.bit)
+        start()
+    }
+}
+
+extension SimulatedNode {
+    /// I15: a node that joined must store its incarnation before it stores any data. Otherwise, after the loss of its
+    /// disk, the next incarnation could pass for the first.
+    func checkJoining(_ status: NodeStatus) {
+        let holds = members == nil && !isRecovered && (status.durableIndex > 0 || status.snapshot != nil)
+        guard holds, peers?.incarnation(of: id) != status.incarnation else { return }
+        checker.fail(
+            "I15",
+            "node \(id) joined with incarnation \(status.incarnation), but stored data before it stored the incarnation"
+        )
+    }
+
+    /// The timers in force: those of the cluster's configuration, or the node's own.
+    var timing: ClusterTiming {
+        node?.withStatus { $0.configuration?.policy.timing }
+            ?? ClusterTiming(
+                heartbeatInterval: settings.heartbeatInterval, electionTimeout: settings.electionTimeout)
+    }
+
+    /// Whether the disk has had room, and has responded, long enough for the node to notice. The node checks once a
+    /// second.
+    var hasHadRoom: Bool {
+        let enough: Int64 = 3_000_000_000
+        let since = max(roomSince, pausedUntil, hungUntil)
+        return !fileSystem.isLimited && !isWriting && scheduler.nanoseconds - since > enough
+    }
 }
