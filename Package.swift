@@ -112,14 +112,15 @@ package.targets += [
     library("RaftTransport", ["Raft", "COpenSSL", "CRaftProtos", "CoreMetrics", "NIOCore", "NIOHTTP1", "NIOPosix"]),
     library("RaftProtocol", ["RaftTransport"]),  // The messages of clients and administrators.
     library("RaftRouting", ["RaftProtocol"]),  // Sends them: connections, retries, sessions, `AdminClient`.
-    library("RaftHosting", ["RaftProtocol", "RaftGroups", "RaftMetrics"]),  // Answers them: a node's services.
-    library("RaftRuntime", ["RaftHosting", "RaftRouting", "RaftApplication", "RaftLifecycle"]),  // `withRaftNode`.
+    library("RaftHosting", ["RaftProtocol", "RaftStorage", "RaftMetrics"]),  // Answers them: a node's services.
+    library("RaftEmbedding", ["RaftHosting", "RaftRouting", "RaftGroups", "RaftApplication"]),  // Nodes, hosts, actors.
+    library("RaftRuntime", ["RaftEmbedding", "RaftLifecycle"]),  // Adds them as services.
 ]
 
 // MARK: Command lines
 
 package.targets += [
-    library("RaftCommandLine", ["RaftHosting", "RaftRouting", "ArgumentParser"]),  // Flags, signals, `dev`.
+    library("RaftCommandLine", ["RaftHosting", "RaftRouting", "RaftGroups", "ArgumentParser"]),  // Flags, signals, `dev`.
     library("RaftActors", ["RaftRuntime", "RaftCommandLine"]),  // The `main` of a service of actors.
 ]
 
@@ -192,7 +193,8 @@ package.targets += [
     tests(of: "RaftTransport", ["MetricsTestKit"]),
     tests(of: "RaftProtocol"),
     tests(of: "RaftRouting"),
-    tests(of: "RaftHosting", ["CProtobufSpy"]),
+    tests(of: "RaftHosting"),
+    tests(of: "RaftEmbedding", ["CProtobufSpy"]),
     tests(of: "RaftCommandLine"),
     tests(of: "RaftActors"),
     tests(of: "RaftRuntime"),

@@ -52,9 +52,9 @@ public protocol Application: StateMachine where Output: ReplicatedOutput {
 extension Application {
     public static var firstVersion: UInt32 { 0 }
 
-    public mutating func apply(_ command: Command, at id: LogID) throws -> Output { throw Self.needsHost }
+    public mutating func apply(_ command: Command, at id: LogID) throws -> Output { throw Self.misuseAsMachine }
 
-    package static var needsHost: RaftError {
+    package static var misuseAsMachine: RaftError {
         RaftError(
             .invalidConfiguration, "\(Self.self) is an Application; pass it as `application:` instead of `machine:`")
     }

@@ -1,6 +1,7 @@
 public import Logging
 public import Raft
 public import RaftApplication
+public import RaftEmbedding
 internal import RaftLifecycle
 public import RaftTransport
 public import ServiceLifecycle
@@ -23,7 +24,7 @@ public import ServiceLifecycle
 public final class RaftNodeService<Machine: StateMachine>: Service {
     /// The node, for other services. What they ask before the group runs waits for a moment.
     public var node: RaftNode<Machine> { durable.node }
-    private let durable: DurableNode<Machine>
+    private let durable: DurableNode<RaftNode<Machine>>
 
     /// Opens the directory and the listening address. Give the service to a group then: until ``run()`` has returned the
     /// directory stays open.
@@ -61,7 +62,7 @@ public final class RaftNodeService<Machine: StateMachine>: Service {
 public final class ApplicationService<Machine: Application>: Service {
     /// The node, for other services.
     public let node: ApplicationNode<Machine>
-    private let durable: DurableNode<HostedApplication<Machine>>
+    private let durable: DurableNode<ApplicationNode<Machine>>
     private let performers = AsyncStream.makeStream(of: (@Sendable () async throws -> Void).self)
 
     /// The parameters and errors are those of
@@ -74,7 +75,8 @@ public final class ApplicationService<Machine: Application>: Service {
     ) async throws(RaftError) {
         let settings = NodeSettings(
             id: id, directory: directory, listen: listen, tls: tls, members: members, logger: logger)
-        (durable, node) = try await DurableNode.open(settings, application: application, options, configure)
+        durable = try await DurableNode.open(settings, machine: HostedApplication(application), options, configure)
+        node = durable.node
         node.setShutdown { try? await gracefulShutdown() }
     }
 
@@ -102,11 +104,42 @@ public final class ApplicationService<Machine: Application>: Service {
     }
 }
 
+extension RaftNodeService {
+    /// Opens a member of a cluster whose first voters are in a dictionary.
+    @_disfavoredOverload
+    public convenience init(
+        id: NodeID, directory: String, machine: sending Machine, listen: String, tls: TLSFiles,
+        members: [NodeID: String],
+        options: NodeOptions<Machine> = NodeOptions(), configure: (inout Configuration) -> Void = { _ in },
+        logger: Logger = Logger(label: "raft")
+    ) async throws(RaftError) {
+        try await self.init(
+            id: id, directory: directory, machine: machine, listen: listen, tls: tls, members: InitialMembers(members),
+            options: options, configure: configure, logger: logger)
+    }
+}
+
+extension ApplicationService {
+    /// Opens a member of a cluster whose first voters are in a dictionary.
+    @_disfavoredOverload
+    public convenience init(
+        id: NodeID, directory: String, application: sending Machine, listen: String, tls: TLSFiles,
+        members: [NodeID: String],
+        options: NodeOptions<Machine> = NodeOptions(), configure: (inout Configuration) -> Void = { _ in },
+        logger: Logger = Logger(label: "raft")
+    ) async throws(RaftError) {
+        try await self.init(
+            id: id, directory: directory, application: application, listen: listen, tls: tls,
+            members: InitialMembers(members),
+            options: options, configure: configure, logger: logger)
+    }
+}
+
 extension DurableNode {
     fileprivate func runAsService() async throws {
         serve()
         do {
-            try await RaftService(node).run()
+            try await RaftService(node.raft).run()
         } catch {
             try await closeAfterFailure()
             throw error

@@ -61,12 +61,8 @@ private final class BellLab {
             loops: .init(loop: loop, disk: loop, preparation: nil, apply: { loop }, reads: { loop }, builds: { loop }),
             seed: UInt64(loops.count), logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() },
             machine: { _ in HostedApplication(bell) }, failed: { Issue.record($0) })
-        host.assemble = { [jump, scheduler] plan in
-            let node = try ApplicationNode<Bell>(
-                plan.configuration, on: plan.loop,
-                wallClock: { LeaderTime(sinceEpoch: .seconds(1 << 30) + scheduler.now + jump.withLock { $0 }) },
-                logger: plan.logger, makeNode: plan.makeNode)
-            return (node.raft, node)
+        host.owner = BellOwner { [jump, scheduler] in
+            LeaderTime(sinceEpoch: .seconds(1 << 30) + scheduler.now + jump.withLock { $0 })
         }
         host.start {}
         (hosts[id], directories[id]) = (host, directory)
@@ -85,7 +81,7 @@ private final class BellLab {
         try start(id, Bell())
     }
 
-    func node(_ id: NodeID) -> ApplicationNode<Bell>? { hosts[id]?.group("a")?.attachment as? ApplicationNode<Bell> }
+    func node(_ id: NodeID) -> ApplicationNode<Bell>? { (hosts[id]?.owner as? BellOwner)?.nodes.withLock { $0["a"] } }
 
     func leader() throws -> ApplicationNode<Bell> {
         try #require(hosts.keys.compactMap(node).first { $0.status.role == .leader })
@@ -185,4 +181,18 @@ struct RestingApplicationTests {
         let isRepaired = lab.pass(60) { lab.node(3)?.raft.gate.isOpen == true }
         #expect(isRepaired && lab.ringCounts == [0, 0, 0])
     }
+}
+
+private struct BellOwner: ReplicaOwner {
+    let wallClock: @Sendable () -> LeaderTime
+    let nodes = Locked<[String: ApplicationNode<Bell>]>([:])
+
+    func makeNode(_ plan: ReplicaPlan<HostedApplication<Bell>>) throws(RaftError) -> RaftNode<HostedApplication<Bell>> {
+        let node = try ApplicationNode<Bell>(
+            plan.configuration, on: plan.loop, wallClock: wallClock, logger: plan.logger, makeNode: plan.makeNode)
+        nodes.withLock { $0[plan.name] = node }
+        return node.raft
+    }
+
+    func forget(_ name: String) { nodes.withLock { $0[name] = nil } }
 }

@@ -27,9 +27,9 @@ struct ModuleGraphTests {
             ("Raft", "Raft(?!Platform).|NIO|Proto|SSL"),
             ("RaftRuntime", "KeyValue|Etcd|RaftClient|LMDB|IndexPages|HTTP2|Simulation|CommandLine|ArgumentParser"),
             ("RaftActors", "KeyValue|Etcd|RaftClient|LMDB|IndexPages|HTTP2|Simulation"),
-            ("RaftHosting", "RaftRouting|RaftApplication"),
+            ("RaftHosting", "RaftRouting|RaftApplication|RaftGroups"),
             ("RaftClient", "Etcd|LMDB|RaftStorage"),
-            ("RaftServer", "HTTP2|HPACK|RaftHistory|CommandLine"),
+            ("RaftServer", "HTTP2|HPACK|RaftHistory|CommandLine|RaftGroups|RaftEmbedding"),
             ("RaftSimulation", "RaftCampaigns|RaftGroups|KeyValue|NIO"),
             ("RaftCommand", "Simulation|DropUnsynced"),
         ])

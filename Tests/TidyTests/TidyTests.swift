@@ -124,7 +124,9 @@ struct TidyTests {
     @Test("The modules that speak to other members read and write no protobuf fields by hand")
     func protobufByHand() {
         for file in Self.sources
-        where ["Sources/RaftTransport/", "Sources/RaftHosting/"].contains(where: file.path.hasPrefix) {
+        where ["Sources/RaftTransport/", "Sources/RaftHosting/", "Sources/RaftEmbedding/"].contains(
+            where: file.path.hasPrefix)
+        {
             for (number, text) in file.code where text.contains("WireWriter") || text.contains("PlainReader") {
                 breach(file.path, number, "a message bypasses protobuf-c", cure: "Use `ProtobufCodec`.")
             }

@@ -8,7 +8,7 @@ public import Logging
 ///
 /// Safe to use from any thread or task.
 public final class RaftNode<Machine: StateMachine>: Sendable {
-    let settings: Configuration
+    package let settings: Configuration
     let supervisor: Supervisor
     let handle: NodeHandle
     let mailbox: MessageQueue<Message>

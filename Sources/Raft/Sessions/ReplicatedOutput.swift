@@ -59,12 +59,12 @@ extension Optional: ReplicatedOutput where Wrapped: ReplicatedOutput {
 }
 
 /// Encodes and decodes the outputs of a state machine, if they can be stored.
-struct OutputCodec<Output: Sendable>: Sendable {
-    let encode: @Sendable (Output) -> [UInt8]
+package struct OutputCodec<Output: Sendable>: Sendable {
+    package let encode: @Sendable (Output) -> [UInt8]
     let decode: @Sendable ([UInt8]) throws -> Output
 
     /// Nil if the outputs do not conform to ``ReplicatedOutput``. Such a state machine has no sessions, on any node.
-    static var found: OutputCodec? {
+    package static var found: OutputCodec? {
         guard let type = Output.self as? any ReplicatedOutput.Type else { return nil }
         return make(type)
     }

@@ -80,7 +80,7 @@ extension GroupHost {
         guard let replica = replicas.removeValue(forKey: name) else { return }
         (memory[isOutdated: replica.incarnation], memory[generationOf: replica.incarnation]) = (false, nil)
         memory[isOutvoted: replica.incarnation] = false
-        (groups.withLock { $0.removeValue(forKey: name) }?.reads ?? loops.reads()).post(
+        (withdraw(name)?.reads ?? loops.reads()).post(
             Block { [log, logger] in
                 do { try log.removeSnapshots(of: replica.incarnation) } catch {
                     logger.warning("the snapshots of group \(name) stay until the next start: \(error)")

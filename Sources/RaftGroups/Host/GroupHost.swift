@@ -31,8 +31,6 @@ package final class GroupHost<Machine: StateMachine>: HostConnectionsOwner, @unc
         package let incarnation: Incarnation
         package let snapshots: SnapshotDirectory
         package let reads: any Loop
-        /// What ``GroupHost/assemble`` has returned with the node.
-        package let attachment: (any Sendable)?
     }
 
     final class Replica: @unchecked Sendable {
@@ -85,12 +83,8 @@ package final class GroupHost<Machine: StateMachine>: HostConnectionsOwner, @unc
     package var observer: ((_ name: String, ReplicaStore, SnapshotDirectory) throws -> any SnapshotStore)?
     /// For the simulator, which tracks every index: how many a recovery skips, and who sees its plan.
     package var recoveries: (gap: UInt64, observe: (RecoveryPlan) -> Void)?
-    /// Makes the node of each replica, with what belongs to it. Set it before the start.
-    package var assemble: (ReplicaPlan<Machine>) throws -> (RaftNode<Machine>, attachment: (any Sendable)?) = {
-        (try $0.makeNode($0.configuration), nil)
-    }
-    /// Hears of each replica once ``group(_:)`` finds it. Set it before the start.
-    package var onReplica: (_ name: String, Group) -> Void = { _, _ in }
+    /// Nil for plain nodes. Set it before the start.
+    package var owner: (any ReplicaOwner<Machine>)?
     /// Hears once of a host whose restore has superseded this one. Set it before the start.
     package var onSuperseded: ((NodeID) -> Void)?
     let publishedGeneration = Locked(HostGeneration())
@@ -302,16 +296,14 @@ package final class GroupHost<Machine: StateMachine>: HostConnectionsOwner, @unc
             }
         }
         do {
-            let (node, attachment) = try assemble(plan)
+            let node = try owner?.makeNode(plan) ?? plan.makeNode(configuration)
             replica.node = node
             node.gate.onVerdict { [weak self, incarnation = replica.incarnation] in
                 self?.memory[isOutvoted: incarnation] = $0
             }
             let group = Group(
-                node: node, incarnation: replica.incarnation, snapshots: snapshots, reads: own.reads,
-                attachment: attachment)
+                node: node, incarnation: replica.incarnation, snapshots: snapshots, reads: own.reads)
             groups.withLock { $0[replica.name] = group }
-            onReplica(replica.name, group)
             node.start { _ in done() }
         } catch {
             let failure = RaftError(error, or: .stateMachine)
@@ -323,8 +315,15 @@ package final class GroupHost<Machine: StateMachine>: HostConnectionsOwner, @unc
 
     func keepStopped(_ replica: Replica, _ reason: RaftError) {
         startFailures.withLock { $0[replica.name] = reason }
-        groups.withLock { $0[replica.name] = nil }
+        withdraw(replica.name)
         replica.transport.stop()
+    }
+
+    /// Hides a replica from other threads.
+    @discardableResult
+    func withdraw(_ name: String) -> Group? {
+        owner?.forget(name)
+        return groups.withLock { $0.removeValue(forKey: name) }
     }
 
     /// Closes a replica's links, so that a leader does not look for a successor, and stops its node.
@@ -365,7 +364,7 @@ package final class GroupHost<Machine: StateMachine>: HostConnectionsOwner, @unc
         guard changing.isEmpty else { return loop.after(.milliseconds(10), Block { [self] in close(done) }) }
         connections.stop()
         replicas = [:]
-        groups.withLock { $0 = [:] }
+        for name in Array(allGroups.keys) { withdraw(name) }
         grid.end()
         loops.disk.post(
             Block { [log] in
@@ -383,7 +382,7 @@ package final class GroupHost<Machine: StateMachine>: HostConnectionsOwner, @unc
         }
         connections.stop()
         (replicas, changing) = ([:], [:])
-        groups.withLock { $0 = [:] }
+        for name in Array(allGroups.keys) { withdraw(name) }
         grid.end()
     }
 

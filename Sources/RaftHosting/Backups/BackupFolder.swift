@@ -1,4 +1,4 @@
-internal import Raft
+package import Raft
 internal import RaftPlatform
 internal import RaftStorage
 
@@ -10,7 +10,7 @@ internal import RaftStorage
 ///     prod-20261220T153715Z-812-9350.snapshot.enc  encrypted; the name has its last entry and its size
 ///
 /// Calls block, for as long as the folder's file system does.
-struct BackupFolder: Sendable {
+package struct BackupFolder: Sendable {
     /// How far a backup has come, as the end of its name.
     enum Stage: String, CaseIterable {
         case plain = ".snapshot"
@@ -21,12 +21,12 @@ struct BackupFolder: Sendable {
     }
 
     /// A complete backup.
-    struct Backup: Hashable, Sendable {
+    package struct Backup: Hashable, Sendable {
         let name: String
         /// When it was begun, by the clock of its member, in seconds since 1970-01-01 UTC.
         let time: Int64
         /// The last entry that it includes.
-        let index: LogIndex
+        package let index: LogIndex
         let stage: Stage
 
         func moved(to stage: Stage) -> Backup {
@@ -43,8 +43,7 @@ struct BackupFolder: Sendable {
     /// The command that encrypts backups.
     var encryption: [String]?
     var upload: BackupUpload?
-    /// Whether a backup with this index is of the running generation. Only hosts can tell. They remove no others, which may
-    /// be those of the hosts that really serve: a drill has a later generation than they have.
+    /// See ``BackupOrigin/isCurrent(_:)``.
     var isCurrent: @Sendable (LogIndex) -> Bool = { _ in true }
 
     /// A backup is not begun if it would leave less than this many bytes, or a tenth of a smaller disk: the node's own
@@ -56,7 +55,7 @@ struct BackupFolder: Sendable {
     /// The complete backups, from the oldest state to the newest, and the problems of those that are damaged.
     ///
     /// - Throws: `.storage` if the folder cannot be read.
-    func contents() throws(RaftError) -> (complete: [Backup], damaged: [String]) {
+    package func contents() throws(RaftError) -> (complete: [Backup], damaged: [String]) {
         guard try fileSystem.kind(of: path) == .directory else {
             throw RaftError(.storage, "there is no folder \(path) for backups; create or mount it, or name another one")
         }
@@ -173,7 +172,7 @@ struct BackupFolder: Sendable {
         }
     }
 
-    func checkSpace(for byteCount: UInt64) throws(RaftError) {
+    package func checkSpace(for byteCount: UInt64) throws(RaftError) {
         guard let space = space(path) else { return }
         let reserve = min(Self.reserve, space.byteCount / 10)
         guard space.freeByteCount < byteCount + reserve else { return }

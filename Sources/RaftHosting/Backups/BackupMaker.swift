@@ -7,20 +7,6 @@ internal import RaftTransport
 ///
 /// All file operations run on a loop of their own. If the folder's file system hangs, only that loop waits for it.
 final class BackupMaker: Sendable {
-    /// Reports to the leader. The result is the entry that a backup must include, or nil if this member must not begin one.
-    typealias RequestTurn =
-        @Sendable (
-            RequestBackupTurnRequest, _ done: @escaping @Sendable (Result<LogIndex?, RaftError>) -> Void
-        ) -> Void
-    /// Builds a snapshot that includes an entry.
-    typealias BuildSnapshot =
-        @Sendable (
-            _ through: LogIndex, _ done: @escaping @Sendable (Result<SnapshotID, RaftError>) -> Void
-        ) -> Void
-    /// Returns what to write, on the loop. A source that waits must call `progress`, whose errors end the backup.
-    typealias Open = @Sendable (_ progress: @escaping () throws -> Void) throws -> any BackupSource
-    typealias Prepare = @Sendable (_ through: LogIndex, _ done: @escaping @Sendable (@escaping Open) -> Void) -> Void
-
     private struct State {
         /// When the work on the loop last made progress; nil while there is none.
         var progress: Instant?
@@ -40,8 +26,7 @@ final class BackupMaker: Sendable {
     private let logger: Logger
     /// Returns the wall clock, in seconds since 1970-01-01 UTC.
     private let clock: @Sendable () -> Int64
-    private let requestTurn: RequestTurn
-    private let prepare: Prepare
+    private let origin: any BackupOrigin
     private let state = Locked(State())
 
     /// After this time without progress, the work counts as failed, and another member gets the turn.
@@ -51,26 +36,14 @@ final class BackupMaker: Sendable {
     /// The interval at which ``check()`` must be called.
     var interval: Duration { BackupTurnRules.pause(settings.interval) }
 
-    /// For a single node.
-    convenience init(
-        _ settings: BackupSettings, folder: BackupFolder, snapshots: any SnapshotStore, on loop: any Loop,
-        logger: Logger, clock: @escaping @Sendable () -> Int64, requestTurn: @escaping RequestTurn,
-        buildSnapshot: @escaping BuildSnapshot
-    ) {
-        self.init(settings, folder: folder, on: loop, logger: logger, clock: clock, requestTurn: requestTurn) {
-            through, done in
-            buildSnapshot(through) { built in done { _ in SnapshotSource(try snapshots.reader(of: built.get())) } }
-        }
-    }
-
     /// - Parameter loop: runs everything that may block.
     init(
         _ settings: BackupSettings, folder: BackupFolder, on loop: any Loop, logger: Logger,
-        clock: @escaping @Sendable () -> Int64, requestTurn: @escaping RequestTurn, prepare: @escaping Prepare
+        origin: any BackupOrigin, clock: @escaping @Sendable () -> Int64
     ) {
         self.settings = settings
         var folder = folder
-        folder.encryption = settings.encrypt
+        (folder.encryption, folder.isCurrent) = (settings.encrypt, { origin.isCurrent($0) })
         if let upload = settings.upload, let fetch = settings.fetch {
             folder.upload = BackupUpload(upload: upload, fetch: fetch)
         }
@@ -78,8 +51,7 @@ final class BackupMaker: Sendable {
         self.loop = loop
         self.logger = logger
         self.clock = clock
-        self.requestTurn = requestTurn
-        self.prepare = prepare
+        self.origin = origin
     }
 
     /// Looks into the folder, reports to the leader, and makes a backup if it is this member's turn.
@@ -136,7 +108,7 @@ final class BackupMaker: Sendable {
         }
         let request = RequestBackupTurnRequest(
             interval: settings.interval, newestAge: status.newest?.age, isWriting: status.isWriting, isReady: isReady)
-        requestTurn(request) { [self] result in
+        origin.requestTurn(request) { [self] result in
             switch result {
             case .success(let through):
                 state.withLock { $0.turnProblem = nil }
@@ -195,7 +167,7 @@ final class BackupMaker: Sendable {
     }
 
     private func make(_ through: LogIndex, _ audited: AuditedAction?) {
-        prepare(through) { [self] open in
+        origin.prepare(through: through) { [self] open in
             loop.post(
                 Block { [self] in
                     do throws(RaftError) {
@@ -210,10 +182,11 @@ final class BackupMaker: Sendable {
         }
     }
 
-    private func write(_ open: Open) throws(RaftError) {
+    private func write(_ open: BackupJob.Open) throws(RaftError) {
         try folder.removeIncomplete()
         let snapshot: any BackupSource
-        do { snapshot = try open { try self.noteProgress() } } catch { throw RaftError(error, or: .storage) }
+        let job = BackupJob(folder: folder, interval: settings.interval) { try self.noteProgress() }
+        do { snapshot = try open(job) } catch { throw RaftError(error, or: .storage) }
         let written = try folder.write(snapshot, at: clock()) { () throws(RaftError) in try noteProgress() }
         let backup = try folder.send(written) { () throws(RaftError) in try noteProgress() }
         logger.notice(

@@ -1,7 +1,31 @@
-internal import Raft
+package import Raft
+package import RaftProtocol
+
+/// What regular backups need of a store: of a node's log, or of the shared log of a host.
+package protocol BackupOrigin: Sendable {
+    /// Whether a backup with this index is of the running generation. No other is counted or removed: it may be one of the
+    /// cluster that really serves, because a drill has a later generation.
+    func isCurrent(_ index: LogIndex) -> Bool
+    /// Reports to whoever gives the turns. The result is the entry that a backup must include, or nil if this member must
+    /// not begin one.
+    func requestTurn(
+        _ report: RequestBackupTurnRequest, _ done: @escaping @Sendable (Result<LogIndex?, RaftError>) -> Void)
+    func prepare(through: LogIndex, _ done: @escaping @Sendable (@escaping BackupJob.Open) -> Void)
+}
+
+/// A backup that is about to be written.
+package struct BackupJob {
+    /// Returns what to write, on a thread that may block.
+    package typealias Open = @Sendable (BackupJob) throws -> any BackupSource
+
+    package let folder: BackupFolder
+    package let interval: Duration
+    /// A source that waits must call this. Its errors end the backup.
+    package let progress: () throws -> Void
+}
 
 /// The state in a backup, which is read once, from beginning to end. Calls may block.
-protocol BackupSource: AnyObject {
+package protocol BackupSource: AnyObject {
     /// Its size and checksum may grow until the last bytes have been read.
     var manifest: SnapshotManifest { get }
     /// What it holds, for the log.

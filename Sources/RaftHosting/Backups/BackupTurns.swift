@@ -1,12 +1,12 @@
-internal import Raft
-internal import RaftProtocol
+package import Raft
+package import RaftProtocol
 
 /// Decides which member makes the next backup. Pure: the caller passes the time. Only the leader's decision counts.
 ///
 /// Every member that makes backups reports regularly. A member that does not is ignored, so the next one takes over for it,
 /// and also for one that has failed. A follower goes before the leader, which has more to do, and among the followers the
 /// one with the oldest backup, so that the backups are on several machines.
-struct BackupTurnRules {
+package struct BackupTurnRules {
     private struct Report {
         var request: RequestBackupTurnRequest
         var at: Instant
@@ -17,8 +17,12 @@ struct BackupTurnRules {
     private var term: Term = 0
     private var begin: Instant = .zero
 
+    package init() {}
+
     /// The time between two reports of a member.
-    static func pause(_ interval: Duration) -> Duration { min(max(interval / 8, .milliseconds(200)), .seconds(60)) }
+    package static func pause(_ interval: Duration) -> Duration {
+        min(max(interval / 8, .milliseconds(200)), .seconds(60))
+    }
     /// A member that has missed so many reports is ignored.
     private static let missableCount = 3
 
@@ -28,7 +32,7 @@ struct BackupTurnRules {
     ///   - leader: the leader, which is this node.
     ///   - term: its term. A new leader knows nothing, and waits until every member has reported.
     /// - Returns: whether the member must begin a backup now.
-    mutating func isTurn(
+    package mutating func isTurn(
         of member: NodeID, _ request: RequestBackupTurnRequest, leader: NodeID, term: Term, now: Instant
     ) -> Bool {
         if term != self.term {

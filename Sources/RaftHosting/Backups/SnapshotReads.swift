@@ -25,13 +25,13 @@ package final class SnapshotReads: Sendable {
     private let readings = Locked<[SnapshotID: Reading]>([:])
 
     /// - Parameter store: a store that is open before the first call of ``read(_:at:done:)``.
-    init(_ store: any SnapshotStore, on loop: any Loop) {
+    package init(_ store: any SnapshotStore, on loop: any Loop) {
         self.store = store
         self.loop = loop
     }
 
     /// The number of open snapshot files.
-    var openCount: Int { readings.withLock { $0.count } }
+    package var openCount: Int { readings.withLock { $0.count } }
 
     /// Reads one piece of up to ``pieceBytes`` bytes. At or after the end of the snapshot, the piece is empty.
     ///

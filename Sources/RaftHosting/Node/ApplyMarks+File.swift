@@ -1,5 +1,5 @@
-internal import Logging
-internal import Raft
+package import Logging
+package import Raft
 internal import RaftPlatform
 
 extension ApplyMarks {
@@ -7,7 +7,7 @@ extension ApplyMarks {
     /// store into the mapping costs no system call, and the kernel keeps it when the process dies.
     ///
     /// - Returns: nil if the file cannot be written. The node must start on a full disk, too.
-    static func open(in directory: String, hasGroups: Bool, logger: Logger) -> ApplyMarks? {
+    package static func open(in directory: String, hasGroups: Bool, logger: Logger) -> ApplyMarks? {
         let file = RaftPlatform.open(directory + "/applying", O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
         guard file >= 0 else { return nil }
         defer { close(file) }

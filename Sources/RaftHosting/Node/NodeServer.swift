@@ -27,7 +27,6 @@ package final class NodeServer: Sendable {
     private let log: SegmentedLog
     private let snapshots: SnapshotDirectory
     private let backup: BackupSettings?
-    private let backups = Locked<RegularBackups?>(nil)
     private let rejoiner: Rejoiner
     let replayMark: ReplayMarkFile
     var logger: Logger { shared.logger }
@@ -66,7 +65,7 @@ package final class NodeServer: Sendable {
             directory: directory,
             segmentBytes: settings.segmentBytes?(directory.path) ?? SegmentedLog.defaultSegmentBytes,
             preparation: shared.preparation)
-        shared.resources.onClose { log.close() }
+        shared.onClose { log.close() }
         do { recovered = try log.open() } catch { throw RaftError(error, or: .storage) }
         for note in try start.check(directory, recovered) {
             logger.log(level: note.isWarning ? .warning : .notice, "\(note.text)")
@@ -85,7 +84,7 @@ package final class NodeServer: Sendable {
         snapshots = SnapshotDirectory(directory: directory)
         replayMark = ReplayMarkFile(in: directory.path, of: recovered.incarnation)
         transport = TLSTransport(
-            server: shared.server, peerServer: shared.listeners.peers, routes: shared.routes, loop: shared.loop,
+            server: shared.server, peerServer: shared.peerServer, routes: shared.routes, loop: shared.loop,
             bulk: shared.resources.loops.bulk, limits: settings.options.limits)
     }
 
@@ -123,19 +122,13 @@ package final class NodeServer: Sendable {
     /// Offers the node to clients and operators. Call it just before the node starts. It keeps the node until ``close(_:)``.
     package func serve<Machine>(_ member: Member<Machine>, _ own: MachineServices) {
         let (node, isWitness) = (member.node, configuration.environment.isWitness)
-        var admin = AdminService(
-            node: node, snapshots: member.snapshots, shared: shared, isWitness: isWitness,
-            holdsVersion: !configuration.raisesClusterVersion, own: own)
+        let admin = AdminService(node: node, snapshots: member.snapshots, shared: shared, own: own)
         if let backup, !isWitness {
-            let started = RegularBackups(backup, of: node, snapshots, admin.backupTurns, shared) {
-                [weak transport] method, request, leader, address, done in
-                guard let transport else { return done(.failure(RPCStatus(.unavailable, "the node has stopped"))) }
-                transport.call(method, request, of: leader, at: address, timeout: .seconds(10), completion: done)
-            }
-            backups.withLock { $0 = started }
-            admin.backups = started.maker
+            let origin = NodeBackups(
+                node: node, transport: transport, snapshots: snapshots, turns: admin.backupTurns, loop: shared.loop)
+            shared.startBackups(backup, from: origin)
         }
-        shared.resources.onClose { [marks = ServingMarks(in: directory.path)] in
+        shared.onClose { [marks = ServingMarks(in: directory.path)] in
             let status = node.status
             guard node.gate.isOpen, status.stopReason == nil else { return }
             try? marks.leave(servedThrough: node.gate.lastApplied, logEnd: status.last)
@@ -156,7 +149,7 @@ package final class NodeServer: Sendable {
             own.gauges().merging(["unavailable": node.unavailableReason == nil ? 0 : 1]) { own, _ in own }
         }
         shared.monitor(
-            shown, status: { node.status }, backups: admin.backups, health: Readiness(node, isWitness: isWitness).check)
+            shown, status: { node.status }, health: Readiness(node, isWitness: isWitness).check)
     }
 
     /// Takes what the status says about the size of the state.
@@ -170,7 +163,6 @@ package final class NodeServer: Sendable {
     package func close(_ last: () async -> Void = {}) async {
         shared.stopTasks()
         rejoiner.close()
-        backups.withLock { $0.take() }?.stop()
         try? replayMark.flush()
         await shared.close(last)
     }

@@ -18,7 +18,7 @@ package struct ProcessSettings {
     package var directory: String
     package var listen: String
     package var tls: TLSContext
-    let options: any ServingOptions
+    package let options: any ServingOptions
     /// The addresses given to a host of many groups; nil for a single node.
     package var hosts: [NodeID: String]?
     /// Whether a host of many groups talks to hosts that it was not given.

@@ -1,7 +1,7 @@
-internal import Logging
+package import Logging
 internal import NIOCore
 package import Raft
-internal import RaftProtocol
+package import RaftProtocol
 package import RaftStorage
 package import RaftTransport
 
@@ -13,22 +13,26 @@ package final class SharedServices: Sendable {
     package let audit: AuditLog
     package let loop: NIOLoop
     package var server: RPCServer { listeners.server }
+    /// The separate listener for members.
+    package var peerServer: RPCServer? { listeners.peers }
+    package var principal: Principal { certificates.principal }
     package var metricsPort: Int? { listeners.metrics?.port }
     /// A thread for work on files that nobody waits for.
     package let preparation: ThreadLoop
     /// Reads and verifies certificates, so that neither a slow disk nor the check of a thousand connections delays
     /// anything else.
-    let worker: ThreadLoop
+    package let worker: ThreadLoop
     let resources: ProcessResources
-    let routes: PeerRoutes
+    package let routes: PeerRoutes
     let listeners: Listeners
     let certificates: NodeCertificates
     let activity = NodeActivity()
-    let logger: Logger
+    package let logger: Logger
+    private let backups = Locked<BackupMaker?>(nil)
     private let tasks = Locked<[RepeatedTask]>([])
 
     /// Opens the services, and lets `body` open its log on them. After an error nothing is left open.
-    static func open<Owner>(
+    package static func open<Owner>(
         _ settings: ProcessSettings, logger: Logger, _ body: (SharedServices) throws(RaftError) -> Owner
     ) async throws(RaftError) -> Owner {
         let shared = try await SharedServices(settings, logger: logger)
@@ -84,7 +88,7 @@ package final class SharedServices: Sendable {
     }
 
     /// Offers methods to administrators, and begins to watch the certificates and the audit log.
-    func serve(admin: ServiceTable, onReload: (@Sendable (_ text: String, _ isUsed: Bool) -> Void)? = nil) {
+    package func serve(admin: ServiceTable, onReload: (@Sendable (_ text: String, _ isUsed: Bool) -> Void)? = nil) {
         server.serve(.admin, admin)
         every(AuditLog.tick) { [audit] in audit.check() }
         certificates.start { [audit, own = certificates.principal] in
@@ -93,8 +97,32 @@ package final class SharedServices: Sendable {
         }
     }
 
+    /// Makes regular backups until the services are closed.
+    package func startBackups(_ settings: BackupSettings, from origin: any BackupOrigin) {
+        let thread = resources.thread(named: "raft-backup", isBackground: true)
+        let maker = BackupMaker(
+            settings,
+            folder: BackupFolder(path: settings.directory, cluster: principal.cluster, node: directory.identity.node),
+            on: thread, logger: logger, origin: origin, clock: { TLSContext.now })
+        // On that thread, because a file system that hangs must not delay the start.
+        thread.post(
+            Block { [data = directory.path, logger] in
+                guard settings.upload == nil, DiskSpace.isShared(settings.directory, data) else { return }
+                logger.warning(
+                    "the backups in \(settings.directory) are on the same file system as the data: copy them elsewhere, or a lost disk takes both"
+                )
+            })
+        maker.record(in: audit, as: principal)
+        backups.withLock { $0 = maker }
+        // At once, because whoever has just started the node wants to know whether the folder is wrong.
+        every(maker.interval, atOnce: true) { maker.check() }
+    }
+
+    /// Nil if this process makes no regular backups.
+    package var backupStatus: MemberStatus.Backups? { backups.withLock { $0 }?.status }
+
     /// Runs the scrubber, and shows its findings in the status and the metrics.
-    func scrub(_ scrubber: Scrubber, disk: any Loop) {
+    package func scrub(_ scrubber: Scrubber, disk: any Loop) {
         scrubber.start(on: resources.thread(named: "raft-scrub", isBackground: true), disk: disk) { [logger] event in
             switch event {
             case .found(let text): logger.error("\(text)")
@@ -106,9 +134,9 @@ package final class SharedServices: Sendable {
     }
 
     /// Begins to answer requests for metrics, and health checks.
-    func monitor(
-        _ own: MachineServices, status: (@Sendable () -> NodeStatus)? = nil, backups: BackupMaker? = nil,
-        health: @escaping HealthServer.Check
+    package func monitor(
+        _ own: MachineServices, status: (@Sendable () -> NodeStatus)? = nil,
+        health: @escaping @Sendable (_ done: @escaping @Sendable (String?) -> Void) -> Void
     ) {
         listeners.metrics?.open { [self] metrics in
             metrics.noteMemory(server.memoryUse)
@@ -116,7 +144,7 @@ package final class SharedServices: Sendable {
             metrics.note(own.gauges())
             let page = metrics.page(
                 status?(), certificates.status, connectionCount: server.connectionCount,
-                logBytes: try? directory.logBytes(), disk: DiskSpace(of: directory.path), backups: backups?.status,
+                logBytes: try? directory.logBytes(), disk: DiskSpace(of: directory.path), backups: backupStatus,
                 now: TLSContext.now)
             return page + (own.access.map(ServerMetrics.text) ?? "")
         }
@@ -125,6 +153,9 @@ package final class SharedServices: Sendable {
 
     /// Returns the thread with this name. It starts at the first call, and ends with the services.
     package func thread(named name: String) -> any Loop { resources.thread(named: name) }
+
+    /// Adds a step to closing: see ``ProcessResources/onClose(_:)``.
+    package func onClose(_ step: @escaping @Sendable () -> Void) { resources.onClose(step) }
 
     /// Repeats work on the nodes' loop until the services are closed.
     package func every(_ interval: Duration, atOnce: Bool = false, _ body: @escaping @Sendable () -> Void) {
@@ -138,14 +169,15 @@ package final class SharedServices: Sendable {
     /// - Parameter cause: the reason for the reload, for the log.
     package func reloadCertificates(_ cause: String) { certificates.reload(cause) }
 
-    /// Ends repeated work and scrubbing.
-    func stopTasks() {
+    /// Ends repeated work, backups and scrubbing.
+    package func stopTasks() {
         for task in tasks.withLock({ exchange(&$0, with: []) }) { task.cancel() }
+        backups.withLock { $0.take() }?.stop()
         activity.scrubber.withLock { $0.take() }?.stop()
     }
 
     /// Closes everything, once the nodes have stopped. The directory can then be opened again.
-    func close(_ last: () async -> Void = {}) async {
+    package func close(_ last: () async -> Void = {}) async {
         stopTasks()
         certificates.stop()
         await listeners.stop()

@@ -1,25 +1,29 @@
-internal import Raft
+package import Raft
 internal import RaftProtocol
-internal import RaftTransport
+package import RaftTransport
 
 /// Implements the methods of Protos/admin.proto for one node, or one replica of a host.
-struct AdminService<Machine: StateMachine>: Sendable {
+package struct AdminService<Machine: StateMachine>: Sendable {
     let node: RaftNode<Machine>
     let snapshots: SnapshotReads
     let shared: SharedServices
-    let isWitness: Bool
-    let holdsVersion: Bool
-    var own = MachineServices()
-    /// Nil if this node makes no regular backups.
-    var backups: BackupMaker?
+    let own: MachineServices
+    let scope: String
     /// Gives the other members their turns to make a backup.
-    var backupTurns = BackupTurns()
-    /// What the audit log says before an action.
-    var scope = ""
+    let backupTurns = BackupTurns()
 
     private var audit: AuditLog { shared.audit }
+    private var isWitness: Bool { node.settings.environment.isWitness }
 
-    var table: ServiceTable {
+    /// - Parameter scope: what the audit log says before an action.
+    package init(
+        node: RaftNode<Machine>, snapshots: SnapshotReads, shared: SharedServices, own: MachineServices,
+        scope: String = ""
+    ) {
+        (self.node, self.snapshots, self.shared, self.own, self.scope) = (node, snapshots, shared, own, scope)
+    }
+
+    package var table: ServiceTable {
         var table = own.admin
         for method in [ClientMethods.listAgenda, ClientMethods.repairAgenda] where own.application == nil {
             table.register(method) { call in
@@ -36,10 +40,10 @@ struct AdminService<Machine: StateMachine>: Sendable {
             status.certificates = MemberStatus.Certificates(shared.certificates.status)
             status.release = Release.description
             status.unavailableReason = node.unavailableReason
-            status.holdsVersion = holdsVersion
+            status.holdsVersion = !node.settings.raisesClusterVersion
             status.activity = shared.activity.report(shared.server)
             status.activity?.encodedPermissions = own.access?.encoded() ?? []
-            status.backups = backups?.status
+            status.backups = shared.backupStatus
             status.application = own.application?()
             // Heartbeats must not wait for the disk.
             shared.thread(named: "raft-status").post(
@@ -83,7 +87,7 @@ struct AdminService<Machine: StateMachine>: Sendable {
             guard audit.isNew(action, by: call.principal) || request.offset == 0 else { return read(request, call) }
             audit.serve(call, .backup, action) { read(request, $0) }
         }
-        table.registerReload(of: shared.certificates, audit)
+        table.registerReload(shared)
         table.register(ClientMethods.listSessions, ListSessionsRequest.init(decoding:)) { call, _ in
             let status = node.status
             node.listSessions { sessions in
@@ -116,7 +120,8 @@ struct AdminService<Machine: StateMachine>: Sendable {
 }
 
 extension ServiceTable {
-    mutating func registerReload(of certificates: NodeCertificates, _ audit: AuditLog) {
+    package mutating func registerReload(_ shared: SharedServices) {
+        let (certificates, audit) = (shared.certificates, shared.audit)
         register(ClientMethods.reloadCertificates, ReloadCertificatesRequest.init(decoding:)) { call, _ in
             audit.serve(call, .certificates, "reload the certificates, lists and rules") { call in
                 certificates.reload("requested by \(call.principal)") { result in

@@ -19,15 +19,23 @@ package struct SessionService<Machine: StateMachine>: Sendable where Machine.Out
     }
 
     package func offer(_ table: inout ServiceTable) {
-        table.register(ClientMethods.registerSession, RegisterSessionRequest.init(decoding:)) { call, request in
-            let options = ProposalOptions(call, forwards: request.forwards)
+        for method in [ClientMethods.registerSession, ClientMethods.keepSession, ClientMethods.closeSession] {
+            table.register(method) { call in call.answering { () throws(RPCStatus) in try serve(call) } }
+        }
+    }
+
+    /// Serves a call of one of those methods.
+    package func serve(_ call: ServerCall) throws(RPCStatus) {
+        switch call.method.id {
+        case ClientMethods.registerSession.id:
+            let options = ProposalOptions(call, forwards: try RegisterSessionRequest(decoding: call.request).forwards)
             admit(call, nil) { owner in
                 node.sessions.register(for: owner, options) {
                     call.answer($0) { RegisterSessionResponse(session: $0).encoded() }
                 }
             }
-        }
-        table.register(ClientMethods.keepSession, KeepSessionRequest.init(decoding:)) { call, request in
+        case ClientMethods.keepSession.id:
+            let request = try KeepSessionRequest(decoding: call.request)
             let options = ProposalOptions(call, forwards: request.forwards)
             admit(call, request.session) { _ in
                 node.sessions.keepAlive(
@@ -37,8 +45,8 @@ package struct SessionService<Machine: StateMachine>: Sendable where Machine.Out
                     call.answer($0) { _ in SessionResponse().encoded() }
                 }
             }
-        }
-        table.register(ClientMethods.closeSession, CloseSessionRequest.init(decoding:)) { call, request in
+        default:
+            let request = try CloseSessionRequest(decoding: call.request)
             let options = ProposalOptions(call, forwards: request.forwards)
             admit(call, request.session) { _ in
                 node.sessions.close(request.session, forwarding: options.forwarding, within: options.timeout) {

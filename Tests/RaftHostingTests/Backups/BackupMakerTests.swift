@@ -10,7 +10,7 @@ import Testing
 @Suite("Making regular backups")
 struct BackupMakerTests {
     /// One member, whose leader and node are answers of the test.
-    final class Member: @unchecked Sendable {
+    final class Member: BackupOrigin, @unchecked Sendable {
         // @unchecked: a test uses it on one thread only.
         let loop = HandLoop()
         let store = MemorySnapshotStore()
@@ -27,14 +27,22 @@ struct BackupMakerTests {
             configure(&settings)
             maker = BackupMaker(
                 settings, folder: BackupFolder(path: path, cluster: "prod", node: 2, space: { _ in nil }),
-                snapshots: store, on: loop, logger: Logger(label: "test") { [lines] _ in WarningLog(lines: lines) },
-                clock: { [unowned self] in time },
-                requestTurn: { [unowned self] request, done in
-                    reports.append(request)
-                    done(turn)
-                    turn = .success(nil)
-                },
-                buildSnapshot: { [unowned self] _, done in done(build) })
+                on: loop, logger: Logger(label: "test") { [lines] _ in WarningLog(lines: lines) }, origin: self,
+                clock: { [unowned self] in time })
+        }
+
+        func isCurrent(_ index: LogIndex) -> Bool { true }
+
+        func requestTurn(
+            _ report: RequestBackupTurnRequest, _ done: @escaping @Sendable (Result<LogIndex?, RaftError>) -> Void
+        ) {
+            reports.append(report)
+            done(turn)
+            turn = .success(nil)
+        }
+
+        func prepare(through: LogIndex, _ done: @escaping @Sendable (@escaping BackupJob.Open) -> Void) {
+            done { [store, build] _ in SnapshotSource(try store.reader(of: build.get())) }
         }
 
         func check() {

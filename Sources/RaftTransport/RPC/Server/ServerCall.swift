@@ -48,7 +48,7 @@ public final class ServerCall: Sendable {
     }
 
     /// Creates a client's call that another member forwarded.
-    init(_ method: Method, principal: Principal, request: [UInt8], forwardedBy forwardingCall: ServerCall) {
+    package init(_ method: Method, principal: Principal, request: [UInt8], forwardedBy forwardingCall: ServerCall) {
         share = nil
         original = forwardingCall
         span = nil

@@ -123,11 +123,9 @@ public struct ServiceTable: Sendable {
     }
 
     /// Serves a call as one of a unary method of this table, with another request.
-    ///
-    /// - Parameter forAnyRole: whether the caller needs none of the method's roles.
-    package func serve(_ call: ServerCall, as id: UInt32, _ request: [UInt8], forAnyRole: Bool = false) {
+    package func serve(_ call: ServerCall, as id: UInt32, _ request: [UInt8]) {
         guard let entry = UInt16(exactly: id).flatMap({ entries[$0] }), case .unary(let handler) = entry.service,
-            forAnyRole || entry.method.admits(call.principal)
+            entry.method.admits(call.principal)
         else { return call.fail(RPCStatus(.unimplemented, "a group has no method \(id) for \(call.principal)")) }
         handler(ServerCall(entry.method, principal: call.principal, request: request, forwardedBy: call))
     }

@@ -1,8 +1,8 @@
 internal import Raft
 internal import RaftSimulation
 
+@testable internal import RaftEmbedding
 @testable internal import RaftGroups
-@testable internal import RaftHosting
 @testable internal import RaftStorage
 
 /// The messages, the log and the backups of hosts.

@@ -1,38 +1,41 @@
 internal import Raft
 internal import RaftGroups
+internal import RaftHosting
 internal import RaftProtocol
 internal import RaftTransport
 
 /// Passes commands and queries to the replicas of a host, and tells callers where the other groups are.
-final class GroupClientService<Machine: StateMachine>: Sendable {
-    private let host: GroupHost<Machine>
-    private let program: HostProgram<Machine>
-    private let audit: AuditLog
+final class GroupClientService<Node: ServingNode>: Sendable {
+    private let host: GroupHost<Node.Replicated>
+    private let replicas: LocalReplicas<Node>
+    private let forClients, forHosts: MachineService<Node.Served>
     /// The calls that wait while the hosts are asked for a group.
     private let searches = Locked<[String: [ServerCall]]>([:])
 
-    init(_ host: GroupHost<Machine>, _ program: HostProgram<Machine>, _ audit: AuditLog) {
-        (self.host, self.program, self.audit) = (host, program, audit)
+    init(
+        _ host: GroupHost<Node.Replicated>, _ replicas: LocalReplicas<Node>, _ rules: ClientRules<Node.Served>,
+        _ shared: SharedServices
+    ) {
+        (self.host, self.replicas) = (host, replicas)
+        (forClients, forHosts) = (MachineService(rules, shared), MachineService(rules, shared, isForHosts: true))
     }
 
     /// The methods for clients.
     var table: ServiceTable {
         var table = ServiceTable()
         table.register(ClientMethods.callGroup) { [self] call in
-            guard program.servesClients else {
+            guard !forClients.rules.isEmpty else {
                 let text = "host \(host.id) serves no clients; its program must allow them with `clients:`"
                 return call.fail(RPCStatus(RaftError(.notAuthorized, text)))
             }
             call.answering { () throws(RPCStatus) in try serve(call, forHost: false) }
         }
-        for method in [
-            ClientMethods.registerSession, ClientMethods.propose, ClientMethods.ask, ClientMethods.awaitChange,
-        ] {
+        for method in ClientMethods.ofMachines {
             table.register(method) {
                 $0.fail(RPCStatus(refusing: "this is a host of many groups; name one with the client's `group(_:)`"))
             }
         }
-        table.onRefusal = audit.recordRefusal(of:_:)
+        table.onRefusal = forClients.audit.recordRefusal(of:_:)
         return table
     }
 
@@ -46,14 +49,20 @@ final class GroupClientService<Machine: StateMachine>: Sendable {
         if forHost, case let own = host.generation, request.generation != own.id {
             throw RPCStatus(RaftError(.unavailable, own.refusal(of: request.generation, on: call.principal.node ?? 0)))
         }
-        if let reason = program.refusalOfGroup?(request.group) { throw RPCStatus(refusing: reason) }
+        if let reason = forClients.rules.refusalOfGroup?(request.group) { throw RPCStatus(refusing: reason) }
         // The caller may know only this host, so a replica that cannot serve must name another one, too.
-        guard let group = host.group(request.group), group.node.gate.refusal == nil,
-            group.node.withStatus({ $0.role != .stopped && !$0.isRemoved }),
-            let table = group.services?.own(forHosts: forHost).clients
+        guard let node = replicas[request.group], node.raft.gate.refusal == nil,
+            node.raft.withStatus({ $0.role != .stopped && !$0.isRemoved })
         else { return redirect(call, from: request.group) }
-        if !forHost { try table.check(call.principal, mayCall: request.method) }
-        table.serve(call, as: request.method, request.request, forAnyRole: forHost)
+        guard let method = ClientMethods.ofMachines.first(where: { $0.id == request.method }) else {
+            throw RPCStatus(.unimplemented, "a group has no method \(request.method) for \(call.principal)")
+        }
+        guard forHost || method.admits(call.principal) else {
+            forClients.audit.recordRefusal(of: call.principal, method.refusal(of: call.principal))
+            throw RPCStatus(.permissionDenied, method.refusal(of: call.principal))
+        }
+        let inner = ServerCall(method, principal: call.principal, request: request.request, forwardedBy: call)
+        (forHost ? forHosts : forClients).serve(inner, on: node, group: request.group)
     }
 
     private func redirect(_ call: ServerCall, from name: String) {

@@ -1,25 +1,26 @@
 internal import Logging
 internal import Raft
+internal import RaftCodable
+internal import RaftHosting
 internal import RaftStorage
 
 /// Records the states of a host's replicas, and gives each start its ``ReplayCheck``.
 struct HostReplayChecks: Sendable {
     private let marks: SharedReplayMarks
     private let build = Release.build ?? ""
-    private let fingerprint: @Sendable (Any) -> StateFingerprint
     private let logger: Logger
     private let hasWarned = Locked(false)
 
-    init(_ shared: SharedServices, fingerprint: @escaping @Sendable (Any) -> StateFingerprint) {
+    init(_ shared: SharedServices) {
         marks = SharedReplayMarks(in: shared.directory.path)
-        (self.fingerprint, logger) = (fingerprint, shared.logger)
+        logger = shared.logger
         do { try marks.load() } catch {
             logger.warning("this start cannot check that the log leads to the same states as before: \(error)")
         }
     }
 
     func check(of replica: Incarnation) -> ReplayCheck {
-        ReplayCheck(earlier: marks.mark(of: replica), build: build, fingerprint: fingerprint) { [marks] in
+        ReplayCheck(earlier: marks.mark(of: replica), build: build, fingerprint: StateFingerprint.of) { [marks] in
             marks.set($0, of: replica)
         }
     }
@@ -29,7 +30,7 @@ struct HostReplayChecks: Sendable {
         guard let mark = marks.mark(of: replica), build.isEmpty || mark.build != build || mark.version != version else {
             return nil
         }
-        return ReplayCheck(earlier: mark, build: build, fingerprint: fingerprint) { _ in }
+        return ReplayCheck(earlier: mark, build: build, fingerprint: StateFingerprint.of) { _ in }
     }
 
     /// Waits for the disk.

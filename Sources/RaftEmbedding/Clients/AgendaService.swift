@@ -10,7 +10,7 @@ struct AgendaService<Machine: Application>: Sendable {
     /// Searches and encodes, so that commands need not wait for that.
     let loop: any Loop
     /// What the audit log says before an action.
-    var scope = ""
+    let scope: String
 
     var status: ApplicationStatus? {
         guard let own = node.agendaStatus else { return nil }

@@ -1,31 +1,34 @@
-package import Logging
-package import Raft
-package import RaftGroups
-package import RaftProtocol
+internal import Logging
+internal import Raft
+internal import RaftApplication
+internal import RaftGroups
+internal import RaftHosting
+internal import RaftProtocol
 internal import RaftStorage
-package import RaftTransport
+internal import RaftTransport
 
 /// A ``GroupHost`` on ``SharedServices``, with the threads and the connections that its groups share.
-package final class GroupServer<Machine: StateMachine>: Sendable {
-    package let host: GroupHost<Machine>
-    /// Yields the error after which the host must stop: its log cannot be written, or a restore has superseded it.
-    package let failures: AsyncStream<RaftError>
-    package let wire: HostWire
+final class GroupServer<Node: ServingNode>: Sendable {
+    typealias Machine = Node.Replicated
 
-    private let program: HostProgram<Machine>
-    private let clients: GroupClientService<Machine>
+    let host: GroupHost<Machine>
+    /// Yields the error after which the host must stop: its log cannot be written, or a restore has superseded it.
+    let failures: AsyncStream<RaftError>
+    let wire: HostWire
+
+    let replicas: LocalReplicas<Node>
+    private let clients: GroupClientService<Node>
     private let replays: HostReplayChecks
     private let shared: SharedServices
     private let backup: BackupSettings?
-    private let backups = Locked<RegularBackups?>(nil)
     private let disk = ThreadLoop(name: "raft-disk")
 
     /// Opens everything, and starts nothing yet. After an error nothing is left open.
     ///
     /// - Parameter settings: with the settings of every replica as those of its `start`.
-    package static func open(
+    static func open(
         _ settings: ProcessSettings, _ configuration: HostConfiguration, logger: Logger,
-        program: HostProgram<Machine>
+        rules: ClientRules<Node.Served>, machine: @escaping @Sendable (_ group: String) throws -> sending Machine
     ) async throws(RaftError) -> GroupServer {
         guard settings.backup == nil || Machine.makesSnapshots else {
             throw RaftError(
@@ -34,7 +37,7 @@ package final class GroupServer<Machine: StateMachine>: Sendable {
         try SupersededMark(in: settings.directory).check()
         do throws(RaftError) {
             let server = try await SharedServices.open(settings, logger: logger) { shared throws(RaftError) in
-                try GroupServer(settings, configuration, shared, program: program)
+                try GroupServer(settings, configuration, shared, rules: rules, machine: machine)
             }
             try await server.tryProgram()
             return server
@@ -45,7 +48,7 @@ package final class GroupServer<Machine: StateMachine>: Sendable {
 
     private init(
         _ settings: ProcessSettings, _ configuration: HostConfiguration, _ shared: SharedServices,
-        program: HostProgram<Machine>
+        rules: ClientRules<Node.Served>, machine: @escaping @Sendable (_ group: String) throws -> sending Machine
     ) throws(RaftError) {
         let (directory, loop, logger, hosts) = (shared.directory, shared.loop, shared.logger, settings.hosts ?? [:])
         var template = settings.start.settings
@@ -57,7 +60,7 @@ package final class GroupServer<Machine: StateMachine>: Sendable {
         template.environment.applyMarks = ApplyMarks.open(in: directory.path, hasGroups: true, logger: logger)
         if let warning = TLSTransport.warning(for: template) { logger.warning("\(warning)") }
         wire = HostWire(
-            server: shared.server, peerServer: shared.listeners.peers, routes: shared.routes,
+            server: shared.server, peerServer: shared.peerServer, routes: shared.routes,
             admitted: settings.acceptsUnlistedHosts ? nil : Set(hosts.keys), loop: loop, limits: settings.options.limits
         )
         // Each replica keeps a timer on its loop of the first pool.
@@ -66,7 +69,7 @@ package final class GroupServer<Machine: StateMachine>: Sendable {
         let reads = WorkerPool(name: "raft-reads", threadCount: 2, timers: timers)
         let builds = WorkerPool(
             name: "raft-builds", threadCount: 2, isBackground: true, deadline: .seconds(30), timers: timers)
-        shared.resources.onClose { [disk] in
+        shared.onClose { [disk] in
             for pool in [apply, reads, builds] { pool.stop() }
             timers.end()
             disk.stop()
@@ -78,20 +81,14 @@ package final class GroupServer<Machine: StateMachine>: Sendable {
         (self.shared, self.failures) = (shared, failures)
         host = try GroupHost(
             configuration, template: template, hosts: hosts, directory: directory, network: TLSHostNetwork(wire: wire),
-            loops: loops, seed: .random(in: .min ... .max), logger: logger, machine: program.machine,
+            loops: loops, seed: .random(in: .min ... .max), logger: logger, machine: machine,
             failed: { failed.yield($0) })
         host.onSuperseded = { [mark = SupersededMark(in: directory.path)] in failed.yield(mark.leave(successor: $0)) }
         backup = settings.backup
-        self.program = program
-        clients = GroupClientService(host, program, shared.audit)
-        replays = HostReplayChecks(shared, fingerprint: program.fingerprint)
-        host.assemble = { [replays, weak shared] plan in
-            guard let shared else { throw RaftError(.stopped, "the host has stopped") }
-            var plan = plan
-            plan.configuration.environment.replayCheck = replays.check(of: plan.incarnation)
-            let (node, services) = try program.assemble(plan, shared)
-            return (node, services)
-        }
+        replays = HostReplayChecks(shared)
+        replicas = LocalReplicas(replays)
+        host.owner = replicas
+        clients = GroupClientService(host, replicas, rules, shared)
     }
 
     /// Closes everything if the program does not fit the data.
@@ -115,14 +112,14 @@ package final class GroupServer<Machine: StateMachine>: Sendable {
     }
 
     /// Serves ``HostWire/inGroup`` to this host's own program.
-    package var localCalls: DirectService {
+    var localCalls: DirectService {
         var table = ServiceTable()
         table.register(HostWire.inGroup, clients.serveHost)
-        return DirectService(table, principal: shared.certificates.principal)
+        return DirectService(table, principal: shared.principal)
     }
 
     /// Returns once all replicas have started. Call ``close()`` in the end.
-    package func start() async {
+    func start() async {
         shared.server.serve(.client, clients.table)
         wire.serve(HostWire.inGroup, clients.serveHost)
         let backupService = HostBackupService(host, wire)
@@ -130,19 +127,14 @@ package final class GroupServer<Machine: StateMachine>: Sendable {
         shared.every(.seconds(20)) { [replays, log = host.log, thread = shared.preparation] in
             thread.post(Block { replays.flush(for: log) })
         }
-        shared.serve(admin: GroupService(host, shared) { [backups] in backups.withLock { $0 }?.maker.status }.table)
+        shared.serve(admin: GroupService(host, replicas, shared).table)
         await withCheckedContinuation { started in host.start { started.resume() } }
         shared.scrub(host.makeScrubber(), disk: disk)
-        let regular = backup.map { backupService.makeBackups($0, shared) }
-        backups.withLock { $0 = regular }
+        if let backup { shared.startBackups(backup, from: backupService) }
         var own = MachineServices()
-        own.gauges = { [host] in
-            ReplicaServices.gauges(of: host.allGroups.values.compactMap(\.services)).merging(Self.gauges(host.status)) {
-                $1
-            }
-        }
+        own.gauges = { [host, replicas] in replicas.gauges.merging(Self.gauges(host.status)) { $1 } }
         // Whether a group has a leader says little about one host's health.
-        shared.monitor(own, backups: regular?.maker) { [host] answer in
+        shared.monitor(own) { [host] answer in
             let status = host.status
             answer(
                 status.problem ?? status.stalledGroups.min().map { "the state machine of group \($0) applies nothing" })
@@ -161,16 +153,17 @@ package final class GroupServer<Machine: StateMachine>: Sendable {
     }
 
     /// Reads the certificates again, and reopens the audit log.
-    package func reload(_ cause: String) {
+    func reload(_ cause: String) {
         shared.reloadCertificates(cause)
         shared.audit.reopen()
     }
 
     /// Hands the leaderships over, and closes everything. The directory can then be opened again.
-    package func close() async {
+    func close() async {
         shared.stopTasks()
-        backups.withLock { $0.take() }?.stop()
-        if program.isApplication { await withCheckedContinuation { made in host.makeLastSnapshots { made.resume() } } }
+        if Node.Served.self is any Application.Type {
+            await withCheckedContinuation { made in host.makeLastSnapshots { made.resume() } }
+        }
         await withCheckedContinuation { stopped in host.stop { stopped.resume() } }
         replays.flush(for: host.log)
         await shared.close()
@@ -179,7 +172,7 @@ package final class GroupServer<Machine: StateMachine>: Sendable {
 
 extension GroupHost {
     /// Makes a change, and ends `call` with its result.
-    package func make(_ change: GroupChange, within timeout: Duration, _ call: HostCall) {
+    func make(_ change: GroupChange, within timeout: Duration, _ call: HostCall) {
         switch change {
         case .create(let name, let hosts): create(name, on: hosts, within: timeout, call)
         case .move(let name, let source, let target): move(name, from: source, to: target, within: timeout, call)

@@ -3,7 +3,7 @@ import RaftGroups
 import RaftTransport
 import Testing
 
-@testable import RaftHosting
+@testable import RaftEmbedding
 
 @Suite("The messages between hosts")
 struct HostCodecTests {

@@ -6,7 +6,6 @@ internal import RaftHosting
 /// A process's replicas of many groups that each run an `Application`: see
 /// ``withRaftHost(id:directory:listen:tls:hosts:options:clients:configure:logger:application:_:)``.
 public final class ApplicationHost<Machine: Application>: Sendable {
-    private typealias Replica = GroupHost<HostedApplication<Machine>>.Group
     private struct Effects {
         let runner: EffectRunner
         let perform: @Sendable (String, Machine.Effect, EffectID, EffectAttempt) async throws -> Void
@@ -14,13 +13,14 @@ public final class ApplicationHost<Machine: Application>: Sendable {
 
     /// The host underneath, for its status, and to move, delete and recover groups.
     public let raft: RaftHost<HostedApplication<Machine>>
+    private let replicas: LocalReplicas<ApplicationNode<Machine>>
     /// Performers are set under this lock, so that a replica that begins meanwhile gets the current one.
     private let effects = Locked<Effects?>(nil)
 
     /// Call it before the host starts.
-    init(_ raft: RaftHost<HostedApplication<Machine>>) {
-        self.raft = raft
-        raft.host.onReplica = { [effects] name, replica in effects.withLock { Self.give($0, to: replica, of: name) } }
+    init(_ server: GroupServer<ApplicationNode<Machine>>) {
+        (raft, replicas) = (RaftHost(server), server.replicas)
+        replicas.onNew.set { [effects] name, node in effects.withLock { Self.give($0, to: node, of: name) } }
     }
 
     /// The id of this host, which is that of its node in every group.
@@ -33,9 +33,7 @@ public final class ApplicationHost<Machine: Application>: Sendable {
 
     /// Returns this host's replica of a group: see ``RaftHost/group(_:)``.
     public func group(_ name: String) throws(RaftError) -> ApplicationNode<Machine> {
-        guard let node = Self.node(of: try raft.replica(name)) else {
-            throw RaftError(.invariantViolated, "group \(name) has no application")
-        }
+        guard let node = replicas[name] else { throw raft.absence(of: name) }
         return node
     }
 
@@ -67,23 +65,15 @@ public final class ApplicationHost<Machine: Application>: Sendable {
         effects.withLock { effects in
             guard new == nil || effects == nil else { return false }
             effects = new
-            for (name, replica) in raft.host.allGroups { Self.give(new, to: replica, of: name) }
+            for (name, node) in replicas.all { Self.give(new, to: node, of: name) }
             return true
         }
     }
 
-    private static func give(_ effects: Effects?, to replica: Replica, of name: String) {
+    private static func give(_ effects: Effects?, to node: ApplicationNode<Machine>, of name: String) {
         let performer: EffectPerformer<Machine.Effect>? = effects.map { effects in
-            effects.runner.performer(on: replica.node) { try await effects.perform(name, $0, $1, $2) }
+            effects.runner.performer(on: node.raft) { try await effects.perform(name, $0, $1, $2) }
         }
-        node(of: replica)?.setPerformer(performer)
+        node.setPerformer(performer)
     }
-
-    private static func node(of replica: Replica) -> ApplicationNode<Machine>? {
-        replica.services?.application as? ApplicationNode<Machine>
-    }
-}
-
-extension ApplicationNode: ReplicaApplication {
-    package var problem: String? { agendaStatus?.problems.first }
 }

@@ -39,34 +39,3 @@ public func withRaftNode<Machine: Application, Value: Sendable>(
         members: InitialMembers(members),
         options: options, configure: configure, logger: logger, body)
 }
-
-extension RaftNodeService {
-    /// Opens a member of a cluster whose first voters are in a dictionary.
-    @_disfavoredOverload
-    public convenience init(
-        id: NodeID, directory: String, machine: sending Machine, listen: String, tls: TLSFiles,
-        members: [NodeID: String],
-        options: NodeOptions<Machine> = NodeOptions(), configure: (inout Configuration) -> Void = { _ in },
-        logger: Logger = Logger(label: "raft")
-    ) async throws(RaftError) {
-        try await self.init(
-            id: id, directory: directory, machine: machine, listen: listen, tls: tls, members: InitialMembers(members),
-            options: options, configure: configure, logger: logger)
-    }
-}
-
-extension ApplicationService {
-    /// Opens a member of a cluster whose first voters are in a dictionary.
-    @_disfavoredOverload
-    public convenience init(
-        id: NodeID, directory: String, application: sending Machine, listen: String, tls: TLSFiles,
-        members: [NodeID: String],
-        options: NodeOptions<Machine> = NodeOptions(), configure: (inout Configuration) -> Void = { _ in },
-        logger: Logger = Logger(label: "raft")
-    ) async throws(RaftError) {
-        try await self.init(
-            id: id, directory: directory, application: application, listen: listen, tls: tls,
-            members: InitialMembers(members),
-            options: options, configure: configure, logger: logger)
-    }
-}

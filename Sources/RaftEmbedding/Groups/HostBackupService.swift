@@ -1,11 +1,12 @@
 internal import Raft
 internal import RaftGroups
+internal import RaftHosting
 internal import RaftProtocol
 internal import RaftStorage
 internal import RaftTransport
 
 /// Both ends of ``HostWire/backup``. Every host answers it, also one that makes no backups itself.
-final class HostBackupService<Machine: StateMachine>: Sendable {
+final class HostBackupService<Machine: StateMachine>: BackupOrigin {
     typealias Reply = @Sendable (Result<[UInt8], RPCStatus>) -> Void
     private static var pageCount: Int { 4000 }
 
@@ -18,22 +19,15 @@ final class HostBackupService<Machine: StateMachine>: Sendable {
 
     init(_ host: GroupHost<Machine>, _ wire: HostWire) { (self.host, self.wire) = (host, wire) }
 
-    func makeBackups(_ settings: BackupSettings, _ shared: SharedServices) -> RegularBackups {
-        let folder = BackupFolder(
-            path: settings.directory, cluster: host.template.cluster, node: host.id,
-            isCurrent: { [host] in host.generation.backupIndexes.contains($0) })
-        let maker = BackupMaker(
-            settings, folder: folder, on: shared.backupThread, logger: shared.logger, clock: { TLSContext.now },
-            requestTurn: { self.requestTurn($0, $1) },
-            prepare: { _, done in
-                done { try GroupCollector(self, into: folder, every: settings.interval, progress: $0) }
-            })
-        return RegularBackups(maker, settings, shared)
+    func isCurrent(_ index: LogIndex) -> Bool { host.generation.backupIndexes.contains(index) }
+
+    func prepare(through: LogIndex, _ done: @escaping @Sendable (@escaping BackupJob.Open) -> Void) {
+        done { try GroupCollector(self, $0) }
     }
 
     // MARK: Asking
 
-    private func requestTurn(
+    func requestTurn(
         _ report: RequestBackupTurnRequest, _ done: @escaping @Sendable (Result<LogIndex?, RaftError>) -> Void
     ) {
         host.loop.post(

@@ -14,7 +14,7 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
     /// The calls that wait; nil once the host stops.
     private let calls = Locked<[ObjectIdentifier: HostCall]?>([:])
 
-    init(_ server: GroupServer<Machine>) {
+    init<Node>(_ server: GroupServer<Node>) where Node.Replicated == Machine {
         host = server.host
         reload = { [weak server] in server?.reload($0) }
         var options = RaftClientOptions()
@@ -33,16 +33,18 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
     /// Returns this host's replica of a group. It stops when the group is moved away or deleted.
     ///
     /// - Throws: `RaftError.Code.unknownNode` if there is none, or why its state machine could not be made.
-    public func group(_ name: String) throws(RaftError) -> RaftNode<Machine> { try replica(name).node }
+    public func group(_ name: String) throws(RaftError) -> RaftNode<Machine> {
+        guard let node = host.group(name)?.node else { throw absence(of: name) }
+        return node
+    }
 
     /// Returns a client for a group on any host. It needs no certificate of its own, and ends with the host.
     ///
     /// It may send every command, and every query whose type the ``ClientRules`` name.
     public func client(of name: String) -> ClusterClient<Machine> { client.group(name) }
 
-    func replica(_ name: String) throws(RaftError) -> GroupHost<Machine>.Group {
-        if let group = host.group(name) { return group }
-        throw host.failures[name]
+    func absence(of name: String) -> RaftError {
+        host.failures[name]
             ?? RaftError(
                 .unknownNode, "host \(id) has no replica of group \(name); `raft group list` shows where the group is")
     }

@@ -1,6 +1,7 @@
 internal import Dispatch
 internal import Raft
 internal import RaftGroups
+internal import RaftHosting
 internal import RaftProtocol
 internal import RaftStorage
 internal import RaftTransport
@@ -29,12 +30,9 @@ final class GroupCollector<Machine: StateMachine>: BackupSource {
     private var reading: (host: NodeID, piece: SnapshotPiece, checksum: UInt32)?
     private var host: GroupHost<Machine> { service.host }
 
-    init(
-        _ service: HostBackupService<Machine>, into folder: BackupFolder, every interval: Duration,
-        progress: @escaping () throws -> Void
-    ) throws {
-        (self.service, self.folder, self.progress) = (service, folder, progress)
-        patience = min(interval, .seconds(60))
+    init(_ service: HostBackupService<Machine>, _ job: BackupJob) throws {
+        (self.service, folder, progress) = (service, job.folder, job.progress)
+        patience = min(job.interval, .seconds(60))
         let generation = service.host.generation
         let indexes = generation.backupIndexes
         let last = try folder.contents().complete.last { indexes.contains($0.index) }?.index

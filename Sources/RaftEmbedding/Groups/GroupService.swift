@@ -1,21 +1,22 @@
 internal import Raft
 internal import RaftGroups
+internal import RaftHosting
 internal import RaftProtocol
 internal import RaftTransport
 
 /// Implements the methods of Protos/admin.proto for a host of many groups.
-final class GroupService<Machine: StateMachine>: Sendable {
+final class GroupService<Node: ServingNode>: Sendable {
+    typealias Machine = Node.Replicated
     private static var pageCount: Int { 4000 }
 
     private let host: GroupHost<Machine>
+    private let replicas: LocalReplicas<Node>
     private let shared: SharedServices
-    private let backups: @Sendable () -> MemberStatus.Backups?
     /// The readers of the replicas whose snapshots are being saved.
     private let readers = Locked<[String: (node: ObjectIdentifier, reads: SnapshotReads)]>([:])
 
-    init(_ host: GroupHost<Machine>, _ shared: SharedServices, backups: @escaping @Sendable () -> MemberStatus.Backups?)
-    {
-        (self.host, self.shared, self.backups) = (host, shared, backups)
+    init(_ host: GroupHost<Machine>, _ replicas: LocalReplicas<Node>, _ shared: SharedServices) {
+        (self.host, self.replicas, self.shared) = (host, replicas, shared)
     }
 
     var table: ServiceTable {
@@ -28,7 +29,7 @@ final class GroupService<Machine: StateMachine>: Sendable {
             // Making a list would delay the heartbeats of all groups. This thread never waits for syncs.
             shared.worker.post(Block { [self] in call.respond(list(after: request.after).encoded()) })
         }
-        table.registerReload(of: shared.certificates, shared.audit)
+        table.registerReload(shared)
         for method in [
             ClientMethods.status, ClientMethods.changeMembership, ClientMethods.triggerSnapshot,
             ClientMethods.pushSnapshot,
@@ -55,10 +56,10 @@ final class GroupService<Machine: StateMachine>: Sendable {
             throw RPCStatus(
                 RaftError(.notLeader, "host \(host.id) has no replica of group \(name.cut(toBytes: 200))"))
         }
+        let scope = "group \(name): "
         let table = AdminService(
-            node: group.node, snapshots: reader(of: group, name), shared: shared, isWitness: false,
-            holdsVersion: !host.template.raisesClusterVersion, own: group.services?.own() ?? MachineServices(),
-            scope: "group \(name): "
+            node: group.node, snapshots: reader(of: group, name), shared: shared,
+            own: replicas[name]?.adminServices(shared, scope: scope) ?? MachineServices(), scope: scope
         ).table
         try table.check(call.principal, mayCall: request.method)
         guard request.method == ClientMethods.changeMembership.id else {
@@ -118,7 +119,7 @@ final class GroupService<Machine: StateMachine>: Sendable {
         (list.isDraining, list.hasMore, list.addresses) = (
             status.isDraining, names.count > Self.pageCount, status.addresses.map { MemberAddress($0).client }
         )
-        (list.problem, list.backups) = (status.problem, backups())
+        (list.problem, list.backups) = (status.problem, shared.backupStatus)
         // A disk that hangs must not hold up the answer that says so.
         if !list.hasMore, after != ListGroupsRequest.afterAll, status.problem == nil {
             list.setAside = ((try? host.listAside()) ?? []).prefix(1000).map { "\($0.path): \($0.reason)" }
@@ -141,7 +142,7 @@ final class GroupService<Machine: StateMachine>: Sendable {
                     )
                 }
             }
-            replica.problem = replica.problem ?? groups[name]?.services?.application?.problem
+            replica.problem = replica.problem ?? replicas[name]?.problem
             replica.movingFrom = status.moves[name]
             if status.stalledGroups.contains(name) {
                 replica.problem = "the state machine on host \(host.id) applies nothing"

@@ -4,7 +4,7 @@ import RaftGroups
 import RaftProtocol
 import Testing
 
-@testable import RaftHosting
+@testable import RaftEmbedding
 @testable import RaftTransport
 
 /// Watches the library itself: equal bytes would also come from a codec written by hand.

@@ -6,9 +6,9 @@ internal import RaftTransport
 /// Connects the program on a host to all hosts: to its own directly, and to the others as their peer.
 ///
 /// Its endpoints are ids, because the host knows better than a group's configuration where the others are.
-struct HostConnector<Machine: StateMachine>: Connector {
+struct HostConnector<Node: ServingNode>: Connector {
     /// Weak, because a program may keep a client after its host has stopped.
-    weak let server: GroupServer<Machine>?
+    weak let server: GroupServer<Node>?
 
     func connect(to endpoint: String, purpose: Purpose, timeout: Duration) async throws(RPCStatus) -> any Channel {
         let unknown = RPCStatus(.unavailable, "its address is not known yet", wasSent: false)

@@ -9,8 +9,9 @@ public import RaftTransport
 /// Commands also need a certificate of role `client`, and queries `client` or `client-read`. The node that gets a call
 /// decides, on any thread, so give all members the same rules.
 public struct ClientRules<Machine: StateMachine>: Sendable {
-    private(set) var commands: (@Sendable (ServerCall, MachineService<Machine>) throws -> Void)?
-    private(set) var queries: [String: @Sendable (ServerCall, AskRequest, MachineService<Machine>) throws -> Void] = [:]
+    private(set) var allowsCommand: (@Sendable (_ group: String, Machine.Command, Principal) -> Bool)?
+    /// By their names. Each knows the type of its query.
+    private(set) var queries: [String: @Sendable (MachineCall<Machine>, AskRequest) throws -> Void] = [:]
     private var types: [String: ObjectIdentifier] = [:]
     /// A name that two types of query have.
     private var ambiguousName: String?
@@ -20,26 +21,15 @@ public struct ClientRules<Machine: StateMachine>: Sendable {
     package var refusalOfGroup: (@Sendable (_ name: String) -> String?)?
     /// For rules that the library has made, where the program lists its queries elsewhere.
     var remedyForUnknownQuery: String?
-    /// The group of the replica that follows these rules; empty on a single node.
-    private(set) var group = ""
-    /// Whether the callers are the programs on hosts, which may send every command and every listed query.
-    private(set) var isForHosts = false
 
     /// Allows nothing.
     public init() {}
 
-    var isEmpty: Bool { commands == nil && queries.isEmpty }
+    var isEmpty: Bool { allowsCommand == nil && queries.isEmpty }
 
     func validate() throws(RaftError) {
         guard let name = ambiguousName else { return }
         throw RaftError(.invalidConfiguration, "two queries have the name \(name); give one another `queryName`")
-    }
-
-    /// The rules of one replica.
-    func inGroup(_ name: String, forHosts: Bool) -> ClientRules {
-        var rules = forHosts ? (self as? any AllowsCommands)?.withAllCommands as? ClientRules ?? self : self
-        (rules.group, rules.isForHosts) = (name, forHosts)
-        return rules
     }
 
     /// Accepts the commands for which `isAllowed` returns true, given the identity in the caller's certificate.
@@ -53,7 +43,7 @@ public struct ClientRules<Machine: StateMachine>: Sendable {
     public mutating func allowCommands(
         inGroupIf isAllowed: @escaping @Sendable (_ group: String, Machine.Command, Principal) -> Bool
     ) where Machine.Output: ReplicatedOutput {
-        commands = { call, service in try service.propose(call, isAllowed) }
+        allowsCommand = isAllowed
     }
 
     /// Answers the queries of a type for which `isAllowed` returns true, given the identity in the caller's certificate.
@@ -69,20 +59,6 @@ public struct ClientRules<Machine: StateMachine>: Sendable {
     ) where Asked.Machine == Machine {
         let other = types.updateValue(ObjectIdentifier(type), forKey: type.queryName)
         if let other, other != ObjectIdentifier(type) { ambiguousName = type.queryName }
-        queries[type.queryName] = { call, request, service in
-            try service.answer(call, request, isAllowed)
-        }
-    }
-}
-
-private protocol AllowsCommands {
-    var withAllCommands: Self { get }
-}
-
-extension ClientRules: AllowsCommands where Machine.Output: ReplicatedOutput {
-    fileprivate var withAllCommands: ClientRules {
-        var rules = self
-        rules.allowCommands()
-        return rules
+        queries[type.queryName] = { try $0.answer($1, isAllowed) }
     }
 }

@@ -64,7 +64,7 @@ public func withRaftNode<Machine: StateMachine, Value: Sendable>(
 ) async throws -> Value {
     let settings = NodeSettings(
         id: id, directory: directory, listen: listen, tls: tls, members: members, logger: logger)
-    return try await DurableNode.open(settings, machine: machine, options, configure).run(body)
+    return try await DurableNode<RaftNode<Machine>>.open(settings, machine: machine, options, configure).run(body)
 }
 
 /// Like ``withRaftNode(id:directory:machine:listen:tls:members:configure:logger:_:)``, for an `Application`: a state machine
@@ -76,6 +76,7 @@ public func withRaftNode<Machine: Application, Value: Sendable>(
 ) async throws -> Value {
     let settings = NodeSettings(
         id: id, directory: directory, listen: listen, tls: tls, members: members, logger: logger)
-    let (durable, node) = try await DurableNode.open(settings, application: application, options, configure)
-    return try await durable.run { _ in try await body(node) }
+    let machine = HostedApplication(application)
+    return try await DurableNode<ApplicationNode<Machine>>.open(settings, machine: machine, options, configure).run(
+        body)
 }

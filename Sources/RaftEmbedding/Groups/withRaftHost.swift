@@ -78,17 +78,13 @@ public func withRaftHost<Machine: StateMachine, Value: Sendable>(
     logger: Logger = Logger(label: "raft"), machine: @escaping @Sendable (_ group: String) throws -> sending Machine,
     _ body: @escaping @Sendable (RaftHost<Machine>) async throws -> Value
 ) async throws -> Value {
-    if let application = Machine.self as? any Application.Type { throw application.needsHost }
+    if let application = Machine.self as? any Application.Type { throw application.misuseAsMachine }
     guard !(Machine.self is WitnessMachine.Type) else {
         throw RaftError(.invalidConfiguration, "a host runs no witnesses; run \(Machine.self) with withRaftNode")
     }
-    let program = HostProgram(machine: machine, fingerprint: StateFingerprint.of) { plan, shared in
-        let (name, node) = (plan.name, try plan.makeNode(plan.configuration))
-        return (node, ReplicaServices { MachineServices(of: node, clients.inGroup(name, forHosts: $0), shared) })
-    }
-    let server = try await open(
-        program, id: id, directory: directory, listen: listen, tls: tls, hosts: hosts, options, clients, configure,
-        logger)
+    let server: GroupServer<RaftNode<Machine>> = try await open(
+        id: id, directory: directory, listen: listen, tls: tls, hosts: hosts, options, clients, configure, logger,
+        machine)
     let host = RaftHost(server)
     return try await run(server, host) { try await body(host) }
 }
@@ -102,32 +98,18 @@ public func withRaftHost<Machine: Application, Value: Sendable>(
     application: @escaping @Sendable (_ group: String) throws -> sending Machine,
     _ body: @escaping @Sendable (ApplicationHost<Machine>) async throws -> Value
 ) async throws -> Value {
-    var program = HostProgram<HostedApplication<Machine>>(
-        machine: { HostedApplication(try application($0)) }, fingerprint: StateFingerprint.of,
-        assemble: { plan, shared in
-            let node = try ApplicationNode<Machine>(
-                plan.configuration, on: plan.loop, wallClock: wallClock, logger: plan.logger, makeNode: plan.makeNode)
-            let services = ReplicaServices(of: node) { [name = plan.name] in
-                MachineServices(of: node, clients.inGroup(name, forHosts: $0), shared)
-            }
-            return (node.raft, services)
-        })
-    program.isApplication = true
-    let server = try await open(
-        program, id: id, directory: directory, listen: listen, tls: tls, hosts: hosts, options, clients, configure,
-        logger)
-    let host = ApplicationHost(RaftHost(server))
+    let server: GroupServer<ApplicationNode<Machine>> = try await open(
+        id: id, directory: directory, listen: listen, tls: tls, hosts: hosts, options, clients, configure, logger
+    ) { HostedApplication(try application($0)) }
+    let host = ApplicationHost(server)
     return try await run(server, host.raft) { try await body(host) }
 }
 
-private func open<Machine>(
-    _ program: HostProgram<Machine>, id: NodeID, directory: String, listen: String, tls: TLSFiles,
-    hosts: [NodeID: String],
-    _ options: HostOptions, _ clients: ClientRules<some StateMachine>, _ configure: (inout Configuration) -> Void,
-    _ logger: Logger
-) async throws -> GroupServer<Machine> {
-    var program = program
-    (program.servesClients, program.refusalOfGroup) = (!clients.isEmpty, clients.refusalOfGroup)
+private func open<Node>(
+    id: NodeID, directory: String, listen: String, tls: TLSFiles, hosts: [NodeID: String], _ options: HostOptions,
+    _ clients: ClientRules<Node.Served>, _ configure: (inout Configuration) -> Void, _ logger: Logger,
+    _ machine: @escaping @Sendable (_ group: String) throws -> sending Node.Replicated
+) async throws -> GroupServer<Node> {
     try clients.validate()
     try options.configuration.validate()
     try check(hosts, of: id)
@@ -145,11 +127,11 @@ private func open<Machine>(
         tls: context, options: options)
     (settings.hosts, settings.acceptsUnlistedHosts) = (hosts, options.acceptsUnlistedHosts)
     settings.backup = options.backup
-    return try await GroupServer.open(settings, options.configuration, logger: logger, program: program)
+    return try await GroupServer.open(settings, options.configuration, logger: logger, rules: clients, machine: machine)
 }
 
-private func run<Machine, Value: Sendable>(
-    _ server: GroupServer<Machine>, _ host: RaftHost<Machine>, _ body: @escaping @Sendable () async throws -> Value
+private func run<Node, Value: Sendable>(
+    _ server: GroupServer<Node>, _ host: RaftHost<Node.Replicated>, _ body: @escaping @Sendable () async throws -> Value
 ) async throws -> Value {
     await server.start()
     let result: Result<Value, any Error> = await withTaskGroup(of: Result<Value, any Error>?.self) { group in

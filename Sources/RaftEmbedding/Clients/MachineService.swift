@@ -1,0 +1,66 @@
+internal import Raft
+internal import RaftApplication
+internal import RaftCodable
+internal import RaftHosting
+internal import RaftTransport
+
+/// Implements the methods for a program's own state machine, on a single node or on all replicas of a host. Their messages
+/// are in Protos/calls.proto.
+final class MachineService<Machine: StateMachine>: Sendable {
+    let rules: ClientRules<Machine>
+    /// Whether the callers are the programs on hosts, which may send every command and every listed query.
+    let isForHosts: Bool
+    /// Nil if outputs cannot be sent.
+    let outputs = OutputCodec<Machine.Output>.found
+    let audit: AuditLog
+    /// Decodes requests, asks the rules and encodes answers, so that neither heartbeats nor commands wait for that.
+    let loop: any Loop
+
+    init(_ rules: ClientRules<Machine>, _ shared: SharedServices, isForHosts: Bool = false) {
+        (self.rules, self.isForHosts) = (rules, isForHosts)
+        (audit, loop) = (shared.audit, shared.thread(named: "raft-clients"))
+    }
+
+    /// - Parameter group: empty on a single node.
+    func serve(_ call: ServerCall, on node: any ServingNode<Machine>, group: String = "") {
+        let own = MachineCall(call: call, node: node, group: group, service: self)
+        switch call.method.id {
+        case ClientMethods.propose.id: loop.post(Block { own.failing { try own.propose() } })
+        case ClientMethods.ask.id, ClientMethods.awaitChange.id: loop.post(Block { own.failing { try own.ask() } })
+        default: own.failing { try own.serveSession() }
+        }
+    }
+}
+
+extension ClientMethods {
+    /// The methods of ``MachineService``.
+    static let ofMachines = [propose, ask, awaitChange, registerSession, keepSession, closeSession]
+}
+
+extension ServiceTable {
+    /// The methods for the clients of a single node. A witness sends them to the leader.
+    init<Node: ServingNode>(for node: Node, _ rules: ClientRules<Node.Served>, _ shared: SharedServices) {
+        self.init()
+        guard !rules.isEmpty else {
+            let isWitness = Node.Replicated.self is WitnessMachine.Type
+            for method in ClientMethods.ofMachines {
+                register(method) { [raft = node.raft] call in
+                    let status = raft.status
+                    let error =
+                        isWitness
+                        ? RaftError(
+                            .notLeader, "node \(status.id) is a witness and holds no data", leader: status.leader)
+                        : RaftError(
+                            .notAuthorized,
+                            "node \(status.id) serves no clients; its program must allow them in `options.clients`")
+                    call.fail(RPCStatus(error))
+                }
+            }
+            return
+        }
+        let service = MachineService(rules, shared)
+        for method in ClientMethods.ofMachines { register(method) { service.serve($0, on: node) } }
+        onRefusal = shared.audit.recordRefusal(of:_:)
+        self = behind(node.raft.gate)
+    }
+}

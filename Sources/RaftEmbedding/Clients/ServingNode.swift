@@ -1,0 +1,74 @@
+package import Logging
+package import Raft
+package import RaftApplication
+package import RaftHosting
+internal import RaftTransport
+
+/// A node as its clients and its process see it: a `RaftNode` for a state machine, or an `ApplicationNode`.
+package protocol ServingNode<Served>: AnyObject, Sendable {
+    /// The program's type, whose commands clients send.
+    associatedtype Served: StateMachine
+    /// The state machine that the log drives.
+    associatedtype Replicated: StateMachine
+
+    /// - Parameter makeNode: called once, with the completed configuration.
+    static func make(
+        _ configuration: Configuration, on loop: any Loop, logger: Logger,
+        makeNode: (Configuration) throws(RaftError) -> RaftNode<Replicated>
+    ) throws(RaftError) -> Self
+
+    var raft: RaftNode<Replicated> { get }
+    var state: ReplicatedState<Served> { get }
+    /// Metrics, by their names without `raft_`.
+    var gauges: [String: Double] { get }
+    /// What waits for an operator.
+    var problem: String? { get }
+
+    func propose(
+        _ command: Served.Command, for caller: String?, options: ProposalOptions,
+        completion: @escaping @Sendable (Result<Served.Output, RaftError>) -> Void)
+
+    /// - Parameter scope: what the audit log says before an action.
+    func adminServices(_ shared: SharedServices, scope: String) -> MachineServices
+}
+
+extension RaftNode: ServingNode {
+    package static func make(
+        _ configuration: Configuration, on loop: any Loop, logger: Logger,
+        makeNode: (Configuration) throws(RaftError) -> RaftNode<Machine>
+    ) throws(RaftError) -> RaftNode { try makeNode(configuration) }
+
+    package var raft: RaftNode<Machine> { self }
+    package var gauges: [String: Double] { [:] }
+    package var problem: String? { nil }
+
+    package func propose(
+        _ command: Machine.Command, for caller: String?, options: ProposalOptions,
+        completion: @escaping @Sendable (Result<Machine.Output, RaftError>) -> Void
+    ) { propose(command, options: options, completion: completion) }
+
+    package func adminServices(_ shared: SharedServices, scope: String) -> MachineServices { MachineServices() }
+}
+
+extension ApplicationNode: ServingNode {
+    package static func make(
+        _ configuration: Configuration, on loop: any Loop, logger: Logger,
+        makeNode: (Configuration) throws(RaftError) -> RaftNode<HostedApplication<Machine>>
+    ) throws(RaftError) -> ApplicationNode {
+        try ApplicationNode(
+            configuration, on: loop, wallClock: { LeaderTime(sinceEpoch: .nanoseconds(UTC.nanoseconds)) },
+            logger: logger, makeNode: makeNode)
+    }
+
+    package var problem: String? { agendaStatus?.problems.first }
+
+    package func adminServices(_ shared: SharedServices, scope: String) -> MachineServices {
+        let agenda = AgendaService(
+            node: self, audit: shared.audit, loop: shared.thread(named: "raft-agenda"), scope: scope)
+        var services = MachineServices()
+        services.admin = agenda.table
+        services.application = { agenda.status }
+        services.gauges = { self.gauges }
+        return services
+    }
+}

@@ -1,0 +1,54 @@
+internal import Raft
+internal import RaftProtocol
+internal import RaftStorage
+internal import RaftTransport
+
+/// The backups of a single node are its snapshots, and the leader gives the turns.
+struct NodeBackups<Machine: StateMachine>: BackupOrigin {
+    weak let node: RaftNode<Machine>?
+    weak let transport: TLSTransport?
+    let snapshots: SnapshotDirectory
+    let turns: BackupTurns
+    let loop: any Loop
+
+    /// How long a member may need to apply what the leader had committed when it gave the turn.
+    private static var patience: Duration { .seconds(600) }
+
+    /// The index of a node's backup does not tell its generation.
+    func isCurrent(_ index: LogIndex) -> Bool { true }
+
+    func requestTurn(
+        _ report: RequestBackupTurnRequest, _ done: @escaping @Sendable (Result<LogIndex?, RaftError>) -> Void
+    ) {
+        // Without a leader nothing new is committed, so there is no hurry.
+        guard let node, case let status = node.status, let leader = status.leader else { return done(.success(nil)) }
+        var report = report
+        if !node.gate.isOpen { report.isReady = false }
+        guard leader.id != status.id else {
+            return done(.success(turns.request(by: leader.id, report, status, now: loop.now)))
+        }
+        guard let transport, let address = leader.address else { return done(.success(nil)) }
+        transport.call(
+            ClientMethods.requestBackupTurn, report.encoded(), of: leader.id, at: address, timeout: .seconds(10)
+        ) { result in
+            switch result {
+            case .success(let bytes): done(.success((try? RequestBackupTurnResponse(decoding: bytes))?.through))
+            case .failure(let status) where status.code == .unimplemented:
+                let text = "node \(leader.id), the leader, runs a version without regular backups; upgrade it"
+                done(.failure(RaftError(.invalidConfiguration, text)))
+            // The next report follows soon.
+            case .failure: done(.success(nil))
+            }
+        }
+    }
+
+    func prepare(through: LogIndex, _ done: @escaping @Sendable (@escaping BackupJob.Open) -> Void) {
+        node?.look(.atLeast(through), timeout: Self.patience) { _ in
+            node?.triggerSnapshot { [snapshots] built in
+                done { _ in SnapshotSource(try snapshots.reader(of: built.get().id)) }
+            }
+        } failure: { error in
+            done { _ in throw error }
+        }
+    }
+}
