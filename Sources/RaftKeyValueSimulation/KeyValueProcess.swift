@@ -100,7 +100,7 @@ final class KeyValueProcess: @unchecked Sendable {
             loops: parts.loops, bootstrap: parts.members, snapshots: parts.snapshots, peers: parts.peers,
             seed: parts.seed, logger: parts.logger)
         var limits = KeyValueFrontend.Limits(
-            ServerConfiguration(id: id, cluster: "", listen: "", data: "", certificate: "", key: "", ca: ""))
+            ProcessSettings(.server, Configuration(id: id)))
         limits.maximumClockDrift = lie == .ignoresDrift ? 0 : parts.configuration.maximumClockDrift
         limits.history = HistoryLimits(maximumRevisions: profile.historyRevisions)
         limits.watchWindowBytes = profile.windowBytes

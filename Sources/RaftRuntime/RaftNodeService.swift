@@ -47,9 +47,9 @@ public final class RaftNodeService<Machine: StateMachine>: Service {
         options: NodeOptions<Machine>, configure: (inout Configuration) -> Void = { _ in },
         logger: Logger = Logger(label: "raft")
     ) async throws(RaftError) {
-        let settings = NodeSettings(
-            id: id, directory: directory, listen: listen, tls: tls, members: members, logger: logger)
-        durable = try await DurableNode.open(settings, machine: machine, options, configure)
+        let settings = try ProcessSettings(
+            node: id, directory: directory, listen: listen, tls: tls, members: members, options, configure)
+        durable = try await DurableNode.open(settings, machine: machine, options.clients, logger: logger)
     }
 
     /// Runs the node until the group shuts down or the task is cancelled, and closes everything. Called once.
@@ -73,9 +73,10 @@ public final class ApplicationService<Machine: Application>: Service {
         options: NodeOptions<Machine> = NodeOptions(), configure: (inout Configuration) -> Void = { _ in },
         logger: Logger = Logger(label: "raft")
     ) async throws(RaftError) {
-        let settings = NodeSettings(
-            id: id, directory: directory, listen: listen, tls: tls, members: members, logger: logger)
-        durable = try await DurableNode.open(settings, machine: HostedApplication(application), options, configure)
+        let settings = try ProcessSettings(
+            node: id, directory: directory, listen: listen, tls: tls, members: members, options, configure)
+        durable = try await DurableNode.open(
+            settings, machine: HostedApplication(application), options.clients, logger: logger)
         node = durable.node
         node.setShutdown { try? await gracefulShutdown() }
     }

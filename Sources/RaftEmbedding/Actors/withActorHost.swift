@@ -1,8 +1,8 @@
 public import Logging
 public import Raft
 public import RaftApplication
-internal import RaftGroups
-internal import RaftHosting
+package import RaftGroups
+package import RaftHosting
 internal import RaftStorage
 public import RaftTransport
 
@@ -31,46 +31,42 @@ public func withActorHost<Service: ActorService, Value: Sendable>(
     effectTimeout: Duration = .seconds(60), configure: (inout Configuration) -> Void = { _ in },
     logger: Logger = Logger(label: "raft"), _ body: @escaping @Sendable (ActorHost<Service>) async throws -> Value
 ) async throws -> Value {
-    let layout = try GroupLayout(of: service, bootstraps: bootstrap)
-    let cluster = try TLSContext(tls.beside(options.peerListener), ofNode: id).principal.cluster
-    let mark = StartedMark(beside: directory, cluster: cluster, node: id)
-    if bootstrap, case .empty = try DataDirectory.contents(of: directory), try mark.isThere() {
-        throw RaftError(
-            .wrongDirectory,
-            "there is no data in \(directory), but host \(id) has had data there; mount its disk. If the data is lost, start without bootstrap, or restore a backup. To begin a new, empty service, remove \(mark.path) on each host"
-        )
-    }
-    // The backups of an empty service would push out those of the lost one.
-    if bootstrap, let backup = options.backup, case .empty = try DataDirectory.contents(of: directory),
-        let name = backup.findBackup(of: cluster)
+    var settings = try ProcessSettings(host: id, directory: directory, listen: listen, tls: tls, hosts: hosts, options)
     {
-        throw RaftError(
-            .wrongDirectory,
-            "there is no data in \(directory), but the service has run before: there is a backup \(backup.directory)/\(name). If other hosts have the data, start without bootstrap; otherwise restore a backup. To begin a new, empty service, choose another folder for its backups"
-        )
+        $0.applicationVersion = service.version
+        configure(&$0)
     }
-    var (options, clients) = (options, ClientRules<ActorGroup<Service>>())
-    options.configuration.layout = layout
+    if bootstrap { settings.origin = .bootstrap }
+    (settings.maximumEffectCount, settings.effectTimeout) = (maximumConcurrentEffects, effectTimeout)
+    return try await withActorHost(service, settings, options.configuration, logger: logger, body)
+}
+
+package func withActorHost<Service: ActorService, Value: Sendable>(
+    _ service: Service.Type, _ settings: ProcessSettings, _ configuration: HostConfiguration, logger: Logger,
+    _ body: @escaping @Sendable (ActorHost<Service>) async throws -> Value
+) async throws -> Value {
+    let layout = try GroupLayout(of: service, bootstraps: settings.origin == .bootstrap)
+    var (configuration, clients) = (configuration, ClientRules<ActorGroup<Service>>())
+    configuration.layout = layout
     clients.allowActors()
     clients.refusalOfGroup = { layout.refusal(of: $0) }
     clients.check = { group, command in layout.index(of: group).flatMap(command.misrouting) }
-    return try await withRaftHost(
-        id: id, directory: directory, listen: listen, tls: tls, hosts: hosts, options: options, clients: clients,
-        configure: {
-            $0.applicationVersion = service.version
-            configure(&$0)
-        }, logger: logger,
+    return try await withApplicationHost(
+        settings, configuration, clients, logger,
         application: { name in
             if let reason = layout.refusal(of: name) { throw RaftError(.invalidConfiguration, reason) }
             return ActorGroup<Service>(index: layout.index(of: name))
         },
         { application in
-            do { try mark.leave() } catch { logger.notice("a loss of \(directory) will not be noticed: \(error)") }
+            do { try GenerationGuard(settings).noteStart() } catch {
+                logger.notice("a loss of \(settings.directory) will not be noticed: \(error)")
+            }
             let host = ActorHost(application, layout)
             return try await withThrowingTaskGroup(of: Value?.self) { group in
                 group.addTask { .some(try await body(host)) }
                 group.addTask {
-                    try await host.performEffects(maximumConcurrent: maximumConcurrentEffects, timeout: effectTimeout)
+                    try await host.performEffects(
+                        maximumConcurrent: settings.maximumEffectCount, timeout: settings.effectTimeout)
                     return .none
                 }
                 defer { group.cancelAll() }

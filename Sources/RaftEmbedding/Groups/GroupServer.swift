@@ -20,48 +20,47 @@ final class GroupServer<Node: ServingNode>: Sendable {
     private let clients: GroupClientService<Node>
     private let replays: HostReplayChecks
     private let shared: SharedServices
-    private let backup: BackupSettings?
     private let disk = ThreadLoop(name: "raft-disk")
 
     /// Opens everything, and starts nothing yet. After an error nothing is left open.
-    ///
-    /// - Parameter settings: with the settings of every replica as those of its `start`.
     static func open(
         _ settings: ProcessSettings, _ configuration: HostConfiguration, logger: Logger,
         rules: ClientRules<Node.Served>, machine: @escaping @Sendable (_ group: String) throws -> sending Machine
     ) async throws(RaftError) -> GroupServer {
+        try rules.validate()
+        try configuration.validate()
+        try settings.checkForHost()
         guard settings.backup == nil || Machine.makesSnapshots else {
             throw RaftError(
                 .invalidConfiguration, "backups need snapshots, and \(Machine.self) makes none; make it Codable")
         }
-        try SupersededMark(in: settings.directory).check()
         do throws(RaftError) {
-            let server = try await SharedServices.open(settings, logger: logger) { shared throws(RaftError) in
-                try GroupServer(settings, configuration, shared, rules: rules, machine: machine)
+            let server = try await SharedServices.open(settings, logger: logger) { shared, start throws(RaftError) in
+                try GroupServer(start.settings, configuration, shared, rules: rules, machine: machine)
             }
             try await server.tryProgram()
             return server
         } catch {
-            throw error.advising(host: settings.start.settings.id)
+            throw error.advising(host: settings.node.id)
         }
     }
 
     private init(
-        _ settings: ProcessSettings, _ configuration: HostConfiguration, _ shared: SharedServices,
+        _ template: Configuration, _ configuration: HostConfiguration, _ shared: SharedServices,
         rules: ClientRules<Node.Served>, machine: @escaping @Sendable (_ group: String) throws -> sending Machine
     ) throws(RaftError) {
-        let (directory, loop, logger, hosts) = (shared.directory, shared.loop, shared.logger, settings.hosts ?? [:])
-        var template = settings.start.settings
+        let (settings, directory, loop, logger) = (shared.settings, shared.directory, shared.loop, shared.logger)
+        var template = template
         if directory.isNew {
             logger.notice(
                 "made a new data directory \(directory.path). If host \(template.id) had replicas, `raft group list` shows them as missing; bring them back with `raft group replace-host \(template.id) \(template.id)`"
             )
         }
         template.environment.applyMarks = ApplyMarks.open(in: directory.path, hasGroups: true, logger: logger)
-        if let warning = TLSTransport.warning(for: template) { logger.warning("\(warning)") }
         wire = HostWire(
             server: shared.server, peerServer: shared.peerServer, routes: shared.routes,
-            admitted: settings.acceptsUnlistedHosts ? nil : Set(hosts.keys), loop: loop, limits: settings.options.limits
+            admitted: settings.acceptsUnlistedHosts ? nil : Set(settings.hosts.keys), loop: loop,
+            limits: settings.limits
         )
         // Each replica keeps a timer on its loop of the first pool.
         let timers = GridLoop(loop)
@@ -80,11 +79,11 @@ final class GroupServer<Node: ServingNode>: Sendable {
         let (failures, failed) = AsyncStream.makeStream(of: RaftError.self)
         (self.shared, self.failures) = (shared, failures)
         host = try GroupHost(
-            configuration, template: template, hosts: hosts, directory: directory, network: TLSHostNetwork(wire: wire),
+            configuration, template: template, hosts: settings.hosts, directory: directory,
+            network: TLSHostNetwork(wire: wire),
             loops: loops, seed: .random(in: .min ... .max), logger: logger, machine: machine,
             failed: { failed.yield($0) })
-        host.onSuperseded = { [mark = SupersededMark(in: directory.path)] in failed.yield(mark.leave(successor: $0)) }
-        backup = settings.backup
+        host.onSuperseded = { [generation = shared.generation] in failed.yield(generation.superseded(by: $0)) }
         replays = HostReplayChecks(shared)
         replicas = LocalReplicas(replays)
         host.owner = replicas
@@ -129,27 +128,7 @@ final class GroupServer<Node: ServingNode>: Sendable {
         }
         shared.serve(admin: GroupService(host, replicas, shared).table)
         await withCheckedContinuation { started in host.start { started.resume() } }
-        shared.scrub(host.makeScrubber(), disk: disk)
-        if let backup { shared.startBackups(backup, from: backupService) }
-        var own = MachineServices()
-        own.gauges = { [host, replicas] in replicas.gauges.merging(Self.gauges(host.status)) { $1 } }
-        // Whether a group has a leader says little about one host's health.
-        shared.monitor(own) { [host] answer in
-            let status = host.status
-            answer(
-                status.problem ?? status.stalledGroups.min().map { "the state machine of group \($0) applies nothing" })
-        }
-    }
-
-    private static func gauges(_ status: HostStatus) -> [String: Double] {
-        [
-            "groups": status.groupCount, "groups_led": status.leaderCount, "groups_resting": status.restingCount,
-            "groups_leaderless": status.leaderlessCount, "groups_stopped": status.stoppedCount,
-            "hosts_unreachable": status.unreachableHosts.count, "host_is_draining": status.isDraining ? 1 : 0,
-            "groups_stalled": status.stalledGroups.count, "groups_moving": status.moves.count,
-            "host_is_stalled": status.problem == nil ? 0 : 1,
-            "host_memory_bytes": status.memoryBytes, "log_live_bytes": status.liveLogBytes,
-        ].mapValues(Double.init)
+        shared.maintain(HostStore(host: host, replicas: replicas, disk: disk, backups: backupService))
     }
 
     /// Reads the certificates again, and reopens the audit log.
@@ -181,6 +160,33 @@ extension GroupHost {
         case .discard(let name): discard(name, within: timeout, call)
         case .recover(let name): recover(name, within: timeout, call)
         case .drain(let isWanted): drain(isWanted, within: timeout, call)
+        }
+    }
+}
+
+extension ProcessSettings {
+    fileprivate func checkForHost() throws(RaftError) {
+        try node.validate()
+        guard node.skippedEntries.isEmpty else {
+            throw RaftError(
+                .invalidConfiguration,
+                "configure has set skippedEntries \(node.skippedEntries.sorted()), and every group has entries with such ids; name the group in options.configuration.skippedEntries"
+            )
+        }
+        let id = node.id
+        guard hosts[id] != nil else {
+            throw RaftError(
+                .invalidConfiguration, "hosts names \(hosts.keys.sorted()), but not host \(id); add its own address")
+        }
+        for (host, address) in hosts.sorted(by: { $0.key < $1.key }) {
+            var fault = MemberAddress(address).fault(anyPort: hosts.count == 1)
+            if let other = hosts.first(where: { $0.key < host && $0.value == address })?.key {
+                fault = "\(address) is the address of host \(other), too"
+            }
+            if host.rawValue == 0 || host == ClusterConfiguration.endMark || host == ClusterConfiguration.ancestorMark {
+                fault = "this id is reserved"
+            }
+            if let fault { throw RaftError(.invalidConfiguration, "host \(host): \(fault)") }
         }
     }
 }

@@ -3,7 +3,6 @@ public import Raft
 public import RaftApplication
 public import RaftGroups
 public import RaftHosting
-internal import RaftStorage
 public import RaftTransport
 
 /// The settings of a host, and what it serves besides other hosts and administrators.
@@ -82,9 +81,10 @@ public func withRaftHost<Machine: StateMachine, Value: Sendable>(
     guard !(Machine.self is WitnessMachine.Type) else {
         throw RaftError(.invalidConfiguration, "a host runs no witnesses; run \(Machine.self) with withRaftNode")
     }
-    let server: GroupServer<RaftNode<Machine>> = try await open(
-        id: id, directory: directory, listen: listen, tls: tls, hosts: hosts, options, clients, configure, logger,
-        machine)
+    let settings = try ProcessSettings(
+        host: id, directory: directory, listen: listen, tls: tls, hosts: hosts, options, configure)
+    let server = try await GroupServer<RaftNode<Machine>>.open(
+        settings, options.configuration, logger: logger, rules: clients, machine: machine)
     let host = RaftHost(server)
     return try await run(server, host) { try await body(host) }
 }
@@ -98,36 +98,24 @@ public func withRaftHost<Machine: Application, Value: Sendable>(
     application: @escaping @Sendable (_ group: String) throws -> sending Machine,
     _ body: @escaping @Sendable (ApplicationHost<Machine>) async throws -> Value
 ) async throws -> Value {
-    let server: GroupServer<ApplicationNode<Machine>> = try await open(
-        id: id, directory: directory, listen: listen, tls: tls, hosts: hosts, options, clients, configure, logger
-    ) { HostedApplication(try application($0)) }
-    let host = ApplicationHost(server)
-    return try await run(server, host.raft) { try await body(host) }
+    let settings = try ProcessSettings(
+        host: id, directory: directory, listen: listen, tls: tls, hosts: hosts, options, configure)
+    return try await withApplicationHost(
+        settings, options.configuration, clients, logger, application: application, body)
 }
 
-private func open<Node>(
-    id: NodeID, directory: String, listen: String, tls: TLSFiles, hosts: [NodeID: String], _ options: HostOptions,
-    _ clients: ClientRules<Node.Served>, _ configure: (inout Configuration) -> Void, _ logger: Logger,
-    _ machine: @escaping @Sendable (_ group: String) throws -> sending Node.Replicated
-) async throws -> GroupServer<Node> {
-    try clients.validate()
-    try options.configuration.validate()
-    try check(hosts, of: id)
-    let context = try TLSContext(tls.beside(options.peerListener), ofNode: id)
-    var template = Configuration(onHost: id, cluster: context.principal.cluster)
-    try template.change(by: configure, for: context.principal)
-    guard template.skippedEntries.isEmpty else {
-        throw RaftError(
-            .invalidConfiguration,
-            "configure has set skippedEntries \(template.skippedEntries.sorted()), and every group has entries with such ids; name the group in options.configuration.skippedEntries"
-        )
+func withApplicationHost<Machine: Application, Value: Sendable>(
+    _ settings: ProcessSettings, _ configuration: HostConfiguration, _ clients: ClientRules<Machine>, _ logger: Logger,
+    application: @escaping @Sendable (_ group: String) throws -> sending Machine,
+    _ body: @escaping @Sendable (ApplicationHost<Machine>) async throws -> Value
+) async throws -> Value {
+    let server = try await GroupServer<ApplicationNode<Machine>>.open(
+        settings, configuration, logger: logger, rules: clients
+    ) {
+        HostedApplication(try application($0))
     }
-    var settings = ProcessSettings(
-        NodeStart(template, in: directory, .join, members: nil, by: .program), directory: directory, listen: listen,
-        tls: context, options: options)
-    (settings.hosts, settings.acceptsUnlistedHosts) = (hosts, options.acceptsUnlistedHosts)
-    settings.backup = options.backup
-    return try await GroupServer.open(settings, options.configuration, logger: logger, rules: clients, machine: machine)
+    let host = ApplicationHost(server)
+    return try await run(server, host.raft) { try await body(host) }
 }
 
 private func run<Node, Value: Sendable>(
@@ -145,21 +133,4 @@ private func run<Node, Value: Sendable>(
     await host.client.close()
     await server.close()
     return try result.get()
-}
-
-private func check(_ hosts: [NodeID: String], of id: NodeID) throws(RaftError) {
-    guard hosts[id] != nil else {
-        throw RaftError(
-            .invalidConfiguration, "hosts names \(hosts.keys.sorted()), but not host \(id); add its own address")
-    }
-    for (host, address) in hosts.sorted(by: { $0.key < $1.key }) {
-        var fault = MemberAddress(address).fault(anyPort: hosts.count == 1)
-        if let other = hosts.first(where: { $0.key < host && $0.value == address })?.key {
-            fault = "\(address) is the address of host \(other), too"
-        }
-        if host.rawValue == 0 || host == ClusterConfiguration.endMark || host == ClusterConfiguration.ancestorMark {
-            fault = "this id is reserved"
-        }
-        if let fault { throw RaftError(.invalidConfiguration, "host \(host): \(fault)") }
-    }
 }

@@ -1,25 +1,9 @@
 package import Logging
 package import Raft
 internal import RaftApplication
-internal import RaftHosting
+package import RaftHosting
 internal import RaftStorage
-package import RaftTransport
-
-/// What the caller of ``withRaftNode(id:directory:machine:listen:tls:members:configure:logger:_:)`` says.
-package struct NodeSettings: Sendable {
-    var id: NodeID
-    var directory: String
-    var listen: String
-    var tls: TLSFiles
-    var members: InitialMembers
-    var logger: Logger
-
-    package init(id: NodeID, directory: String, listen: String, tls: TLSFiles, members: InitialMembers, logger: Logger)
-    {
-        (self.id, self.directory, self.listen) = (id, directory, listen)
-        (self.tls, self.members, self.logger) = (tls, members, logger)
-    }
-}
+internal import RaftTransport
 
 /// A program's node on its ``NodeServer``.
 package final class DurableNode<Node: ServingNode>: Sendable {
@@ -38,72 +22,60 @@ package final class DurableNode<Node: ServingNode>: Sendable {
 
     /// Opens everything, and starts nothing yet. After an error all that was opened is closed again.
     package static func open(
-        _ settings: NodeSettings, machine: sending Machine, _ options: NodeOptions<Node.Served>,
-        _ configure: (inout Configuration) -> Void
+        _ settings: ProcessSettings, machine: sending Machine, _ rules: ClientRules<Node.Served>, logger: Logger
     ) async throws(RaftError) -> DurableNode {
         if let application = Machine.self as? any Application.Type { throw application.misuseAsMachine }
+        try rules.validate()
         // A recovery uses the machine first, and is done with it before the node gets it.
         nonisolated(unsafe) let machine = machine
-        let server = try await openServer(settings, options, configure) {
+        let server = try await openServer(settings, logger) {
             nonisolated(unsafe) let machine = machine  // As above; Swift 6.2 forgets it in a closure.
             return machine
         }
         do throws(RaftError) {
             var made: NodeServer.Member<Machine>?
             let node = try Node.make(
-                server.checkingReplay(StateFingerprint.of), on: server.shared.loop, logger: settings.logger
+                server.checkingReplay(StateFingerprint.of), on: server.shared.loop, logger: logger
             ) {
                 configuration throws(RaftError) in
                 nonisolated(unsafe) let machine = machine  // As above; Swift 6.2 forgets it in a closure.
-                let member = try server.makeNode(machine, configuration, members: settings.members.configuration)
+                let member = try server.makeNode(machine, configuration)
                 made = member
                 return member.node
             }
             guard let made else { throw RaftError(.invariantViolated, "no node was made") }
-            return DurableNode(node, server, made, options.clients)
+            return DurableNode(node, server, made, rules)
         } catch {
             await server.close()
             throw error
         }
     }
 
-    private static func openServer<Served>(
-        _ settings: NodeSettings, _ options: NodeOptions<Served>, _ configure: (inout Configuration) -> Void,
-        machine: () -> sending Machine
-    ) async throws(RaftError) -> NodeServer {
-        let tls = try TLSContext(settings.tls.beside(options.peerListener), ofNode: settings.id)
-        var configuration = Configuration(id: settings.id, cluster: tls.principal.cluster)
-        try configuration.change(
-            by: {
-                configure(&$0)
-                $0.environment.isWitness = Machine.self is WitnessMachine.Type
-            }, for: tls.principal)
-        try options.clients.validate()
-        guard Machine.makesSnapshots || options.backup == nil else {
+    private static func openServer(_ settings: ProcessSettings, _ logger: Logger, machine: () -> sending Machine)
+        async throws(RaftError) -> NodeServer
+    {
+        typealias Served = Node.Served
+        var settings = settings
+        settings.node.environment.isWitness = Machine.self is WitnessMachine.Type
+        try settings.node.validate()
+        guard Machine.makesSnapshots || settings.backup == nil else {
             throw RaftError(
                 .invalidConfiguration,
                 "backups are snapshots, and \(Served.self) makes none; make it Codable and Sendable")
         }
         if let order = try RecoveryOrder(for: settings.directory) {
-            settings.logger.notice("recovering from \(order.source), as \(order.path) says")
+            logger.notice("recovering from \(order.source), as \(order.path) says")
             try order.carryOut(
-                settings: configuration,
+                settings: settings.node,
                 check: {
                     ReplayCheck(earlier: $0, build: Release.build ?? "", fingerprint: StateFingerprint.of) { _ in }
                 }, machine: machine)
         }
-        let start = NodeStart(
-            configuration, in: settings.directory, settings.members.origin, members: try settings.members.configuration,
-            by: .program)
-        var wanted = ProcessSettings(
-            start, directory: settings.directory, listen: settings.listen, tls: tls, options: options)
-        wanted.backup = options.backup
-        wanted.maximumRejoinCount = options.rejoins ? options.maximumRejoinCount : nil
-        let server = try await NodeServer.open(wanted, logger: settings.logger)
+        let server = try await NodeServer.open(settings, logger: logger)
         // On a full disk the node must start all the same; `raft` can also tell by the data.
-        if !configuration.environment.isWitness { try? ProgramMark(in: settings.directory).leave("\(Served.self)") }
+        if !settings.node.environment.isWitness { try? ProgramMark(in: settings.directory).leave("\(Served.self)") }
         if !Machine.makesSnapshots {
-            settings.logger.warning(
+            logger.warning(
                 "\(Served.self) makes no snapshots: the log in \(server.shared.directory.path) grows for ever, and each start applies all of it. Make \(Served.self) Codable and Sendable, or give it makesSnapshots, snapshot() and restore(_:through:)"
             )
         }

@@ -62,9 +62,10 @@ public func withRaftNode<Machine: StateMachine, Value: Sendable>(
     logger: Logger = Logger(label: "raft"),
     _ body: @escaping @Sendable (RaftNode<Machine>) async throws -> Value
 ) async throws -> Value {
-    let settings = NodeSettings(
-        id: id, directory: directory, listen: listen, tls: tls, members: members, logger: logger)
-    return try await DurableNode<RaftNode<Machine>>.open(settings, machine: machine, options, configure).run(body)
+    let settings = try ProcessSettings(
+        node: id, directory: directory, listen: listen, tls: tls, members: members, options, configure)
+    return try await DurableNode<RaftNode<Machine>>.open(settings, machine: machine, options.clients, logger: logger)
+        .run(body)
 }
 
 /// Like ``withRaftNode(id:directory:machine:listen:tls:members:configure:logger:_:)``, for an `Application`: a state machine
@@ -74,9 +75,11 @@ public func withRaftNode<Machine: Application, Value: Sendable>(
     options: NodeOptions<Machine> = NodeOptions(), configure: (inout Configuration) -> Void = { _ in },
     logger: Logger = Logger(label: "raft"), _ body: @escaping @Sendable (ApplicationNode<Machine>) async throws -> Value
 ) async throws -> Value {
-    let settings = NodeSettings(
-        id: id, directory: directory, listen: listen, tls: tls, members: members, logger: logger)
+    let settings = try ProcessSettings(
+        node: id, directory: directory, listen: listen, tls: tls, members: members, options, configure)
     let machine = HostedApplication(application)
-    return try await DurableNode<ApplicationNode<Machine>>.open(settings, machine: machine, options, configure).run(
+    return try await DurableNode<ApplicationNode<Machine>>.open(
+        settings, machine: machine, options.clients, logger: logger
+    ).run(
         body)
 }

@@ -49,7 +49,7 @@ public struct BackupSettings: Hashable, Sendable {
     }
 
     /// The name of a backup of this cluster in the folder; nil if none can be found. It blocks.
-    package func findBackup(of cluster: String) -> String? {
+    func findBackup(of cluster: String) -> String? {
         try? BackupFolder(path: directory, cluster: cluster, node: 0).contents().complete.last?.name
     }
 

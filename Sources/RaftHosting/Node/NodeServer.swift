@@ -1,4 +1,5 @@
 package import Logging
+package import NIOCore
 package import Raft
 package import RaftProtocol
 internal import RaftStorage
@@ -6,37 +7,51 @@ package import RaftTransport
 
 /// One durable node on ``SharedServices``: its log, transport and backups, and the marks that it leaves for its next start.
 ///
-/// `raft serve` and `withRaftNode` both open a host, make its node, serve it, and close the host after the node has stopped.
+/// `raft serve` and `withRaftNode` both open it, make its node, serve that, and close it after the node has stopped.
 package final class NodeServer: Sendable {
     /// A node that is made, with the parts that its services need.
     package struct Member<Machine: StateMachine>: Sendable {
         package let node: RaftNode<Machine>
         package let snapshots: SnapshotReads
-        fileprivate let peers: PeerFile
-        fileprivate let disk: any Loop
+        let peers: PeerFile
+        let disk: any Loop
     }
 
     package let shared: SharedServices
     /// The node's settings, with what the directory adds.
     package let configuration: Configuration
     package let recovered: RecoveredLog
-    /// The newest snapshot when the host was opened.
+    /// The newest snapshot when the directory was opened.
     package let snapshot: SnapshotManifest?
     package let transport: TLSTransport
 
     private let log: SegmentedLog
     private let snapshots: SnapshotDirectory
-    private let backup: BackupSettings?
     private let rejoiner: Rejoiner
     let replayMark: ReplayMarkFile
     var logger: Logger { shared.logger }
     private var directory: DataDirectory { shared.directory }
 
-    /// Opens the host. If the settings allow it, a damaged directory is replaced by that of a new incarnation.
-    package static func open(_ settings: ProcessSettings, logger: Logger) async throws(RaftError) -> NodeServer {
-        do throws(RaftError) { return try await openOnce(settings, logger) } catch {
-            guard try Rejoiner(settings, logger: logger).begin(after: error, hadStarted: false) else { throw error }
-            return try await openOnce(settings, logger)
+    /// Opens everything. If the settings allow it, a damaged directory is replaced by that of a new incarnation.
+    ///
+    /// - Parameter segmentBytes: returns the size of the log's segments, given the path of the open directory.
+    package static func open(
+        _ settings: ProcessSettings, clientLoops: (any EventLoopGroup)? = nil, logger: Logger,
+        segmentBytes: (String) -> Int = { _ in SegmentedLog.defaultSegmentBytes }
+    ) async throws(RaftError) -> NodeServer {
+        let rejoiner = try Rejoiner(settings, logger: logger)
+        var mayRejoin = true
+        while true {
+            do throws(RaftError) {
+                return try await SharedServices.open(
+                    settings, clientLoops: clientLoops, logger: logger, prepare: rejoiner.prepare
+                ) { shared, start throws(RaftError) in
+                    try NodeServer(shared, start, rejoiner, segmentBytes: segmentBytes(shared.directory.path))
+                }
+            } catch {
+                guard mayRejoin, try rejoiner.begin(after: error, hadStarted: false) else { throw error }
+                mayRejoin = false
+            }
         }
     }
 
@@ -47,24 +62,12 @@ package final class NodeServer: Sendable {
         try rejoiner.begin(after: error, hadStarted: hadStarted)
     }
 
-    private static func openOnce(_ settings: ProcessSettings, _ logger: Logger) async throws(RaftError) -> NodeServer {
-        var settings = settings
-        try SupersededMark(in: settings.directory).check()
-        let rejoiner = try Rejoiner(settings, logger: logger)
-        try rejoiner.prepare(&settings.start)
-        return try await SharedServices.open(settings, logger: logger) { shared throws(RaftError) in
-            try NodeServer(settings, shared, rejoiner)
-        }
-    }
-
-    private init(_ settings: ProcessSettings, _ shared: SharedServices, _ rejoiner: Rejoiner) throws(RaftError) {
-        let (directory, logger) = (shared.directory, shared.logger)
-        var start = settings.start
-        if let warning = TLSTransport.warning(for: start.settings) { logger.warning("\(warning)") }
-        let log = try SegmentedLog(
-            directory: directory,
-            segmentBytes: settings.segmentBytes?(directory.path) ?? SegmentedLog.defaultSegmentBytes,
-            preparation: shared.preparation)
+    private init(_ shared: SharedServices, _ start: NodeStart, _ rejoiner: Rejoiner, segmentBytes: Int)
+        throws(RaftError)
+    {
+        let (settings, directory, logger) = (shared.settings, shared.directory, shared.logger)
+        var start = start
+        let log = try SegmentedLog(directory: directory, segmentBytes: segmentBytes, preparation: shared.preparation)
         shared.onClose { log.close() }
         do { recovered = try log.open() } catch { throw RaftError(error, or: .storage) }
         for note in try start.check(directory, recovered) {
@@ -80,19 +83,17 @@ package final class NodeServer: Sendable {
             completed.environment.applyMarks = ApplyMarks.open(in: directory.path, hasGroups: false, logger: logger)
         }
         (self.shared, self.log, self.rejoiner) = (shared, log, rejoiner)
-        (configuration, snapshot, backup) = (completed, start.snapshot, settings.backup)
+        (configuration, snapshot) = (completed, start.snapshot)
         snapshots = SnapshotDirectory(directory: directory)
         replayMark = ReplayMarkFile(in: directory.path, of: recovered.incarnation)
         transport = TLSTransport(
             server: shared.server, peerServer: shared.peerServer, routes: shared.routes, loop: shared.loop,
-            bulk: shared.resources.loops.bulk, limits: settings.options.limits)
+            bulk: shared.resources.loops.bulk, limits: settings.limits)
     }
 
-    /// Creates the host's only node.
-    ///
-    /// - Parameter members: those that begin the cluster if the log is empty.
+    /// Creates the only node.
     package func makeNode<Machine: StateMachine>(
-        _ machine: sending Machine, _ configuration: Configuration, members: ClusterConfiguration?,
+        _ machine: sending Machine, _ configuration: Configuration,
         refusesForwarded: @escaping @Sendable (NodeID, ForwardedCaller?) -> String? = { _, _ in nil }
     ) throws(RaftError) -> Member<Machine> {
         let peers = try directory.peers()
@@ -108,9 +109,11 @@ package final class NodeServer: Sendable {
         }
         let node = try RaftNode(
             configuration: configuration, machine: machine, store: OpenedLog(log, recovered), transport: transport,
-            loops: loops, bootstrap: recovered.last == .zero ? members : nil, snapshots: snapshots, peers: peers,
+            loops: loops,
+            bootstrap: recovered.last == .zero && shared.settings.origin == .bootstrap ? shared.settings.members : nil,
+            snapshots: snapshots, peers: peers,
             refusesForwarded: refusesForwarded, logger: logger)
-        node.stopsForSuccessor { [mark = SupersededMark(in: directory.path)] in mark.leave(successor: $0) }
+        node.stopsForSuccessor { [generation = shared.generation] in generation.superseded(by: $0) }
         node.gate.onVerdict { [logger] isOutvoted in
             do { try marks.set(isOutvoted: isOutvoted) } catch {
                 logger.warning("cannot record for the next start whether the state is outvoted: \(error)")
@@ -123,11 +126,6 @@ package final class NodeServer: Sendable {
     package func serve<Machine>(_ member: Member<Machine>, _ own: MachineServices) {
         let (node, isWitness) = (member.node, configuration.environment.isWitness)
         let admin = AdminService(node: node, snapshots: member.snapshots, shared: shared, own: own)
-        if let backup, !isWitness {
-            let origin = NodeBackups(
-                node: node, transport: transport, snapshots: snapshots, turns: admin.backupTurns, loop: shared.loop)
-            shared.startBackups(backup, from: origin)
-        }
         shared.onClose { [marks = ServingMarks(in: directory.path)] in
             let status = node.status
             guard node.gate.isOpen, status.stopReason == nil else { return }
@@ -142,14 +140,10 @@ package final class NodeServer: Sendable {
         }
         shared.server.serve(.client, own.clients)
         shared.serve(admin: admin.table) { [weak node] in node?.announceCertificates($0, isUsed: $1) }
-        shared.scrub(
-            Scrubber(log, snapshots, member.peers, of: node, interval: configuration.scrubInterval), disk: member.disk)
-        var shown = own
-        shown.gauges = {
-            own.gauges().merging(["unavailable": node.unavailableReason == nil ? 0 : 1]) { own, _ in own }
-        }
-        shared.monitor(
-            shown, status: { node.status }, health: Readiness(node, isWitness: isWitness).check)
+        let backups = NodeBackups(
+            node: node, transport: transport, snapshots: snapshots, turns: admin.backupTurns, loop: shared.loop)
+        shared.maintain(
+            NodeStore(member: member, own: own, log: log, snapshots: snapshots, backups: isWitness ? nil : backups))
     }
 
     /// Takes what the status says about the size of the state.
@@ -159,7 +153,7 @@ package final class NodeServer: Sendable {
 
     /// Closes everything, once the node has stopped. The directory can then be opened again.
     ///
-    /// - Parameter last: ends the owner's threads, which may still post to those of the host.
+    /// - Parameter last: ends the owner's threads, which may still post to those of the services.
     package func close(_ last: () async -> Void = {}) async {
         shared.stopTasks()
         rejoiner.close()

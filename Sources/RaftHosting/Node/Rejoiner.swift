@@ -24,12 +24,12 @@ final class Rejoiner: Sendable {
     var isEnabled: Bool { maximumCount != nil }
 
     init(_ settings: ProcessSettings, logger: Logger) throws(RaftError) {
-        if let count = settings.maximumRejoinCount, count < 1 {
+        maximumCount = settings.rejoins ? settings.maximumRejoinCount : nil
+        if let count = maximumCount, count < 1 {
             throw RaftError(.invalidConfiguration, "maximumRejoinCount is \(count); it must be at least 1")
         }
-        let node = settings.start.settings
+        let node = settings.node
         data = DamagedData(in: settings.directory, cluster: node.cluster, node: node.id)
-        maximumCount = settings.maximumRejoinCount
         self.logger = logger
     }
 

@@ -37,21 +37,11 @@ package struct AdminService<Machine: StateMachine>: Sendable {
         }
         table.register(ClientMethods.status, StatusRequest.init(decoding:)) { call, _ in
             var status = MemberStatus(node.status)
-            status.certificates = MemberStatus.Certificates(shared.certificates.status)
-            status.release = Release.description
-            status.unavailableReason = node.unavailableReason
-            status.holdsVersion = !node.settings.raisesClusterVersion
-            status.activity = shared.activity.report(shared.server)
-            status.activity?.encodedPermissions = own.access?.encoded() ?? []
-            status.backups = shared.backupStatus
+            (status.unavailableReason, status.holdsVersion) = (
+                node.unavailableReason, !node.settings.raisesClusterVersion
+            )
             status.application = own.application?()
-            // Heartbeats must not wait for the disk.
-            shared.thread(named: "raft-status").post(
-                Block { [status] in
-                    var status = status
-                    status.activity?.measure(shared.directory)
-                    call.respond(status.encoded())
-                })
+            shared.answer(call, with: status, access: own.access)
         }
         // Members forward it for clients of etcd, which do not look for the leader.
         table.register(ClientMethods.changeMembership, ChangeMembershipRequest.init(decoding:), isForwardable: true) {
@@ -163,63 +153,5 @@ extension AdminService {
 
     private static func answer(_ call: ServerCall, _ result: Result<SnapshotManifest, RaftError>) {
         call.answer(result) { SnapshotSummary(id: $0.id, last: $0.last, byteCount: $0.byteCount).encoded() }
-    }
-}
-
-extension MemberStatus.Certificates {
-    init(_ status: TLSStatus) {
-        let now = TLSContext.now
-        self.init(
-            identity: status.principal.uri, notAfter: status.chainNotAfter,
-            daysLeft: TLSStatus.days(until: status.chainNotAfter, from: now),
-            authorityNotAfter: status.authorityNotAfter,
-            listNextUpdate: status.listNextUpdate, revokedCount: UInt64(status.revokedCount),
-            reloadCount: UInt64(status.reloadCount), failureCount: UInt64(status.failureCount),
-            droppedCount: UInt64(status.droppedCount), problem: status.problem(now: now))
-    }
-}
-
-extension MemberStatus {
-    init(_ status: NodeStatus) {
-        let configuration = status.configuration
-        self.init(
-            id: status.id, cluster: status.cluster, role: status.role.rawValue, term: status.currentTerm,
-            leader: status.leader, last: status.last, commit: status.commitIndex, applied: status.lastApplied,
-            snapshot: status.snapshot?.last.index ?? .zero,
-            members: configuration?.members.map { member in
-                let address = MemberAddress(member.address)
-                var shown = Member(
-                    id: member.id, address: address.client, isVoter: configuration?.isVoter(member.id) ?? false,
-                    incarnation: member.incarnation, preference: member.preference,
-                    isPromotedWhenReady: member.isPromotedWhenReady)
-                shown.peerAddress = address.peer
-                shown.zone = member.zone
-                shown.isWitness = member.isWitness
-                shown.isStandby = member.isStandby
-                return shown
-            } ?? [],
-            configuration: status.configurationID, isJoint: configuration?.isJoint ?? false,
-            isRemoved: status.isRemoved,
-            peers: status.peers.map {
-                var peer = Peer(
-                    id: $0.id, matchIndex: $0.matchIndex, isReachable: $0.isReachable, heardBefore: $0.sinceHeard,
-                    steadyFor: $0.steadyFor)
-                peer.failure = $0.lastFailure
-                peer.roundTrip = $0.roundTrip
-                peer.incompatibility = $0.incompatibility
-                peer.stall = $0.stall
-                return peer
-            },
-            failureTolerance: status.failureTolerance,
-            transfer: status.transfer.map { Transfer(target: $0.target, isTold: $0.isTold, lag: $0.lag) },
-            logShortage: status.logShortage?.message, stopReason: status.stopReason?.message)
-        copies = status.copies
-        repairs = status.repairs
-        differingMembers = status.differingMembers
-        comparedIndex = status.comparedIndex
-        noLeaderReason = status.noLeaderReason
-        policy = configuration?.policy ?? .init()
-        leaseWindow = configuration?.leaseWindow
-        supportedVersion = .newest
     }
 }

@@ -31,13 +31,14 @@ package final class KeyValueFrontend: Sendable {
         /// The approximate maximum size of one message of a watch.
         package var watchPageBytes = 256 << 10
 
-        package init(_ configuration: ServerConfiguration) {
-            maximumValueBytes = configuration.maximumValueBytes
-            maximumTransactionCount = configuration.maximumTransactionCount
-            maximumWatchCount = configuration.maximumWatchCount
-            maximumClockDrift = configuration.maximumClockDrift
-            history = configuration.history
-            electionTimeout = configuration.hasOwnTiming ? configuration.electionTimeout.lowerBound : .zero
+        package init(_ settings: ProcessSettings) {
+            let (own, node) = (settings.keyValue, settings.node)
+            (maximumValueBytes, maximumTransactionCount) = (own.maximumValueBytes, own.maximumTransactionCount)
+            (maximumWatchCount, maximumClockDrift) = (own.maximumWatchCount, node.maximumClockDrift)
+            history = HistoryLimits(
+                maximumRevisions: UInt64(own.historyRevisions), maximumBytes: own.historyBytes,
+                maximumAge: own.historyAge)
+            electionTimeout = node.environment.hasOwnTiming ? node.electionTimeout.lowerBound : .zero
         }
     }
     /// The interval at which ``look()`` must be called.

@@ -3,7 +3,7 @@ internal import NIOPosix
 internal import Raft
 internal import RaftTransport
 
-/// The server's event loops besides those of its host. No work whose size a client chooses runs on the one that sends
+/// The server's event loops besides those of every process. No work whose size a client chooses runs on the one that sends
 /// heartbeats.
 struct EventLoops: Sendable {
     /// The connections of etcd's clients. One read from such a connection can bring many thousands of frames or

@@ -7,7 +7,7 @@ internal import RaftKeyValue
 internal import RaftStorage
 package import RaftTransport
 
-/// One node as a service: the key-value state machine and its clients' protocols, on the host that every durable node has.
+/// One node as a service: the key-value state machine and its clients' protocols, on the ``NodeServer`` that every durable node has.
 ///
 /// A start first checks everything that can be checked without creating anything. A failed start closes everything that
 /// it has opened.
@@ -15,8 +15,8 @@ public final class NodeService: Sendable {
     /// The port on which the node listens.
     public let port: Int
     /// The port for metrics; nil if they are not served.
-    public var metricsPort: Int? { host.shared.metricsPort }
-    private let host: NodeServer
+    public var metricsPort: Int? { base.shared.metricsPort }
+    private let base: NodeServer
     private let node: RaftNode<KeyValueMachine>
     private let front: KeyValueFrontend
     private let loops: EventLoops
@@ -24,11 +24,11 @@ public final class NodeService: Sendable {
     private let damage: DamageResponse
 
     private init(
-        _ host: NodeServer, _ node: RaftNode<KeyValueMachine>, _ front: KeyValueFrontend, _ loops: EventLoops,
+        _ base: NodeServer, _ node: RaftNode<KeyValueMachine>, _ front: KeyValueFrontend, _ loops: EventLoops,
         _ traces: TraceFile?, _ damage: DamageResponse
     ) {
-        port = host.shared.server.port
-        self.host = host
+        port = base.shared.server.port
+        self.base = base
         self.node = node
         self.front = front
         self.loops = loops
@@ -42,7 +42,7 @@ public final class NodeService: Sendable {
     package var gate: ServingGate { node.gate }
 
     /// All methods that the node serves, for members, clients and administrators.
-    package var methods: [Method] { host.shared.server.methods }
+    package var methods: [Method] { base.shared.server.methods }
 
     /// Starts a node, and returns once it is running.
     ///
@@ -51,107 +51,83 @@ public final class NodeService: Sendable {
     public static func start(
         _ configuration: ServerConfiguration, logger: Logger
     ) async throws(RaftError) -> NodeService {
-        let settings = try settings(configuration)
-        try LMDBLibrary.loaded.checkIsKnown()
-        var files = TLSFiles(
-            certificate: configuration.certificate, key: configuration.key, ca: configuration.ca,
-            crl: configuration.crl, revocation: configuration.revocation)
-        files.acceptsTLS12 = configuration.acceptsTLS12
-        files.identities = configuration.identities.map { IdentityFile($0, cluster: configuration.cluster) }
-        let tls = try TLSContext(files.beside(configuration.peerListener))
-        if files.acceptsTLS12 {
-            logger.warning(
-                "TLS 1.2 is accepted from clients and administrators: anyone who can read the network traffic can see their certificates"
-            )
-        }
-        try StartupChecks.identity(tls.principal, configuration)
-        try ProgramMark(in: configuration.data).refuseServer()
-        if let path = configuration.traces { try LineFile.check(path, of: "traces") }
+        try await start(ProcessSettings(configuration), logger: logger)
+    }
 
+    package static func start(_ wanted: ProcessSettings, logger: Logger) async throws(RaftError) -> NodeService {
+        let settings = try completed(wanted)
+        try LMDBLibrary.loaded.checkIsKnown()
+        try ProgramMark(in: settings.directory).refuseServer()
+        if let path = settings.keyValue.traces { try LineFile.check(path, of: "traces") }
         let loops = EventLoops()
-        var wanted = ProcessSettings(
-            NodeStart(configuration, settings), directory: configuration.data, listen: configuration.listen, tls: tls,
-            options: configuration)
-        (wanted.clientLoops, wanted.backup) = (loops.ownProtocol, configuration.backup)
-        wanted.segmentBytes = { DiskBudget(of: $0).segmentBytes }
-        wanted.maximumRejoinCount = configuration.rejoins ? configuration.maximumRejoinCount : nil
-        let host: NodeServer
-        do throws(RaftError) { host = try await NodeServer.open(wanted, logger: logger) } catch {
+        let base: NodeServer
+        do throws(RaftError) {
+            base = try await NodeServer.open(settings, clientLoops: loops.ownProtocol, logger: logger) {
+                DiskBudget(of: $0).segmentBytes
+            }
+        } catch {
             await loops.shutDown()
             throw error
         }
         var traces: TraceFile?
         do {
-            if let path = configuration.traces {
-                traces = try TraceFile(path, cluster: configuration.cluster, node: configuration.id, logger: logger)
+            if let path = settings.keyValue.traces {
+                traces = try TraceFile(path, cluster: settings.node.cluster, node: settings.node.id, logger: logger)
             }
-            return try await start(configuration, on: host, loops, traces, logger)
+            return try await start(on: base, loops, traces, logger)
         } catch {
-            await host.close { [traces] in
+            await base.close { [traces] in
                 await traces?.close()
                 await loops.shutDown()
             }
             let failure = RaftError(error, or: .storage)
-            guard try host.rejoins(after: failure, hadStarted: false) else { throw failure }
-            return try await start(configuration, logger: logger)
+            guard try base.rejoins(after: failure, hadStarted: false) else { throw failure }
+            return try await start(wanted, logger: logger)
         }
     }
 
-    private static func settings(_ configuration: ServerConfiguration) throws(RaftError) -> Configuration {
-        var settings = Configuration(id: configuration.id, cluster: configuration.cluster)
-        if configuration.hasOwnTiming {
-            settings.electionTimeout = configuration.electionTimeout
-            settings.heartbeatInterval = configuration.heartbeatInterval
-        }
-        settings.timingBounds = configuration.timingBounds
-        settings.zone = configuration.zone
-        settings.environment.isWitness = configuration.isWitness
-        settings.replacesOutvotedState = true
-        settings.raisesClusterVersion = configuration.raisesClusterVersion
-        settings.applicationVersion = KeyValueCommand.newestVersion
-        settings.compressesForDistantMembers = configuration.compressesForDistantMembers
-        settings.maximumClockDrift = configuration.maximumClockDrift
-        settings.promotesLearners = configuration.promotesLearners
-        settings.steadyInterval = configuration.steadyInterval
-        settings.preferenceInterval = configuration.preferenceInterval
-        settings.scrubInterval = configuration.scrubInterval
-        settings.maximumSnapshotBytesPerSecond = configuration.maximumSnapshotBytesPerSecond
-        settings.maximumSnapshotBytes = configuration.maximumSnapshotBytes
+    /// Adds what every key-value server needs, and checks the result.
+    private static func completed(_ wanted: ProcessSettings) throws(RaftError) -> ProcessSettings {
+        var settings = wanted
+        settings.node.replacesOutvotedState = true
+        settings.node.applicationVersion = KeyValueCommand.newestVersion
         // Twice the amount that may be in flight to a follower. For followers further behind, entries are read from the
         // log files, or the page cache.
-        settings.maximumTailBytes = 8 << 20
-        settings.maximumCommandBytes = ServerConfiguration.maximumCommandBytes
-        try settings.validate()
-        if let quota = configuration.quota, quota < 1 << 20 {
+        settings.node.maximumTailBytes = 8 << 20
+        settings.node.maximumCommandBytes = ServerConfiguration.maximumCommandBytes
+        try settings.node.validate()
+        if let quota = settings.keyValue.quota, quota < 1 << 20 {
             throw RaftError(.invalidConfiguration, "quota is \(quota) bytes; it must be at least 1 MiB")
         }
-        if let period = configuration.followsWritesAfter, !ServerConfiguration.followingPeriods.contains(period) {
+        if let period = settings.keyValue.followsWritesAfter, !ServerConfiguration.followingPeriods.contains(period) {
             throw RaftError(.invalidConfiguration, "followsWritesAfter is \(period); it must be 10 seconds to a day")
         }
         return settings
     }
 
     private static func start(
-        _ configuration: ServerConfiguration, on host: NodeServer, _ loops: EventLoops, _ traces: TraceFile?,
+        on base: NodeServer, _ loops: EventLoops, _ traces: TraceFile?,
         _ logger: Logger
     ) async throws -> NodeService {
-        let shared = host.shared
-        let (loop, isWitness, budget) = (shared.loop, configuration.isWitness, DiskBudget(of: shared.directory.path))
-        let state = configuration.data + "/state"
+        let (shared, wanted) = (base.shared, base.shared.settings)
+        let (loop, isWitness, budget) = (
+            shared.loop, wanted.node.environment.isWitness, DiskBudget(of: shared.directory.path)
+        )
+        let state = wanted.directory + "/state"
         // A witness may still have keys from before it was recorded.
-        if host.snapshot?.byteCount == 0 { try KeyValueMachine.erase(directory: state) }
+        if base.snapshot?.byteCount == 0 { try KeyValueMachine.erase(directory: state) }
         var (source, past) = (
-            RebuildSource(in: configuration.data, purged: host.recovered.purged.index), StateFloor.Past.withinLog
+            RebuildSource(in: wanted.directory, purged: base.recovered.purged.index), StateFloor.Past.withinLog
         )
         let machine = try KeyValueMachine(
             directory: state, initialMapBytes: budget.initialMapBytes, background: shared.preparation,
             verifySource: { try source.verify(because: $0) })
         machine.isWitness = isWitness
         let shown = machine.lastApplied ?? .zero
-        try machine.discard(ifAbove: host.recovered.last) {
+        try machine.discard(ifAbove: base.recovered.last) {
             try source.verify(because: $0)
             // The next start finds no state that tells it so.
-            try ServingMarks(in: configuration.data).leave(servedThrough: shown.index, logEnd: shown)
+            try ServingMarks(in: wanted.directory).leave(servedThrough: shown.index, logEnd: shown)
             past = .beyondLog
         }
         if let reason = machine.discardReason { logger.notice("rebuilding the key-value state: \(reason)") }
@@ -159,7 +135,7 @@ public final class NodeService: Sendable {
         let spans = SpanRecorder(
             seed: .random(in: .min ... .max), sampleInterval: traces == nil ? nil : .seconds(1), now: { loop.now },
             onEnd: traces?.add)
-        var settings = host.configuration
+        var settings = base.configuration
         settings.tracer = spans
         settings.environment.past = past
         settings.environment.forwardCheck = ForwardCheck { ForwardedCallers.refusal(of: $0, $1, from: $2) }
@@ -167,20 +143,20 @@ public final class NodeService: Sendable {
         if !isWitness {
             try machine.limitWork(toBytes: budget.workBytes)
             settings.environment.stateBudget = StateBudget(
-                capacity: UInt64(configuration.quota ?? budget.quota), maximumBacklogBytes: budget.workBytes)
+                capacity: UInt64(wanted.keyValue.quota ?? budget.quota), maximumBacklogBytes: budget.workBytes)
         }
-        if machine.wasDamaged { settings.environment.leadsAfterApplying = host.recovered.last.index }
+        if machine.wasDamaged { settings.environment.leadsAfterApplying = base.recovered.last.index }
         let (damage, relay) = (DamageResponse(logger: logger), StateEventRelay())
         machine.onDamage = { damage.note($0) }
         machine.observer = { relay.notify($0) }
         let published = machine.published
-        let placement = configuration.followsWritesAfter.map {
-            LeaderPlacement(period: $0, steadyInterval: configuration.steadyInterval, logger: logger)
+        let placement = wanted.keyValue.followsWritesAfter.map {
+            LeaderPlacement(period: $0, steadyInterval: settings.steadyInterval, logger: logger)
         }
         let quotas = QuotaGate()
-        let member = try host.makeNode(
-            machine, settings, members: configuration.firstStart == .bootstrap ? configuration.members : nil,
-            refusesForwarded: { [callers = ForwardedCallers(cluster: configuration.cluster)] member, caller in
+        let member = try base.makeNode(
+            machine, settings,
+            refusesForwarded: { [callers = ForwardedCallers(cluster: settings.cluster)] member, caller in
                 if caller == StateKeeper.caller { return quotas.refusal(of: member) }
                 placement?.noteWrites(1, near: member)
                 guard let caller else { return "the forwarded write does not name its client" }
@@ -188,35 +164,35 @@ public final class NodeService: Sendable {
             })
         let node = member.node
         let firstRevision = FirstRevision(
-            of: node, published, isWitness ? nil : host.snapshot?.configuration.generationStart, logger: logger)
+            of: node, published, isWitness ? nil : base.snapshot?.configuration.generationStart, logger: logger)
         damage.set(node)
         quotas.set(node)
-        let forwardToLeader: ForwardToLeader = { [weak transport = host.transport] call, leader, refusal in
+        let forwardToLeader: ForwardToLeader = { [weak transport = base.transport] call, leader, refusal in
             guard let transport, let address = leader.address else { return call.fail(refusal) }
             transport.forwardToLeader(call, to: leader.id, at: address, or: refusal)
         }
-        var limits = KeyValueFrontend.Limits(configuration)
+        var limits = KeyValueFrontend.Limits(wanted)
         budget.fit(&limits.history)
-        if !configuration.hasOwnHistory { limits.clientHistoryBytes = budget.clientHistoryBytes }
+        if !wanted.keyValue.hasOwnHistory { limits.clientHistoryBytes = budget.clientHistoryBytes }
         let front = KeyValueFrontend(
             node: node, published, limits, audit: shared.audit, forwardToLeader: forwardToLeader, spans: spans,
             placement: placement, watchLoop: loops.watches, largeWork: loops.largeWork, longReads: loops.longReads,
             now: { loop.now })
         relay.set(front)
-        let keeper = StateKeeper(node: node, budget, configuration, logger: logger, publish: host.noteSpace) {
+        let keeper = StateKeeper(node: node, budget, wanted.keyValue, logger: logger, publish: base.noteSpace) {
             [path = shared.directory.path] in isWitness ? nil : DiskBudget(of: path)
         }
         if isWitness {
             shared.server.refuseEtcd()
         } else {
-            serveEtcd(configuration, host, node, front, member.snapshots, keeper, loops)
+            serveEtcd(base, node, front, member.snapshots, keeper, loops)
         }
         var own = MachineServices()
         own.clients = isWitness ? Witness.refusing(front.table, of: node) : front.table
         own.admin = AccessService(node: node, audit: shared.audit, isWitness: isWitness).table
         own.gauges = { keeper.gauges.merging(front.gauges) { first, _ in first } }
         if !isWitness { own.access = AccessReporter { front.accessReport } }
-        host.serve(member, own)
+        base.serve(member, own)
         try await node.start()
         firstRevision?.run(on: loop.eventLoop)
         if let error = source.failure, let id = node.status.snapshot?.id { node.replaceSnapshot(id, because: error) }
@@ -225,26 +201,27 @@ public final class NodeService: Sendable {
         shared.every(KeyValueFrontend.historyInterval) { front.checkHistory() }
         shared.every(StateKeeper.tick, atOnce: true) { keeper.check() }
         if let placement { shared.every(LeaderPlacement.tick) { placement.check(node, now: loop.now) } }
-        return NodeService(host, node, front, loops, traces, damage)
+        return NodeService(base, node, front, loops, traces, damage)
     }
 
     private static func serveEtcd(
-        _ configuration: ServerConfiguration, _ host: NodeServer, _ node: RaftNode<KeyValueMachine>,
+        _ base: NodeServer, _ node: RaftNode<KeyValueMachine>,
         _ front: KeyValueFrontend, _ snapshots: SnapshotReads, _ keeper: StateKeeper, _ loops: EventLoops
     ) {
+        let wanted = base.shared.settings
         let store = EtcdStore(
-            node: node, front, cluster: configuration.cluster, maximumValueBytes: configuration.maximumValueBytes,
+            node: node, front, cluster: wanted.node.cluster, maximumValueBytes: wanted.keyValue.maximumValueBytes,
             // An answer exists twice while its connection takes it.
-            maximumAnswerBytes: host.shared.server.limits.maximumMemoryBytes / 2, snapshots: snapshots,
+            maximumAnswerBytes: base.shared.server.limits.maximumMemoryBytes / 2, snapshots: snapshots,
             quota: keeper.currentQuota, on: loops.watches
-        ) { [weak transport = host.transport] method, request, caller, leader, completion in
+        ) { [weak transport = base.transport] method, request, caller, leader, completion in
             guard let transport, let address = leader.address else { return completion(.failure(EtcdError.notLeader)) }
             transport.call(
                 method, as: caller.principal, request, of: leader.id, at: address,
                 timeout: caller.timeout ?? EtcdStore.longestCall, completion: completion)
         }
-        host.shared.server.serveEtcd(
-            store, maximumTransactionCount: configuration.maximumTransactionCount, on: loops.clients,
+        base.shared.server.serveEtcd(
+            store, maximumTransactionCount: wanted.keyValue.maximumTransactionCount, on: loops.clients,
             largeWork: loops.largeWork)
     }
 
@@ -254,12 +231,12 @@ public final class NodeService: Sendable {
     public func untilEnded() async -> RaftError? {
         await withCheckedContinuation { ended in node.onEnd { ended.resume() } }
         front.stop()
-        await host.close {
+        await base.close {
             await traces?.close()
             await loops.shutDown()
         }
         if let reason = node.status.stopReason {
-            do throws(RaftError) { _ = try host.rejoins(after: reason, hadStarted: true) } catch {
+            do throws(RaftError) { _ = try base.rejoins(after: reason, hadStarted: true) } catch {
                 return RaftError(.stopped, error.message)
             }
         }
@@ -273,13 +250,13 @@ public final class NodeService: Sendable {
     /// change. The result is in the log and in the status.
     ///
     /// - Parameter cause: the reason for the reload, for the log.
-    public func reloadCertificates(_ cause: String) { host.shared.reloadCertificates(cause) }
+    public func reloadCertificates(_ cause: String) { base.shared.reloadCertificates(cause) }
 
     /// Opens the file for traces again, after another program has moved it.
     public func reopenTraces() { traces?.reopen() }
 
     /// Opens the audit log again, after another program has moved it.
-    public func reopenAuditLog() { host.shared.audit.reopen() }
+    public func reopenAuditLog() { base.shared.audit.reopen() }
 
     /// Shuts the node down: it transfers its leadership, answers pending calls and syncs its state.
     public func stop() async { await node.stop() }

@@ -1,5 +1,6 @@
 public import Raft
 internal import RaftKeyValueModel
+internal import RaftStorage
 public import RaftTransport
 
 /// The settings of one node as a service.
@@ -94,7 +95,7 @@ public struct ServerConfiguration: Sendable {
     /// this long. Within ``followingPeriods``; nil for never. Has no effect while a zone or a member is preferred.
     public var followsWritesAfter: Duration?
     /// The valid range. Clients report their writes about once a second, so shorter periods would be decided by chance.
-    public static let followingPeriods = Duration.seconds(10)...Duration.seconds(86_400)
+    public static let followingPeriods = KeyValueSettings.followingPeriods
     /// The maximum rate at which a snapshot is sent to one member, in bytes per second and within ``snapshotRates``;
     /// nil for no limit.
     public var maximumSnapshotBytesPerSecond: Int?
@@ -103,12 +104,12 @@ public struct ServerConfiguration: Sendable {
     /// See `Configuration.maximumSnapshotBytes`.
     public var maximumSnapshotBytes = 1 << 40
     /// The largest value accepted from clients, in bytes; at most ``largestMaximumValueBytes``.
-    public var maximumValueBytes = 1_572_864
+    public var maximumValueBytes = KeyValueSettings().maximumValueBytes
     /// The maximum number of comparisons in a client's transaction, and of operations in each of its lists: 1 to
     /// ``largestMaximumTransactionCount``.
-    public var maximumTransactionCount = 128
+    public var maximumTransactionCount = KeyValueSettings().maximumTransactionCount
     /// The maximum number of watches open on this node. Each also counts as a call of its connection.
-    public var maximumWatchCount = 20_000
+    public var maximumWatchCount = KeyValueSettings().maximumWatchCount
     /// How much of the history of changes is kept while this node leads. Unless it is set, more is kept while a client of
     /// etcd compacts the history itself.
     public var history = HistoryLimits() { didSet { hasOwnHistory = true } }
@@ -125,7 +126,7 @@ public struct ServerConfiguration: Sendable {
     /// The maximum size of one command, whatever ``maximumValueBytes`` is: it must fit into a message between nodes. A
     /// compare-and-swap with two values of the default maximum size fits, with its key.
     public static let maximumCommandBytes = 15 << 18
-    public static let largestMaximumValueBytes = 3 << 20
+    public static let largestMaximumValueBytes = KeyValueSettings.largestValueBytes
     /// The maximum total size of the two values of a compare-and-swap. The rest is for the key and the encoding.
     static let maximumPairBytes = maximumCommandBytes - 1024
 
@@ -143,3 +144,40 @@ public struct ServerConfiguration: Sendable {
 }
 
 extension ServerConfiguration: ServingOptions {}
+
+extension ProcessSettings {
+    package init(_ own: ServerConfiguration) {
+        self.init(.server, Configuration(id: own.id, cluster: own.cluster))
+        adopt(own)
+        (directory, listen, members) = (own.data, own.listen, own.members)
+        origin =
+            switch own.firstStart {
+            case .bootstrap: .bootstrap
+            case .join: .join
+            case .refuse: .refuse
+            }
+        (rejoins, maximumRejoinCount) = (own.rejoins, own.maximumRejoinCount)
+        tls = TLSFiles(certificate: own.certificate, key: own.key, ca: own.ca, crl: own.crl, revocation: own.revocation)
+        tls.acceptsTLS12 = own.acceptsTLS12
+        tls.identities = own.identities.map { IdentityFile($0, cluster: own.cluster) }
+
+        if own.hasOwnTiming {
+            (node.electionTimeout, node.heartbeatInterval) = (own.electionTimeout, own.heartbeatInterval)
+        }
+        (node.timingBounds, node.maximumClockDrift) = (own.timingBounds, own.maximumClockDrift)
+        (node.zone, node.environment.isWitness) = (own.zone, own.isWitness)
+        node.raisesClusterVersion = own.raisesClusterVersion
+        node.compressesForDistantMembers = own.compressesForDistantMembers
+        (node.promotesLearners, node.steadyInterval) = (own.promotesLearners, own.steadyInterval)
+        (node.preferenceInterval, node.scrubInterval) = (own.preferenceInterval, own.scrubInterval)
+        node.maximumSnapshotBytesPerSecond = own.maximumSnapshotBytesPerSecond
+        node.maximumSnapshotBytes = own.maximumSnapshotBytes
+
+        (keyValue.maximumValueBytes, keyValue.maximumWatchCount) = (own.maximumValueBytes, own.maximumWatchCount)
+        (keyValue.maximumTransactionCount, keyValue.quota) = (own.maximumTransactionCount, own.quota)
+        (keyValue.followsWritesAfter, keyValue.traces) = (own.followsWritesAfter, own.traces)
+        guard own.hasOwnHistory else { return }
+        keyValue.historyRevisions = Int(clamping: own.history.maximumRevisions)
+        (keyValue.historyBytes, keyValue.historyAge) = (own.history.maximumBytes, own.history.maximumAge)
+    }
+}

@@ -32,12 +32,12 @@ final class StateKeeper: Sendable {
 
     /// - Parameter measure: returns what the disk allows at the moment; nil for a witness.
     init(
-        node: RaftNode<KeyValueMachine>, _ budget: DiskBudget, _ configuration: ServerConfiguration, logger: Logger,
+        node: RaftNode<KeyValueMachine>, _ budget: DiskBudget, _ settings: KeyValueSettings, logger: Logger,
         publish: @escaping @Sendable (MemberStatus.Space) -> Void, measure: @escaping @Sendable () -> DiskBudget?
     ) {
         self.node = node
-        chosenQuota = configuration.quota
-        let historyBytes = configuration.history.maximumBytes
+        chosenQuota = settings.quota
+        let historyBytes = settings.historyBytes
         chosenHistoryBytes = historyBytes == HistoryLimits().maximumBytes ? 0 : historyBytes
         self.publish = publish
         self.measure = measure

@@ -4,13 +4,13 @@ package import Raft
 /// and its error says what is wrong and what to do.
 package struct NodeStart {
     /// What the node does if its directory is empty.
-    package enum Origin {
+    package enum Origin: Sendable {
         case bootstrap, join, refuse
     }
 
     /// Who starts the node. That decides how messages name the settings.
-    package enum Starter {
-        case server, program
+    package enum Starter: Sendable {
+        case server, program, host
     }
 
     /// A line for the log.

@@ -34,6 +34,14 @@ struct ReadinessTests {
         }
     }
 
+    @Test("A host is ready unless it or one of its state machines makes no progress")
+    func host() {
+        var rules = ReadinessRules()
+        #expect(rules.refusal(.host(problem: nil, stalledGroups: [])) == nil)
+        #expect(rules.refusal(.host(problem: "its disk hangs", stalledGroups: ["a"])) == "its disk hangs")
+        #expect(rules.refusal(.host(problem: nil, stalledGroups: ["b", "a"]))?.contains("group a ") == true)
+    }
+
     @Test("A leader that has just lost its majority stays ready, although its status still names it as the leader")
     func steppingDown() {
         var rules = ReadinessRules()

@@ -1,6 +1,7 @@
 internal import CoreMetrics
 internal import NIOCore
 internal import Raft
+internal import RaftStorage
 internal import RaftTransport
 
 /// The sockets at which one node answers: for members and clients, for metrics, and for health checks.
@@ -12,25 +13,28 @@ struct Listeners: Sendable {
     let health: HealthServer?
 
     /// Binds all of them, or none.
-    init(_ settings: ProcessSettings, _ routes: PeerRoutes, _ limits: TransportLimits, _ loops: ProcessLoops)
+    init(
+        _ settings: ProcessSettings, _ routes: PeerRoutes, _ limits: TransportLimits, _ loops: ProcessLoops,
+        clientLoops: (any EventLoopGroup)?
+    )
         async throws(RaftError)
     {
         var metrics: MetricsServer?
         var health: HealthServer?
         var peers: RPCServer?
         do throws(RaftError) {
-            if let endpoint = settings.options.metrics {
+            if let endpoint = settings.metrics {
                 metrics = try MetricsServer(
-                    listen: endpoint, tls: settings.tls, group: loops.handshakes, ofNode: settings.hosts == nil)
+                    listen: endpoint, tls: routes.main, group: loops.handshakes, ofNode: settings.kind != .host)
             }
-            if let path = settings.options.health { health = try await HealthServer.start(at: path, on: loops.node) }
-            if let endpoint = settings.options.peerListener?.listen, let tls = routes.peers {
+            if let path = settings.health { health = try await HealthServer.start(at: path, on: loops.node) }
+            if let endpoint = settings.peerListener?.listen, let tls = routes.peers {
                 peers = try RPCServer(
                     listen: endpoint, tls: tls, group: loops.node, handshakes: loops.handshakes, limits: limits,
                     metrics: metrics?.metrics.backend ?? MetricsSystem.factory)
             }
             server = try RPCServer(
-                listen: settings.listen, tls: settings.tls, group: settings.clientLoops ?? loops.node,
+                listen: settings.listen, tls: routes.main, group: clientLoops ?? loops.node,
                 handshakes: loops.handshakes, limits: limits,
                 metrics: metrics?.metrics.backend ?? MetricsSystem.factory)
         } catch {

@@ -4,11 +4,11 @@ internal import RaftStorage
 internal import RaftTransport
 
 extension ProcessSettings {
-    private var bothOption: String { start.starter == .server ? "--peers-on-both" : "acceptsMembersOnBoth" }
+    private var bothOption: String { kind == .server ? "--peers-on-both" : "acceptsMembersOnBoth" }
 
     /// Loads the certificates for members.
-    func routes(_ logger: Logger) throws(RaftError) -> PeerRoutes {
-        guard let peerListener = options.peerListener else { return PeerRoutes(tls) }
+    func routes(_ tls: TLSContext, _ logger: Logger) throws(RaftError) -> PeerRoutes {
+        guard let peerListener else { return PeerRoutes(tls) }
         if peerListener.acceptsMembersOnBoth {
             logger.warning(
                 "members are also accepted at \(listen), by the clients' authorities; remove \(bothOption) once all addresses have a part for members"
@@ -23,11 +23,11 @@ extension ProcessSettings {
     /// - Parameter areGiven: false for those in the log, whose earlier addresses the members still try.
     func check(addresses: [NodeID: String], areGiven: Bool, _ logger: Logger) throws(RaftError) {
         // A node that joins may have only the configurations from before its time.
-        guard let own = addresses[start.settings.id] else { return }
-        guard let peerListener = options.peerListener else {
+        guard let own = addresses[node.id] else { return }
+        guard let peerListener else {
             guard MemberAddress(own).peer != nil else { return }
             let text =
-                "this node's address \(own) names a listener for members, but it has none; set \(start.starter == .server ? "--peer-listen" : "options.peerListener")"
+                "this node's address \(own) names a listener for members, but it has none; set \(kind == .server ? "--peer-listen" : "options.peerListener")"
             guard areGiven else { return logger.warning("\(text), or use `raft member move`") }
             throw RaftError(.invalidConfiguration, text)
         }

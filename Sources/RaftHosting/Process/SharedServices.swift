@@ -1,14 +1,17 @@
 package import Logging
-internal import NIOCore
+package import NIOCore
 package import Raft
-package import RaftProtocol
+internal import RaftProtocol
 package import RaftStorage
 package import RaftTransport
 
-/// What all nodes in one data directory share: listeners, certificates, threads, the audit log, scrubbing and monitoring.
+/// What a process serves, whichever store it has: listeners, certificates, threads, the audit log, backups, scrubbing,
+/// status and readiness.
 ///
-/// ``NodeServer`` runs one node on them, and ``GroupServer`` the replicas of many groups.
+/// ``NodeServer`` opens a node's log beneath them, and `GroupServer` the shared log of many groups.
 package final class SharedServices: Sendable {
+    package let settings: ProcessSettings
+    package let generation: GenerationGuard
     package let directory: DataDirectory
     package let audit: AuditLog
     package let loop: NIOLoop
@@ -28,33 +31,48 @@ package final class SharedServices: Sendable {
     let certificates: NodeCertificates
     let activity = NodeActivity()
     package let logger: Logger
-    private let backups = Locked<BackupMaker?>(nil)
+    let backups = Locked<BackupMaker?>(nil)
     private let tasks = Locked<[RepeatedTask]>([])
 
     /// Opens the services, and lets `body` open its log on them. After an error nothing is left open.
+    ///
+    /// - Parameters:
+    ///   - clientLoops: runs the connections of clients and administrators; nil for the node's loop.
+    ///   - prepare: runs before the directory is opened, once the certificates and the generation are known to fit.
     package static func open<Owner>(
-        _ settings: ProcessSettings, logger: Logger, _ body: (SharedServices) throws(RaftError) -> Owner
+        _ settings: ProcessSettings, clientLoops: (any EventLoopGroup)? = nil, logger: Logger,
+        prepare: (inout NodeStart) throws(RaftError) -> Void = { _ in },
+        _ body: (SharedServices, NodeStart) throws(RaftError) -> Owner
     ) async throws(RaftError) -> Owner {
-        let shared = try await SharedServices(settings, logger: logger)
-        do throws(RaftError) { return try body(shared) } catch {
+        let tls = try settings.loadCertificates(logger)
+        try GenerationGuard(settings).checkStart()
+        var start = NodeStart(
+            settings.node, in: settings.directory, settings.kind == .host ? .join : settings.origin,
+            members: settings.members, by: settings.kind)
+        try prepare(&start)
+        let shared = try await SharedServices(settings, start, tls, clientLoops, logger)
+        do throws(RaftError) { return try body(shared, start) } catch {
             await shared.close()
             throw error
         }
     }
 
     /// First checks everything that can be checked without creating anything.
-    private init(_ settings: ProcessSettings, logger: Logger) async throws(RaftError) {
-        let (id, cluster) = (settings.start.settings.id, settings.start.settings.cluster)
-        let mode = try settings.start.directoryMode()
-        let founders = mode == .create ? settings.start.initialMembers : nil
+    private init(
+        _ settings: ProcessSettings, _ start: NodeStart, _ tls: TLSContext, _ clientLoops: (any EventLoopGroup)?,
+        _ logger: Logger
+    ) async throws(RaftError) {
+        let (id, cluster) = (settings.node.id, settings.node.cluster)
+        let mode = try start.directoryMode()
+        let founders = mode == .create ? start.initialMembers : nil
         try settings.backup?.validate()
-        if let path = settings.options.audit { try LineFile.check(path, of: AuditLog.contents) }
-        let routes = try settings.routes(logger)
-        if let addresses = settings.hosts ?? founders?.addresses {
+        if let path = settings.audit { try LineFile.check(path, of: AuditLog.contents) }
+        let routes = try settings.routes(tls, logger)
+        if let addresses = settings.kind == .host ? settings.hosts : founders?.addresses {
             try settings.check(addresses: addresses, areGiven: true, logger)
         }
         let limits = ContainerMemory.fit(
-            ConnectionBudget.fitToProcess(settings.options.limits, logger), into: ContainerMemory.limit())
+            ConnectionBudget.fitToProcess(settings.limits, logger), into: ContainerMemory.limit())
         let resources = ProcessResources()
         let loop = NIOLoop(resources.loops.node)
         preparation = resources.thread(named: "raft-files")
@@ -62,19 +80,19 @@ package final class SharedServices: Sendable {
         var bound: Listeners?
         do throws(RaftError) {
             // Before it listens, so that members that start together do not wait for each other.
-            if let founders, settings.start.starter == .program {
+            if let founders, settings.kind == .program {
                 try await RecoveredMembers.refuseBootstrap(
                     of: founders, routes: routes, on: loop.eventLoop, limits: limits)
             }
-            let listeners = try await Listeners(settings, routes, limits, resources.loops)
+            let listeners = try await Listeners(settings, routes, limits, resources.loops, clientLoops: clientLoops)
             bound = listeners
             var generator = SystemRandomNumberGenerator()
             let directory = try DataDirectory.open(
-                settings.directory, cluster: settings.hosts == nil ? cluster : SharedLog.identity(of: cluster),
+                settings.directory, cluster: settings.kind == .host ? SharedLog.identity(of: cluster) : cluster,
                 node: id,
                 mode: mode, fileSystem: activity.fileSystem(alsoTelling: listeners.metrics?.metrics), using: &generator)
             resources.onClose { directory.close() }
-            let audit = try AuditLog(settings.options.audit, node: id, logger: logger, timers: loop)
+            let audit = try AuditLog(settings.audit, node: id, logger: logger, timers: loop)
             resources.keep(audit)
             listeners.onRefusal(audit.recordRefusal(ofConnectionFrom:_:))
             (self.listeners, self.directory, self.audit) = (listeners, directory, audit)
@@ -84,7 +102,9 @@ package final class SharedServices: Sendable {
             throw error
         }
         (self.resources, self.loop, self.routes, self.logger) = (resources, loop, routes, logger)
+        (self.settings, generation) = (settings, GenerationGuard(settings))
         certificates = NodeCertificates(routes, on: worker, logger: logger)
+        if let warning = TLSTransport.warning(for: start.settings) { logger.warning("\(warning)") }
     }
 
     /// Offers methods to administrators, and begins to watch the certificates and the audit log.
@@ -97,8 +117,19 @@ package final class SharedServices: Sendable {
         }
     }
 
-    /// Makes regular backups until the services are closed.
-    package func startBackups(_ settings: BackupSettings, from origin: any BackupOrigin) {
+    /// Begins to back the store up, to scrub it, and to answer requests for its metrics and health.
+    package func maintain(_ store: any ServedStore) {
+        if let backup = settings.backup, let origin = store.backups { startBackups(backup, from: origin) }
+        let (scrubber, disk) = store.makeScrubber()
+        scrub(scrubber, disk: disk)
+        listeners.metrics?.open { [self] in page(of: $0, store) }
+        let readiness = Locked(ReadinessRules())
+        listeners.health?.open { answer in
+            store.observeHealth { observation in answer(readiness.withLock { $0.refusal(observation) }) }
+        }
+    }
+
+    private func startBackups(_ settings: BackupSettings, from origin: any BackupOrigin) {
         let thread = resources.thread(named: "raft-backup", isBackground: true)
         let maker = BackupMaker(
             settings,
@@ -118,11 +149,8 @@ package final class SharedServices: Sendable {
         every(maker.interval, atOnce: true) { maker.check() }
     }
 
-    /// Nil if this process makes no regular backups.
-    package var backupStatus: MemberStatus.Backups? { backups.withLock { $0 }?.status }
-
     /// Runs the scrubber, and shows its findings in the status and the metrics.
-    package func scrub(_ scrubber: Scrubber, disk: any Loop) {
+    private func scrub(_ scrubber: Scrubber, disk: any Loop) {
         scrubber.start(on: resources.thread(named: "raft-scrub", isBackground: true), disk: disk) { [logger] event in
             switch event {
             case .found(let text): logger.error("\(text)")
@@ -131,24 +159,6 @@ package final class SharedServices: Sendable {
             }
         }
         activity.scrubber.withLock { $0 = scrubber }
-    }
-
-    /// Begins to answer requests for metrics, and health checks.
-    package func monitor(
-        _ own: MachineServices, status: (@Sendable () -> NodeStatus)? = nil,
-        health: @escaping @Sendable (_ done: @escaping @Sendable (String?) -> Void) -> Void
-    ) {
-        listeners.metrics?.open { [self] metrics in
-            metrics.noteMemory(server.memoryUse)
-            metrics.note(activity.gauges)
-            metrics.note(own.gauges())
-            let page = metrics.page(
-                status?(), certificates.status, connectionCount: server.connectionCount,
-                logBytes: try? directory.logBytes(), disk: DiskSpace(of: directory.path), backups: backupStatus,
-                now: TLSContext.now)
-            return page + (own.access.map(ServerMetrics.text) ?? "")
-        }
-        listeners.health?.open(health)
     }
 
     /// Returns the thread with this name. It starts at the first call, and ends with the services.

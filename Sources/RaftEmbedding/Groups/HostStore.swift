@@ -1,0 +1,35 @@
+internal import Raft
+internal import RaftGroups
+internal import RaftHosting
+internal import RaftStorage
+
+/// The replicas of a host beneath ``SharedServices``.
+struct HostStore<Node: ServingNode>: ServedStore {
+    let host: GroupHost<Node.Replicated>
+    let replicas: LocalReplicas<Node>
+    let disk: any Loop
+    let backups: (any BackupOrigin)?
+
+    func makeScrubber() -> (scrubber: Scrubber, disk: any Loop) { (host.makeScrubber(), disk) }
+
+    var nodeStatus: NodeStatus? { nil }
+    var access: (any AccessSource)? { nil }
+
+    var gauges: [String: Double] {
+        let status = host.status
+        let own = [
+            "groups": status.groupCount, "groups_led": status.leaderCount, "groups_resting": status.restingCount,
+            "groups_leaderless": status.leaderlessCount, "groups_stopped": status.stoppedCount,
+            "hosts_unreachable": status.unreachableHosts.count, "host_is_draining": status.isDraining ? 1 : 0,
+            "groups_stalled": status.stalledGroups.count, "groups_moving": status.moves.count,
+            "host_is_stalled": status.problem == nil ? 0 : 1,
+            "host_memory_bytes": status.memoryBytes, "log_live_bytes": status.liveLogBytes,
+        ]
+        return replicas.gauges.merging(own.mapValues(Double.init)) { $1 }
+    }
+
+    func observeHealth(_ done: @escaping @Sendable (HealthObservation) -> Void) {
+        let status = host.status
+        done(.host(problem: status.problem, stalledGroups: status.stalledGroups))
+    }
+}

@@ -1,0 +1,47 @@
+internal import Raft
+internal import RaftStorage
+
+/// A single node beneath ``SharedServices``.
+struct NodeStore<Machine: StateMachine>: ServedStore {
+    let member: NodeServer.Member<Machine>
+    let own: MachineServices
+    let log: SegmentedLog
+    let snapshots: SnapshotDirectory
+    let backups: (any BackupOrigin)?
+    private var node: RaftNode<Machine> { member.node }
+
+    /// A healthy member answers a read within a few milliseconds. The check of Kubernetes waits for a few seconds.
+    private static var patience: Duration { .seconds(1) }
+
+    func makeScrubber() -> (scrubber: Scrubber, disk: any Loop) {
+        (Scrubber(log, snapshots, member.peers, of: node, interval: node.settings.scrubInterval), member.disk)
+    }
+
+    var nodeStatus: NodeStatus? { node.status }
+    var access: (any AccessSource)? { own.access }
+    var gauges: [String: Double] {
+        own.gauges().merging(["unavailable": node.unavailableReason == nil ? 0 : 1]) { own, _ in own }
+    }
+
+    func observeHealth(_ done: @escaping @Sendable (HealthObservation) -> Void) {
+        @Sendable func report(_ failure: RaftError?) {
+            let status = node.status
+            done(.node(readFailure: failure, leader: status.leader, isRemoved: status.isRemoved))
+        }
+        // A witness has no state to read. It does its work as soon as it follows a leader.
+        guard !node.settings.environment.isWitness else {
+            let status = node.status
+            return report(
+                status.leader == nil ? RaftError(.notLeader, status.noLeaderReason ?? "there is no leader") : nil)
+        }
+        node.look(.linearizable, timeout: Self.patience) { _ in
+            report(nil)
+        } failure: { error in
+            if [.stopped, .unavailable].contains(error.code) {
+                done(.unavailable(error.message))
+            } else {
+                report(error)
+            }
+        }
+    }
+}

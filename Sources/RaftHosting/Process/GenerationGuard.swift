@@ -1,0 +1,49 @@
+package import Raft
+internal import RaftStorage
+
+/// Keeps a process from serving a generation that was superseded, and from beginning a new one by accident.
+package struct GenerationGuard: Sendable {
+    private let settings: ProcessSettings
+
+    package init(_ settings: ProcessSettings) { self.settings = settings }
+
+    /// Call it before the directory is opened. ``NodeStart`` judges the empty directory of a single node.
+    func checkStart() throws(RaftError) {
+        let (path, id) = (settings.directory, settings.node.id)
+        try SupersededMark(in: path).check()
+        guard settings.kind == .host, settings.origin != .join, case .empty = try DataDirectory.contents(of: path)
+        else {
+            return
+        }
+        guard settings.origin == .bootstrap else {
+            throw RaftError(
+                .wrongDirectory,
+                "there is no data in \(path); check --data, and that its disk is mounted. The first hosts of a new service need --bootstrap; a host that is added or has lost its disk needs --join"
+            )
+        }
+        guard try !started.isThere() else {
+            throw RaftError(
+                .wrongDirectory,
+                "there is no data in \(path), but host \(id) has had data there; mount its disk. If the data is lost, start without bootstrap, or restore a backup. To begin a new, empty service, remove \(started.path) on each host"
+            )
+        }
+        // The backups of an empty service would push out those of the lost one.
+        guard let backup = settings.backup, let name = backup.findBackup(of: settings.node.cluster) else { return }
+        throw RaftError(
+            .wrongDirectory,
+            "there is no data in \(path), but the service has run before: there is a backup \(backup.directory)/\(name). If other hosts have the data, start without bootstrap; otherwise restore a backup. To begin a new, empty service, choose another folder for its backups"
+        )
+    }
+
+    private var started: StartedMark {
+        StartedMark(beside: settings.directory, cluster: settings.node.cluster, node: settings.node.id)
+    }
+
+    /// Records beside the directory that it has had data.
+    package func noteStart() throws(RaftError) { try started.leave() }
+
+    /// Records that a later generation has replaced this one, and returns the error with which the process stops.
+    package func superseded(by successor: NodeID) -> RaftError {
+        SupersededMark(in: settings.directory).leave(successor: successor)
+    }
+}

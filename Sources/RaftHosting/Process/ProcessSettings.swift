@@ -1,0 +1,98 @@
+package import Logging
+package import Raft
+package import RaftStorage
+package import RaftTransport
+
+/// The description of a running process: a key-value server, a program's node, or a host of many groups.
+///
+/// The table of settings in RaftCommandLine fills it from flags and variables, and the public option types convert to it.
+package struct ProcessSettings: Sendable {
+    package let kind: NodeStart.Starter
+    /// The settings of the node, or of each replica of a host.
+    package var node: Configuration
+    package var directory = ""
+    package var listen = ""
+    package var tls = TLSFiles(certificate: "", key: "", ca: "")
+    package var peerListener: PeerListener?
+    package var limits = TransportLimits()
+
+    /// What to do if the directory is empty.
+    package var origin = NodeStart.Origin.refuse
+    /// The initial members of a single node.
+    package var members: ClusterConfiguration?
+    package var rejoins = false
+    package var maximumRejoinCount = 3
+
+    /// The addresses given to a host, its own among them.
+    package var hosts: [NodeID: String] = [:]
+    package var acceptsUnlistedHosts = true
+    /// Of each group of actors.
+    package var maximumEffectCount = 16
+    package var effectTimeout = Duration.seconds(60)
+
+    package var metrics: String?
+    package var health: String?
+    package var audit: String?
+    package var backup: BackupSettings?
+    package var keyValue = KeyValueSettings()
+
+    package init(_ kind: NodeStart.Starter, _ node: Configuration) { (self.kind, self.node) = (kind, node) }
+
+    package mutating func adopt(_ options: some ServingOptions) {
+        (metrics, health, audit, backup) = (options.metrics, options.health, options.audit, options.backup)
+        (peerListener, limits) = (options.peerListener, options.limits)
+    }
+
+    /// Reads the certificates, and checks that they are those of this node in this cluster.
+    package func loadCertificates(_ logger: Logger) throws(RaftError) -> TLSContext {
+        let context = try TLSContext(tls.beside(peerListener))
+        let principal = context.principal
+        func refuse(_ reason: String, _ advice: String) -> RaftError {
+            RaftError(.transport, "\(tls.certificate) names \(principal.uri): \(reason); \(advice)")
+        }
+        guard principal.role == .peer else {
+            throw refuse("not a node's certificate", "issue one with `raft cert issue --role peer`")
+        }
+        guard principal.cluster == node.cluster else {
+            throw refuse("the cluster is \"\(node.cluster)\"", "correct --cluster or use that cluster's certificate")
+        }
+        guard principal.node == node.id else {
+            throw refuse("this is node \(node.id)", "correct --id or use that node's certificate")
+        }
+        if tls.acceptsTLS12 {
+            logger.warning(
+                "TLS 1.2 is accepted from clients and administrators: anyone who can read the network traffic can see their certificates"
+            )
+        }
+        return context
+    }
+}
+
+/// The settings that only the key-value server has. `ServerConfiguration` describes them.
+package struct KeyValueSettings: Hashable, Sendable {
+    package static let largestValueBytes = 3 << 20
+    package static let followingPeriods = Duration.seconds(10)...Duration.seconds(86_400)
+
+    package var maximumValueBytes = 1_572_864
+    package var maximumTransactionCount = 128
+    package var maximumWatchCount = 20_000
+    package var historyRevisions = 100_000 { didSet { hasOwnHistory = true } }
+    package var historyBytes = 256 << 20 { didSet { hasOwnHistory = true } }
+    package var historyAge: Duration? { didSet { hasOwnHistory = true } }
+    package private(set) var hasOwnHistory = false
+    package var quota: Int?
+    package var followsWritesAfter: Duration?
+    package var traces: String?
+
+    package init() {}
+}
+
+/// The options that `ServerConfiguration`, `NodeOptions` and `HostOptions` have in common.
+package protocol ServingOptions: Sendable {
+    var metrics: String? { get }
+    var health: String? { get }
+    var audit: String? { get }
+    var backup: BackupSettings? { get }
+    var peerListener: PeerListener? { get }
+    var limits: TransportLimits { get }
+}

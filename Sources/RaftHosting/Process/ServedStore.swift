@@ -1,0 +1,20 @@
+package import Raft
+package import RaftStorage
+
+/// What ``SharedServices`` need of the store beneath them: of a node's log, or of the shared log of a host.
+package protocol ServedStore: Sendable {
+    /// Nil if the store holds nothing to back up.
+    var backups: (any BackupOrigin)? { get }
+    /// - Returns: also the loop that writes the store's files.
+    func makeScrubber() -> (scrubber: Scrubber, disk: any Loop)
+
+    /// Nil for a host.
+    var nodeStatus: NodeStatus? { get }
+    /// Further metrics, by their names without `raft_`.
+    var gauges: [String: Double] { get }
+    /// Nil unless the store has keys and values.
+    var access: (any AccessSource)? { get }
+
+    /// - Parameter done: called once, on any thread.
+    func observeHealth(_ done: @escaping @Sendable (HealthObservation) -> Void)
+}
