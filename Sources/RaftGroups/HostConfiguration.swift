@@ -26,6 +26,8 @@ public struct HostConfiguration: Sendable {
     public var replacesHostsAfter: Duration? = .seconds(600)
 
     package var layout: GroupLayout?
+    /// Whether the host was given no list of the others, so that those it remembers all count.
+    package var recallsHosts = false
 
     public init() {}
 

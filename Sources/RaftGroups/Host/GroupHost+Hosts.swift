@@ -10,10 +10,11 @@ extension GroupHost {
     private static var formerDiskCount: Int { 63 }
 
     func recallHosts() {
+        if let layout = settings.layout { recallFirstStart(of: layout) }
         for host in memory.hosts {
             guard let known = memory[host: host] else { continue }
             // An operator has retired it.
-            if known.isListed, connections.listed[host] == nil {
+            if known.isListed, !settings.recallsHosts, connections.listed[host] == nil {
                 memory[host: host] = nil
                 continue
             }
@@ -23,6 +24,20 @@ extension GroupHost {
         connections.beat.disk = DiskState(
             id: directory.rawValue, run: max(random.next(), 1), openedAt: log.openedAt.rawValue,
             position: log.position.rawValue)
+    }
+
+    /// A service manager drops the settings of the first start once the process runs, which may be long before the other hosts
+    /// do. So until this host has groups, a start without a list continues the last one with a list.
+    private func recallFirstStart(of layout: GroupLayout) {
+        placement.bootstraps = layout.bootstraps
+        guard log.contents.replicas.isEmpty || memory.isFounding else { return }
+        guard settings.recallsHosts else {
+            memory.firstStart = (layout.bootstraps, connections.listed)
+            return
+        }
+        guard let (bootstraps, hosts) = memory.firstStart else { return }
+        placement.bootstraps = bootstraps
+        connections.list(hosts)
     }
 
     func heard(_ beat: HostBeat, from host: NodeID) -> Bool {

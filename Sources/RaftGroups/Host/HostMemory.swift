@@ -112,6 +112,22 @@ final class HostMemory {
         set { write("founding", newValue ? [1] : []) }
     }
 
+    /// What a start with a list of hosts was asked to do, as long as this host has no groups.
+    var firstStart: (bootstraps: Bool, hosts: [NodeID: String])? {
+        get {
+            read("first start").map { numbers, rest in
+                let addresses = rest.split(separator: 10).map { String(decoding: $0, as: UTF8.self) }
+                return (numbers[0] == 1, Dictionary(zip(numbers.dropFirst().map { NodeID($0) }, addresses)) { $1 })
+            }
+        }
+        set {
+            guard let (bootstraps, all) = newValue else { return write("first start", []) }
+            let hosts = all.sorted { $0.key < $1.key }
+            write(
+                "first start", [bootstraps ? 1 : 0] + hosts.map(\.key.rawValue), hosts.flatMap { $0.value.utf8 + [10] })
+        }
+    }
+
     var movingNames: [String] { keys(after: "move ") }
     var claimedNames: [String] { keys(after: "claim ") }
 

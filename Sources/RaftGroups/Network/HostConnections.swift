@@ -79,7 +79,7 @@ final class HostConnections: @unchecked Sendable {
     private let network: any HostNetwork
     let timing: ClusterTiming
     /// The addresses that the operator has given. Others are learned from the hosts and from configurations.
-    let listed: [NodeID: String]
+    private(set) var listed: [NodeID: String]
     private var lastID: UInt64 = 0
     /// How often a host has become reachable.
     private(set) var openedCount = 0
@@ -95,9 +95,17 @@ final class HostConnections: @unchecked Sendable {
         self.network = network
         self.loop = loop
         self.logger = logger
-        listed = hosts
+        listed = [:]
         beat = HostBeat(address: hosts[me] ?? "", zone: zone)
-        for (id, address) in hosts where id != me { peers[id] = Peer(id, at: address) }
+        list(hosts)
+    }
+
+    /// Adds hosts that the operator has given. Call it before the start.
+    func list(_ hosts: [NodeID: String]) {
+        for (id, address) in hosts where listed[id] == nil {
+            listed[id] = address
+            if id != me { peers[id] = Peer(id, at: address) }
+        }
     }
 
     var sortedPeers: [Peer] { peers.values.sorted { $0.id < $1.id } }

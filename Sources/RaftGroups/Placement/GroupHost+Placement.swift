@@ -6,6 +6,8 @@ internal import Raft
 
 /// What a host keeps between two surveys of the groups.
 struct Placement {
+    /// Whether this host may begin a new service.
+    var bootstraps = false
     fileprivate var isBusy = false
     fileprivate var dueAt = Instant.zero
     /// The beat since which a host has neither answered nor called.
@@ -49,12 +51,13 @@ extension GroupHost {
     /// Called once per heartbeat interval.
     func placeGroups() {
         guard let layout = settings.layout, isStarted, !isStopping else { return }
+        if !replicas.isEmpty, !memory.isFounding { memory.firstStart = nil }
         for peer in connections.peers.values {
             let isHeard = peer.isReachable || connections.isCalled(by: peer.id)
             placement.silentSince[peer.id] = isHeard ? nil : placement.silentSince[peer.id] ?? connections.beatCount
         }
         guard !placement.isBusy, placement.dueAt <= loop.now else { return }
-        guard isFounder(of: layout) || isPlanner else {
+        guard isFounder || isPlanner else {
             // This host then calls all members. Otherwise the planner, or the leader of a move, might never hear of it.
             if connections.beatCount % (Self.beatsUntilCalled * (replicas.isEmpty ? 1 : 10)) == 0 {
                 survey(layout.names) { _, _ in }
@@ -83,9 +86,9 @@ extension GroupHost {
         }
     }
 
-    private func isFounder(of layout: GroupLayout) -> Bool {
+    private var isFounder: Bool {
         memory.isFounding
-            || layout.bootstraps && replicas.isEmpty && tombstones.isEmpty
+            || placement.bootstraps && replicas.isEmpty && tombstones.isEmpty
                 && connections.listed.keys.allSatisfy { $0 >= id }
     }
 
@@ -140,7 +143,7 @@ extension GroupHost {
     /// ever had any of the groups, and only the directory that has begun it continues it.
     private func found(_ layout: GroupLayout, _ reports: [Reports], silent: [NodeID], _ all: Countdown) -> Bool {
         let unknown = reports.indices.filter { reports[$0].allSatisfy { $0.report.knowledge == .unknown } }
-        if unknown.isEmpty { memory.isFounding = false }
+        if unknown.isEmpty { (memory.isFounding, memory.firstStart) = (false, nil) }
         // A restored service is never new, even if the hosts that should have its groups are empty.
         guard generation.id == 0, unknown.count == reports.count || memory.isFounding else { return false }
         placement.dueAt = loop.now
@@ -155,7 +158,7 @@ extension GroupHost {
                 isProblem: true)
         } else if !awaited.isEmpty {
             tell("waiting for the hosts \(awaited): no other host has the groups of actors")
-        } else if !isFounder(of: layout) {
+        } else if !isFounder {
             // A lower host has answered during the survey, and may be about to create them.
             guard isPlanner else { return true }
             tell(
