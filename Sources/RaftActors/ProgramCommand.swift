@@ -7,7 +7,7 @@ struct ProgramCommand<Program: ActorProgram>: AsyncParsableCommand {
     static var configuration: CommandConfiguration {
         CommandConfiguration(
             commandName: programName, discussion: Failure.exitCodeHelp,
-            subcommands: [DevCommand<Program>.self, ServeCommand<Program>.self] + Program.commands)
+            subcommands: [DevCommand<Program>.self, ServeCommand<ServedHost<Program>>.self] + Program.commands)
     }
 
     static func execute(_ arguments: [String]) async -> Never {

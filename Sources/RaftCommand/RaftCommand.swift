@@ -15,7 +15,8 @@ struct RaftCommand: AsyncParsableCommand {
             """,
         version: Release.description,
         groupedSubcommands: [
-            CommandGroup(name: "Node", subcommands: [Dev.self, ServeOptions.self, BundleCommand.self, Cert.self]),
+            CommandGroup(
+                name: "Node", subcommands: [Dev.self, ServeCommand<ServedNode>.self, BundleCommand.self, Cert.self]),
             CommandGroup(
                 name: "Key",
                 subcommands: [

@@ -43,7 +43,7 @@ struct EtcdFlagsTests {
         func options(in text: String) -> Set<Substring> {
             Set(text.split { !$0.isLetter && $0 != "-" }.filter { $0.hasPrefix("--") })
         }
-        let ours = options(in: ServeOptions.helpMessage(columns: 1000))
+        let ours = options(in: ServeCommand<ServedNode>.helpMessage(columns: 1000))
         let page = URL(filePath: #filePath).appending(path: "../../../docs/server/etcd-flags-and-metrics.md")
             .standardized
         let lines = Set(try String(contentsOf: page, encoding: .utf8).split(separator: "\n"))

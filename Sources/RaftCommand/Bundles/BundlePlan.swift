@@ -1,5 +1,6 @@
 internal import ArgumentParser
 internal import Raft
+internal import RaftStorage
 
 /// The machines of a cluster and their settings: the file `cluster.json` in a folder of bundles.
 struct BundlePlan: Codable, Hashable {
@@ -66,7 +67,9 @@ struct BundlePlan: Codable, Hashable {
             }
             self.settings[sides[0]] = sides[1]
         }
-        if let problem = ServeOptions.misspelled(self.settings.keys).first { throw Failure(.usage, "--set \(problem)") }
+        if let problem = SettingValues.misspelled(self.settings.keys, for: .server).first {
+            throw Failure(.usage, "--set \(problem)")
+        }
         for text in machines { try add(text, isWitness: witnesses.contains { text.hasPrefix($0 + "=") }) }
         for name in witnesses where !self.machines.contains(where: { $0.name == name }) {
             throw Failure(.usage, "--witness \(name): no machine has this name")
@@ -89,7 +92,7 @@ struct BundlePlan: Codable, Hashable {
         }
         let variables = variables(of: machine)
         for (name, value) in variables { try EnvironmentFile.check(name, value) }
-        _ = try ServeOptions.configuration { variables[$0] ?? ($0 == "RAFT_DATA" ? Installation.data : nil) }
+        _ = try ServePlan(.server, SettingValues { variables[$0] ?? ($0 == "RAFT_DATA" ? Installation.data : nil) })
         machines.append(machine)
         return machine
     }

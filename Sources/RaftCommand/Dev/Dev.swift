@@ -1,4 +1,5 @@
 internal import ArgumentParser
+internal import RaftStorage
 
 struct Dev: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -36,10 +37,14 @@ struct Dev: AsyncParsableCommand {
     /// Checks the environment variables that the nodes inherit, so that a mistake is reported once and not by each
     /// node.
     static func checkInherited(_ environment: @escaping (String) -> String? = Console.environment) throws(Failure) {
-        // These flags are valid placeholders, so only the variables can cause an error.
-        let flags = ["--id", "1", "--listen", "127.0.0.1:1", "--data", ".", "--cert", ".", "--key", ".", "--ca", "."]
-        guard let options = try? ServeOptions.parse(flags + ["--cluster", DevLayout.cluster]) else { return }
-        _ = try options.configuration { inheritedVariables.contains($0) ? environment($0) : nil }
+        // The required settings get valid placeholders, so only the variables can cause an error.
+        let required = SettingTable.settings(of: .server).filter(\.isRequired).map {
+            ($0.flag, $0.flag == "--listen" ? "a:1" : "1")
+        }
+        let values = SettingValues(flags: Dictionary(uniqueKeysWithValues: required)) {
+            inheritedVariables.contains($0) ? environment($0) : nil
+        }
+        _ = try ServePlan(.server, values)
     }
 
     static let inheritedVariables = ["RAFT_ELECTION_TIMEOUT", "RAFT_HEARTBEAT", "RAFT_MAX_VALUE_BYTES"]

@@ -1,6 +1,6 @@
 internal import Raft
+internal import RaftHosting
 internal import RaftPlatform
-internal import RaftServer
 internal import RaftStorage
 
 #if canImport(FoundationEssentials)
@@ -65,13 +65,14 @@ struct Installation {
             if variables["RAFT_DATA"] == nil { variables["RAFT_DATA"] = Self.data }
         }
         let first = try start.map { try Self.variables(for: $0, bundle) }
-        let node = try ServeOptions.configuration { [variables] in first?[$0] ?? variables[$0] }
-        let hasData = try hasData(node)
-        let mark = root + StartedMark(beside: node.data, cluster: node.cluster, node: node.id).path
+        let process = try ServePlan(.server, SettingValues { [variables] in first?[$0] ?? variables[$0] }).process
+        let (node, data) = (process.node, process.directory)
+        let hasData = try hasData(node, in: data)
+        let mark = root + StartedMark(beside: data, cluster: node.cluster, node: node.id).path
         if start == .bootstrap, !hasData, access(mark, F_OK) == 0 {
             throw Failure(
                 .refused,
-                "\(node.data) is empty, but \(mark) says that it had data; mount its disk. If the data is lost, remove the member and use --join. Only to begin a new cluster, remove that file"
+                "\(data) is empty, but \(mark) says that it had data; mount its disk. If the data is lost, remove the member and use --join. Only to begin a new cluster, remove that file"
             )
         }
 
@@ -106,9 +107,9 @@ struct Installation {
         return variables
     }
 
-    private func hasData(_ node: ServerConfiguration) throws -> Bool {
+    private func hasData(_ node: Configuration, in data: String) throws -> Bool {
         let problem: String
-        switch try DataDirectory.contents(of: root + node.data) {
+        switch try DataDirectory.contents(of: root + data) {
         case .empty: return false
         case .ours(let identity):
             if identity.node == node.id, identity.cluster == node.cluster { return true }
@@ -116,7 +117,7 @@ struct Installation {
         case .foreign(let reason): problem = reason
         }
         throw Failure(
-            .refused, "node \(node.id) cannot use \(node.data): \(problem). Move it away, or use another bundle")
+            .refused, "node \(node.id) cannot use \(data): \(problem). Move it away, or use another bundle")
     }
 
     private func trusts(_ bundle: BundleFile) throws(Failure) -> Bool {

@@ -12,6 +12,13 @@ package struct TimeArgument: Hashable, CustomStringConvertible {
 
     package var description: String { duration.formatted }
 
+    /// The duration as it is typed, in the largest unit that divides it.
+    var text: String {
+        let count = Int(duration / .milliseconds(1))
+        let unit = Self.units.last { count.isMultiple(of: Int($0.milliseconds)) } ?? Self.units[0]
+        return "\(count / Int(unit.milliseconds))\(unit.suffix)"
+    }
+
     /// - Parameter maximumDays: the longest accepted duration. A longer one is taken for a typing mistake.
     /// - Throws: a description of what is wrong with `text`, to print after the name of its flag.
     package init(parsing text: String, maximumDays: Int = 36_500) throws(ArgumentProblem) {

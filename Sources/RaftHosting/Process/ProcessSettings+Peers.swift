@@ -1,5 +1,5 @@
 internal import Logging
-internal import Raft
+package import Raft
 internal import RaftStorage
 internal import RaftTransport
 
@@ -60,5 +60,5 @@ extension ProcessSettings {
 }
 
 extension ClusterConfiguration {
-    var addresses: [NodeID: String] { Dictionary(members.map { ($0.id, $0.address) }) { $1 } }
+    package var addresses: [NodeID: String] { Dictionary(members.map { ($0.id, $0.address) }) { $1 } }
 }

@@ -1,7 +1,9 @@
 import ArgumentParser
 import Foundation
 import Raft
-import RaftServer
+import RaftHosting
+import RaftStorage
+import RaftTransport
 import TestSupport
 import Testing
 
@@ -56,12 +58,12 @@ struct KubernetesTests {
         return environment
     }
 
-    private func configuration(of member: Int, isFirstStart: Bool) throws -> ServerConfiguration {
+    private func configuration(of member: Int, isFirstStart: Bool, as kind: NodeStart.Starter = .server) throws
+        -> ProcessSettings
+    {
         let environment = try environment(of: member, isFirstStart: isFirstStart)
-        #expect(container["command"][0] == .string("raft"))
-        let serve = try #require(
-            try RaftCommand.parseAsRoot(Array(container["command"].strings.dropFirst())) as? ServeOptions)
-        return try serve.configuration { environment[$0] }
+        #expect(SettingValues.misspelled(environment.keys, for: kind) == [])
+        return try ServePlan(kind, SettingValues { environment[$0] }).process
     }
 
     @Test(
@@ -103,15 +105,15 @@ struct KubernetesTests {
         var lists: Set<ClusterConfiguration> = []
         for member in 1...count {
             let first = try configuration(of: member, isFirstStart: true)
-            #expect(first.id == NodeID(UInt64(member)) && first.firstStart == .bootstrap)
+            #expect(first.node.id == NodeID(UInt64(member)) && first.origin == .bootstrap)
             #expect(first.zone == "eu-\(member)")
             let list = try #require(first.members)
             #expect(list.voters.count == count)
             let service = try #require(members["spec"]["serviceName"].string)
-            #expect(list.address(of: first.id) == "raft-\(member).\(service).raft.svc:7001")
+            #expect(list.address(of: first.node.id) == "raft-\(member).\(service).raft.svc:7001")
             lists.insert(list)
             let later = try configuration(of: member, isFirstStart: false)
-            #expect(later.firstStart == .refuse && later.members == nil)
+            #expect(later.origin == .refuse && later.members == nil)
         }
         #expect(lists.count == 1)
         #expect(members["spec"]["podManagementPolicy"] == .string("Parallel"), "no member is ready without a majority")
@@ -140,10 +142,11 @@ struct KubernetesTests {
         for member in 1...3 {
             let configuration = try configuration(of: member, isFirstStart: false)
             for (path, key) in [
-                (configuration.certificate, "tls.crt"), (configuration.key, "tls.key"), (configuration.ca, "ca.crt"),
+                (configuration.tls.certificate, "tls.crt"), (configuration.tls.key, "tls.key"),
+                (configuration.tls.ca, "ca.crt"),
             ] {
                 let certificate = try certificate(at: path, key: key, in: pod)
-                #expect(certificate["spec"]["uris"].strings == ["raft://\(configuration.cluster)/peer/\(member)"])
+                #expect(certificate["spec"]["uris"].strings == ["raft://\(configuration.node.cluster)/peer/\(member)"])
                 // Prometheus and clients of etcd check the name.
                 let names = Set(certificate["spec"]["dnsNames"].strings)
                 #expect(names.isSuperset(of: ["raft-\(member).members.raft.svc", "raft.raft.svc"]))
@@ -174,7 +177,7 @@ struct KubernetesTests {
         try text.write(toFile: directory.file("context.json"), atomically: true, encoding: .utf8)
         let context = try ClusterContext.load(directory.path)
         let configuration = try configuration(of: 1, isFirstStart: true)
-        #expect(context.cluster == configuration.cluster)
+        #expect(context.cluster == configuration.node.cluster)
         #expect(context.endpoints == configuration.members?.members.map(\.address))
         let pod = objects[1]["spec"]
         let folder = "/etc/raft"

@@ -1,6 +1,7 @@
 internal import ArgumentParser
 internal import Foundation
 internal import RaftPlatform
+internal import RaftStorage
 
 @testable internal import RaftClient
 @testable internal import RaftServer
@@ -48,13 +49,13 @@ enum TextTargets {
                 environment[String(sides[0])] = sides.count == 2 ? String(sides[1]) : ""
             }
             let given = environment
-            guard let options = try? ServeOptions.parse(words.filter { !$0.hasPrefix("RAFT_") }),
-                let configuration = try? options.configuration(environment: { given[$0] })
+            guard let flags = try? ServeCommand<Served>.parse(words.filter { !$0.hasPrefix("RAFT_") }).flags,
+                let configuration = try? ServePlan(.server, SettingValues(flags: flags) { given[$0] }).process
             else { return }
             require((try? configuration.limits.validate()) != nil, "invalid limits: \(configuration.limits)")
             require(
-                configuration.electionTimeout.lowerBound > configuration.heartbeatInterval * 2,
-                "\(configuration.electionTimeout) with a heartbeat of \(configuration.heartbeatInterval)")
+                configuration.node.electionTimeout.lowerBound > configuration.node.heartbeatInterval * 2,
+                "\(configuration.node.electionTimeout) with a heartbeat of \(configuration.node.heartbeatInterval)")
         })
 
     /// A client's context file.
@@ -135,4 +136,10 @@ enum TextTargets {
             ].map { Array($0.utf8) }
         },
         run: { input in _ = try? Scenario(name: "fuzz", text: String(decoding: input, as: UTF8.self)) })
+}
+
+private enum Served: ServedProcess {
+    static let kind = NodeStart.Starter.server
+    static let configuration = CommandConfiguration(commandName: "serve")
+    static func run(_ values: SettingValues) {}
 }

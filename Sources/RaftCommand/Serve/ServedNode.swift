@@ -2,10 +2,12 @@ internal import ArgumentParser
 internal import Logging
 internal import Raft
 internal import RaftServer
+internal import RaftStorage
 internal import RaftTransport
 
 /// `raft serve`.
-extension ServeOptions: AsyncParsableCommand {
+enum ServedNode: ServedProcess {
+    static let kind = NodeStart.Starter.server
     static let configuration = CommandConfiguration(
         commandName: "serve",
         abstract: "Run one node of a cluster until SIGTERM or SIGINT.",
@@ -22,15 +24,16 @@ extension ServeOptions: AsyncParsableCommand {
             \(Failure.exitCodeHelp)
             """)
 
-    func run() async throws {
-        let configuration = try configuration()
+    static func run(_ values: SettingValues) async throws {
+        let plan = try ServePlan(kind, values)
+        let settings = plan.process
         LoggingSystem.bootstrap { _ in StandardErrorLog() }
         let logger = Logger(label: "raft")
-        for warning in Self.misspelled(Console.variableNames) {
+        for warning in SettingValues.misspelled(Console.variableNames, for: kind) {
             logger.warning("\(warning)")
         }
-        if let warning = DataHandover.warning(serving: configuration.data) { logger.warning("\(warning)") }
-        let signals = Signals([.terminate, .interrupt, .hangUp], endOfInput: stopOnEOF)
+        if let warning = DataHandover.warning(serving: settings.directory) { logger.warning("\(warning)") }
+        let signals = Signals([.terminate, .interrupt, .hangUp], endOfInput: plan.stopsAtEndOfInput)
         let running = Locked<(service: NodeService?, isStopping: Bool)>((nil, false))
         let stopping = Task {
             for await signal in signals.events {
@@ -52,7 +55,7 @@ extension ServeOptions: AsyncParsableCommand {
         defer { stopping.cancel() }
         var rebuilds: [ContinuousClock.Instant] = []
         while true {
-            let service = try await Self.start(configuration, logger)
+            let service = try await Self.start(settings, logger)
             let isStopping = running.withLock { running in
                 running.service = service
                 return running.isStopping
@@ -73,17 +76,17 @@ extension ServeOptions: AsyncParsableCommand {
             guard let reason else { return logger.notice("stopped") }
             rebuilds = rebuilds.filter { $0.duration(to: .now) < .seconds(3600) } + [.now]
             // The next start finds out whether files are damaged.
-            let mayRejoin = configuration.rejoins && [.corrupt, .storage].contains(reason.code)
+            let mayRejoin = settings.rejoins && [.corrupt, .storage].contains(reason.code)
             guard service.hasDamagedState || mayRejoin, !running.withLock({ $0.isStopping }) else {
-                throw Failure(.refused, "node \(configuration.id) stopped: \(reason.message)")
+                throw Failure(.refused, "node \(settings.node.id) stopped: \(reason.message)")
             }
             guard
                 rebuilds.count <= Self.maximumRebuildCount
-                    + (configuration.rejoins ? configuration.maximumRejoinCount : 0)
+                    + (settings.rejoins ? settings.maximumRejoinCount : 0)
             else {
                 throw Failure(
                     .refused,
-                    "node \(configuration.id) stopped: its state was damaged \(rebuilds.count) times within an hour; replace its disk or its memory. \(reason.message)"
+                    "node \(settings.node.id) stopped: its state was damaged \(rebuilds.count) times within an hour; replace its disk or its memory. \(reason.message)"
                 )
             }
             logger.notice(
@@ -93,21 +96,21 @@ extension ServeOptions: AsyncParsableCommand {
 
     private static let maximumRebuildCount = 3
 
-    private static func start(_ configuration: ServerConfiguration, _ logger: Logger) async throws -> NodeService {
+    private static func start(_ settings: ProcessSettings, _ logger: Logger) async throws -> NodeService {
         let service: NodeService
         do {
-            service = try await NodeService.start(configuration, logger: logger)
+            service = try await NodeService.start(settings, logger: logger)
         } catch {
             throw Failure(error)
         }
         logger.notice(
-            "\(Self.startLine(configuration, port: service.port))"
+            "\(Self.startLine(settings, port: service.port))"
         )
         #if DEBUG
             logger.notice("this is a debug build, several times slower than a release one")
         #endif
-        if let peers = configuration.peerListener { logger.notice("members connect at \(peers.listen)") }
-        if let endpoint = configuration.metrics, let port = service.metricsPort {
+        if let peers = settings.peerListener { logger.notice("members connect at \(peers.listen)") }
+        if let endpoint = settings.metrics, let port = service.metricsPort {
             logger.notice("metrics at https://\(Self.place(endpoint, port))/metrics")
         }
         do throws(Failure) { try Systemd.reportStart() } catch { logger.warning("\(error.message)") }
@@ -115,11 +118,11 @@ extension ServeOptions: AsyncParsableCommand {
     }
 
     /// The first log line: the node's address and its timeouts, which help when nodes do not find each other.
-    static func startLine(_ configuration: ServerConfiguration, port: Int) -> String {
-        let election = configuration.electionTimeout
+    static func startLine(_ settings: ProcessSettings, port: Int) -> String {
+        let election = settings.node.electionTimeout
         return
-            "node \(configuration.id) of cluster \(configuration.cluster) listens on \(place(configuration.listen, port)); election timeout \(election.lowerBound.formatted) to \(election.upperBound.formatted), heartbeat \(configuration.heartbeatInterval.formatted)"
-            + (configuration.hasOwnTiming ? "" : ", until the cluster has derived its timers")
+            "node \(settings.node.id) of cluster \(settings.node.cluster) listens on \(place(settings.listen, port)); election timeout \(election.lowerBound.formatted) to \(election.upperBound.formatted), heartbeat \(settings.node.heartbeatInterval.formatted)"
+            + (settings.node.environment.hasOwnTiming ? "" : ", until the cluster has derived its timers")
     }
 
     /// The address with the port that was actually bound, since the requested port may be 0.

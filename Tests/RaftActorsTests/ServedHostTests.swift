@@ -1,11 +1,22 @@
 import RaftCommandLine
+import RaftStorage
 import TestSupport
 import Testing
 
 @testable import RaftActors
 
+private struct Nothing: ReplicatedActor {
+    static let kind = "nothing"
+    static let messages: [any ActorMessage<Self>.Type] = []
+}
+
+private enum Empty: ActorProgram {
+    static let actors: [any ReplicatedActor.Type] = [Nothing.self]
+    static func allows(_ call: ActorCall) -> Bool { false }
+}
+
 @Suite("The settings of a program's host", .heavy)
-struct HostPlanTests {
+struct ServedHostTests {
     private static let required = [
         "RAFT_ID": "1", "RAFT_CLUSTER": "dev", "RAFT_LISTEN": "127.0.0.1:1", "RAFT_DATA": "data", "RAFT_CERT": "cert",
         "RAFT_KEY": "key", "RAFT_CA": "ca", "RAFT_MEMBERS": "1=a:1,2=b:1",
@@ -14,34 +25,30 @@ struct HostPlanTests {
     private func plan(
         _ line: String, _ variables: [String: String] = [:],
         defaults: (inout HostOptions, inout Configuration) -> Void = { _, _ in }
-    ) throws -> HostPlan {
-        try HostPlan(
-            HostFlags.parse(line.split(separator: " ").map(String.init)),
-            ServeValues { variables[$0] ?? Self.required[$0] }, defaults: defaults)
+    ) throws -> ServePlan {
+        let flags = try ServeCommand<ServedHost<Empty>>.parse(line.split(separator: " ").map(String.init)).flags
+        return try ServePlan(
+            SettingValues(flags: flags) { variables[$0] ?? Self.required[$0] }, defaults: defaults, version: 3)
     }
 
     @Test("A flag wins over its variable, and that over the program's default")
     func precedence() throws {
         let plan = try plan("--zone flag", ["RAFT_ZONE": "variable", "RAFT_AUDIT": "variable"]) { host, groups in
             (host.configuration.zone, host.audit, host.health) = ("program", "program", "program")
-            groups.maximumSessions = 7
+            (groups.maximumSessions, groups.applicationVersion) = (7, 9)
         }
         #expect(
-            [plan.options.configuration.zone, plan.options.audit, plan.options.health] == [
+            [plan.host.zone, plan.process.audit, plan.process.health] == [
                 "flag", "variable", "program",
             ])
-        var groups = Configuration(id: 1, cluster: "dev")
-        groups.applicationVersion = 3
-        plan.configure(&groups)
-        #expect(groups.maximumSessions == 7 && groups.applicationVersion == 3)
+        #expect(plan.process.node.maximumSessions == 7 && plan.process.node.applicationVersion == 3)
     }
 
     @Test("Each variable changes the plan, and its flag does the same")
     func flags() throws {
-        let alone = try HostFlags.parse(["--members", "1=a:1"])
         func text(_ variables: [String: String]) throws -> String {
-            let plan = try HostPlan(alone, ServeValues { variables[$0] ?? Self.required[$0] }) { _, _ in }
-            return "\(plan)"
+            let values = SettingValues(flags: ["--members": "1=a:1"]) { variables[$0] ?? Self.required[$0] }
+            return "\(try ServePlan(values, defaults: { _, _ in }, version: 3))"
         }
         // Several at once, because parsing is slow in a debug build. Their values differ, so a mix-up shows.
         for flags in [
@@ -55,7 +62,7 @@ struct HostPlanTests {
             var variables: [String: String] = [:]
             for flag in flags {
                 let (words, before) = (flag.split(separator: " ").map(String.init) + ["1"], try text(variables))
-                variables[ServeValues.variable(words[0])] = words[1]
+                variables[Setting.variable(of: words[0])] = words[1]
                 #expect(try text(variables) != before, "\(flag)")
             }
             let parsed = try plan("--members 1=a:1 " + flags.joined(separator: " "))
@@ -86,19 +93,33 @@ struct HostPlanTests {
 
     @Test("A variable that only the key-value server has gives a warning")
     func foreignVariables() {
-        let warnings = HostFlags.misspelled(["RAFT_WITNESS", "RAFT_KEEP", "RAFT_MAX_EFFECTS"], program: "shop")
+        let warnings = SettingValues.misspelled(
+            ["RAFT_WITNESS", "RAFT_KEEP", "RAFT_MAX_EFFECTS"], for: .host, program: "shop")
         #expect(warnings == ["RAFT_WITNESS is not a setting and has no effect; `shop serve --help` lists them"])
     }
 
-    @Test("A host refuses an empty directory without a flag, and the certificate of another cluster")
-    func files() throws {
+    @Test("A later start needs only the host's own address, unless it accepts only listed hosts")
+    func withoutList() throws {
+        let later = try plan("--advertise a:1", ["RAFT_MEMBERS": ""])
+        #expect(later.process.hosts == [1: "a:1"] && later.host.recallsHosts)
+        #expect(try !plan("--advertise a:1").host.recallsHosts)
+        for line in ["", "--advertise a:1 --bootstrap", "--advertise a:1 --only-listed-hosts"] {
+            let failure = #expect(throws: Failure.self) { try plan(line, ["RAFT_MEMBERS": ""]) }
+            #expect(failure?.message.contains("--members") == true)
+        }
+    }
+
+    @Test(
+        "A host refuses an empty directory without a flag, and the certificate of another cluster",
+        arguments: [("", "no data in"), ("--join --cluster prod", "correct --cluster")])
+    func files(more: String, text: String) async throws {
         let directory = try TemporaryDirectory()
         let layout = try DevLayout.make(directory.path, addresses: ["127.0.0.1:1"])
         let line = layout.serveArguments(1, data: directory.file("data")).dropFirst().joined(separator: " ")
-        for flag in ["--join", "--bootstrap"] { try plan("\(line) \(flag)").checkFiles() }
-        for (more, text) in [("", "no data in"), ("--join --cluster prod", "is for cluster \"dev\"")] {
-            let failure = #expect(throws: Failure.self) { try plan("\(line) \(more)").checkFiles() }
-            #expect(failure?.message.contains(text) == true)
+        let plan = try plan("\(line) \(more)")
+        let error = await #expect(throws: RaftError.self) {
+            try await withActorHost(Empty.self, plan.process, plan.host, logger: Logger(label: "test")) { _ in }
         }
+        #expect(error?.message.contains(text) == true, "\(error?.message ?? "")")
     }
 }

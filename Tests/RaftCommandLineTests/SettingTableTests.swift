@@ -1,13 +1,21 @@
 import ArgumentParser
+import Foundation
 import Raft
-import RaftServer
+import RaftHosting
+import RaftStorage
 import RaftTransport
 import Testing
 
-@testable import RaftCommand
+@testable import RaftCommandLine
 
-@Suite("The options of raft serve")
-struct ServeOptionsTests {
+private enum Server: ServedProcess {
+    static let kind = NodeStart.Starter.server
+    static let configuration = CommandConfiguration(commandName: "serve")
+    static func run(_ values: SettingValues) {}
+}
+
+@Suite("The table of settings")
+struct SettingTableTests {
     static let complete = [
         "--id", "2", "--listen", "127.0.0.1:7002", "--data", "d", "--cert", "c.pem", "--key", "k.pem", "--ca", "ca.pem",
         "--cluster", "prod",
@@ -16,9 +24,9 @@ struct ServeOptionsTests {
 
     private func configuration(
         _ arguments: [String], environment: [String: String] = [:]
-    ) throws -> ServerConfiguration {
-        let serve = try #require(try RaftCommand.parseAsRoot(["serve"] + arguments) as? ServeOptions)
-        return try serve.configuration { environment[$0] }
+    ) throws -> ProcessSettings {
+        let flags = try ServeCommand<Server>.parse(arguments).flags
+        return try ServePlan(.server, SettingValues(flags: flags) { environment[$0] }).process
     }
 
     private func failure(_ arguments: [String], environment: [String: String] = [:]) -> Failure? {
@@ -33,55 +41,57 @@ struct ServeOptionsTests {
                 "--promote-learners", "--steady-after", "3s", "--preference-interval", "2m",
                 "--clock-drift", "200", "--scrub-interval", "4s",
             ])
-        #expect(configuration.maximumClockDrift == 200)
-        #expect(configuration.promotesLearners)
-        #expect(configuration.scrubInterval == .seconds(4))
-        #expect(configuration.steadyInterval == .seconds(3) && configuration.preferenceInterval == .seconds(120))
-        #expect(configuration.id == 2)
-        #expect(configuration.cluster == "prod")
-        #expect(configuration.firstStart == .bootstrap)
+        #expect(configuration.node.maximumClockDrift == 200)
+        #expect(configuration.node.promotesLearners)
+        #expect(configuration.node.scrubInterval == .seconds(4))
+        #expect(
+            configuration.node.steadyInterval == .seconds(3) && configuration.node.preferenceInterval == .seconds(120))
+        #expect(configuration.node.id == 2)
+        #expect(configuration.node.cluster == "prod")
+        #expect(configuration.origin == .bootstrap)
         #expect(configuration.members?.voters == [1, 2])
-        #expect(configuration.electionTimeout == .milliseconds(300)...(.milliseconds(600)))
-        #expect(configuration.heartbeatInterval == .milliseconds(50))
-        #expect(configuration.maximumValueBytes == 1000)
+        #expect(configuration.node.electionTimeout == .milliseconds(300)...(.milliseconds(600)))
+        #expect(configuration.node.heartbeatInterval == .milliseconds(50))
+        #expect(configuration.keyValue.maximumValueBytes == 1000)
     }
 
     @Test("Without timers of its own the node takes part in those that the leader derives from the round trips")
     func timers() throws {
         let usual = try configuration(Self.complete)
-        #expect(!usual.hasOwnTiming && usual.timingBounds == .milliseconds(400)...(.seconds(10)))
-        #expect(try configuration(Self.complete + ["--election-timeout", "2s"]).hasOwnTiming)
-        #expect(try configuration(Self.complete + ["--heartbeat", "50ms"]).hasOwnTiming)
+        #expect(!usual.node.environment.hasOwnTiming && usual.node.timingBounds == .milliseconds(400)...(.seconds(10)))
+        #expect(try configuration(Self.complete + ["--election-timeout", "2s"]).node.environment.hasOwnTiming)
+        #expect(try configuration(Self.complete + ["--heartbeat", "50ms"]).node.environment.hasOwnTiming)
         let longer = try configuration(Self.complete, environment: ["RAFT_MIN_ELECTION_TIMEOUT": "20s"])
-        #expect(!longer.hasOwnTiming && longer.timingBounds == .seconds(20)...(.seconds(20)))
+        #expect(!longer.node.environment.hasOwnTiming && longer.node.timingBounds == .seconds(20)...(.seconds(20)))
     }
 
     @Test("A node can name its zone, be a witness, and send everything as it is")
     func places() throws {
         let usual = try configuration(Self.complete)
-        #expect(usual.zone == nil && !usual.isWitness && usual.compressesForDistantMembers)
+        #expect(usual.node.zone == nil && !usual.node.environment.isWitness && usual.node.compressesForDistantMembers)
         let other = try configuration(
             Self.complete + ["--zone", "paris", "--witness"], environment: ["RAFT_NO_COMPRESSION": "1"])
-        #expect(other.zone == "paris" && other.isWitness && !other.compressesForDistantMembers)
+        #expect(
+            other.node.zone == "paris" && other.node.environment.isWitness && !other.node.compressesForDistantMembers)
     }
 
     @Test("Leadership follows the writes only on request, and not within seconds")
     func followWrites() throws {
-        #expect(try configuration(Self.complete).followsWritesAfter == nil)
+        #expect(try configuration(Self.complete).keyValue.followsWritesAfter == nil)
         let following = try configuration(Self.complete, environment: ["RAFT_FOLLOW_WRITES": "2m"])
-        #expect(following.followsWritesAfter == .seconds(120))
+        #expect(following.keyValue.followsWritesAfter == .seconds(120))
         let error = #expect(throws: Failure.self) { try configuration(Self.complete + ["--follow-writes", "9s"]) }
         #expect(error?.message.contains("must be 10s to 1d") == true)
     }
 
     @Test("If revocation is checked, a missing list means refusal unless configured otherwise")
     func lists() throws {
-        #expect(try configuration(Self.complete).crl == nil)
+        #expect(try configuration(Self.complete).tls.crl == nil)
         let closed = try configuration(Self.complete + ["--crl", "l.pem"])
-        #expect(closed.crl == "l.pem" && closed.revocation == .failClosed)
+        #expect(closed.tls.crl == "l.pem" && closed.tls.revocation == .failClosed)
         let open = try configuration(
             Self.complete, environment: ["RAFT_CRL": "l.pem", "RAFT_CRL_POLICY": "fail-open"])
-        #expect(open.crl == "l.pem" && open.revocation == .failOpen)
+        #expect(open.tls.crl == "l.pem" && open.tls.revocation == .failOpen)
     }
 
     @Test("With fewer connections some are still reserved for members")
@@ -112,10 +122,10 @@ struct ServeOptionsTests {
 
     @Test("TLS 1.2 is accepted only if configured")
     func oldTLS() throws {
-        #expect(try !configuration(Self.complete).acceptsTLS12)
-        #expect(try !configuration(Self.complete + ["--tls-min", "1.3"]).acceptsTLS12)
-        #expect(try configuration(Self.complete + ["--tls-min", "1.2"]).acceptsTLS12)
-        #expect(try configuration(Self.complete, environment: ["RAFT_TLS_MIN": "1.2"]).acceptsTLS12)
+        #expect(try !configuration(Self.complete).tls.acceptsTLS12)
+        #expect(try !configuration(Self.complete + ["--tls-min", "1.3"]).tls.acceptsTLS12)
+        #expect(try configuration(Self.complete + ["--tls-min", "1.2"]).tls.acceptsTLS12)
+        #expect(try configuration(Self.complete, environment: ["RAFT_TLS_MIN": "1.2"]).tls.acceptsTLS12)
     }
 
     @Test("Metrics are served only if configured")
@@ -127,9 +137,9 @@ struct ServeOptionsTests {
 
     @Test("Traces are written to a file only if configured")
     func traces() throws {
-        #expect(try configuration(Self.complete).traces == nil)
-        #expect(try configuration(Self.complete + ["--trace", "traces.jsonl"]).traces == "traces.jsonl")
-        #expect(try configuration(Self.complete, environment: ["RAFT_TRACE": "/a/b"]).traces == "/a/b")
+        #expect(try configuration(Self.complete).keyValue.traces == nil)
+        #expect(try configuration(Self.complete + ["--trace", "traces.jsonl"]).keyValue.traces == "traces.jsonl")
+        #expect(try configuration(Self.complete, environment: ["RAFT_TRACE": "/a/b"]).keyValue.traces == "/a/b")
     }
 
     @Test("Regular backups need only a folder, and health checks a socket")
@@ -172,19 +182,19 @@ struct ServeOptionsTests {
 
     @Test("The largest accepted snapshot has 1 TiB unless configured otherwise")
     func snapshots() throws {
-        #expect(try configuration(Self.complete).maximumSnapshotBytes == 1 << 40)
+        #expect(try configuration(Self.complete).node.maximumSnapshotBytes == 1 << 40)
         let told = try configuration(Self.complete, environment: ["RAFT_MAX_SNAPSHOT_BYTES": "1000000"])
-        #expect(told.maximumSnapshotBytes == 1_000_000)
+        #expect(told.node.maximumSnapshotBytes == 1_000_000)
     }
 
     @Test("The defaults match the manual, and an empty data directory is refused")
     func defaults() throws {
         let configuration = try configuration(Self.complete)
-        #expect(configuration.electionTimeout == .seconds(1)...(.seconds(2)))
-        #expect(configuration.heartbeatInterval == .milliseconds(100))
-        #expect(configuration.maximumValueBytes == 1_572_864)
-        #expect(configuration.maximumClockDrift == 1000)
-        #expect(configuration.firstStart == .refuse)
+        #expect(configuration.node.electionTimeout == .seconds(1)...(.seconds(2)))
+        #expect(configuration.node.heartbeatInterval == .milliseconds(100))
+        #expect(configuration.keyValue.maximumValueBytes == 1_572_864)
+        #expect(configuration.node.maximumClockDrift == 1000)
+        #expect(configuration.origin == .refuse)
         #expect(configuration.members == nil)
     }
 
@@ -199,19 +209,18 @@ struct ServeOptionsTests {
         ]
         let fromEnvironment = try configuration([], environment: environment)
         #expect(fromEnvironment.listen == "0.0.0.0:7002")
-        #expect(fromEnvironment.advertise == "b.example:7002")
-        #expect(fromEnvironment.firstStart == .join)
-        #expect(fromEnvironment.electionTimeout == .seconds(2)...(.seconds(4)))
-        #expect(fromEnvironment.maximumValueBytes == 5)
-        #expect(fromEnvironment.maximumSnapshotBytesPerSecond == 1_000_000)
+        #expect(fromEnvironment.origin == .join)
+        #expect(fromEnvironment.node.electionTimeout == .seconds(2)...(.seconds(4)))
+        #expect(fromEnvironment.keyValue.maximumValueBytes == 5)
+        #expect(fromEnvironment.node.maximumSnapshotBytesPerSecond == 1_000_000)
         #expect(fromEnvironment.members?.voters == [2])
         let both = try configuration(["--listen", "127.0.0.1:0", "--data", "other"], environment: environment)
         #expect(both.listen == "127.0.0.1:0")
-        #expect(both.data == "other")
+        #expect(both.directory == "other")
         var bootstrap = environment
         bootstrap["RAFT_JOIN"] = "0"
         bootstrap["RAFT_BOOTSTRAP"] = "1"
-        #expect(try configuration([], environment: bootstrap).firstStart == .bootstrap)
+        #expect(try configuration([], environment: bootstrap).origin == .bootstrap)
     }
 
     @Test("A misspelled variable is named with the setting that was meant, and the variables of others are ignored")
@@ -221,12 +230,12 @@ struct ServeOptionsTests {
             "RAFT_SERVICE_HOST", "RAFT_PORT_7001_TCP_ADDR", "RAFT_BOOTSTRAP", "RAFT_TLS_MIN", "PATH",
         ]
         #expect(
-            ServeOptions.misspelled(variables) == [
+            SettingValues.misspelled(variables, for: .server) == [
                 "RAFT_ELECTON_TIMEOUT is not a setting and has no effect; did you mean RAFT_ELECTION_TIMEOUT?",
                 "RAFT_MEMBER is not a setting and has no effect; did you mean RAFT_MEMBERS?",
             ])
         #expect(
-            ServeOptions.misspelled(["RAFT_SOMETHING_ELSE"]) == [
+            SettingValues.misspelled(["RAFT_SOMETHING_ELSE"], for: .server) == [
                 "RAFT_SOMETHING_ELSE is not a setting and has no effect; `raft serve --help` lists them"
             ])
     }
@@ -253,14 +262,14 @@ struct ServeOptionsTests {
                 ["--election-timeout", "150ms"],
                 "--election-timeout 150 ms is not above twice --heartbeat 100 ms; raise --election-timeout or lower --heartbeat"
             ),
-            (["--election-timeout", "2d"], "--election-timeout: \"2d\" is no time from 1ms to 1d"),
+            (["--election-timeout", "2d"], "--election-timeout 2d: must be 1ms to 1d"),
             (["--listen", ":7001"], "write 0.0.0.0:7001 for all addresses"),
             (["--history-bytes", "64MB"], "write a number without a unit"),
             (["--heartbeat", "500ms"], "--election-timeout 1 s is not above twice --heartbeat 500 ms"),
             (["--zone", String(repeating: "x", count: 65)], "--zone: a zone has a name of 1 to 64 bytes"),
             (["--zone", "east "], "--zone: the name of a zone cannot begin or end with a space"),
             (["--zone", "east\u{200B}"], #"--zone: the name of the zone contains the invisible character \u{200B}"#),
-            (["--min-election-timeout", "10ms"], "--min-election-timeout 10 ms: must be 20ms to 10m"),
+            (["--min-election-timeout", "10ms"], "--min-election-timeout 10ms: must be 20ms to 10m"),
             (
                 ["--min-election-timeout", "1s", "--election-timeout", "2s"],
                 "--min-election-timeout has no effect with --election-timeout"
@@ -273,14 +282,14 @@ struct ServeOptionsTests {
             ),
             (["--snapshot-rate", "65535"], "--snapshot-rate \"65535\""),
             (["--metrics", "nowhere"], "--metrics"),
-            (["--every", "1h"], "--every and --keep have no effect without --backup"),
+            (["--every", "1h"], "--every has no effect without --backup"),
             (["--backup", "b", "--keep", "0"], "--keep \"0\": must be 1 to 100000"),
-            (["--backup", "b", "--every", "100ms"], "--every 100 ms: at least 1s"),
+            (["--backup", "b", "--every", "100ms"], "--every 100ms: must be 1s to 366d"),
             (["--backup", "b", "--witness"], "a witness has no data"),
             (["--tls-min", "1.1"], "--tls-min \"1.1\": write 1.3 or 1.2"),
             (["--tls-min", "1.2", "--tls-min", "3"], "--tls-min \"3\""),
             (["--max-snapshot-bytes", "0"], "--max-snapshot-bytes \"0\": must be 1 to 9223372036854775807 bytes"),
-            (["--crl-policy", "fail-open"], "--crl-policy fail-open has no effect without --crl"),
+            (["--crl-policy", "fail-open"], "--crl-policy has no effect without --crl"),
             (["--crl", "l.pem", "--crl-policy", "open"], "--crl-policy \"open\": write fail-closed or fail-open"),
             (["--max-connections", "15"], "--max-connections \"15\": must be 16 to 65536"),
             (["--max-connections-per-address", "0"], "--max-connections-per-address \"0\": must be 1 to 65536"),
@@ -303,9 +312,9 @@ struct ServeOptionsTests {
         var arguments = Self.complete
         arguments.removeSubrange(2...3)
         let configuration = try configuration(arguments, environment: others.merging(["RAFT_LISTEN": text]) { $1 })
-        #expect(configuration.listen == "127.0.0.1:7002" && configuration.firstStart == .join)
-        #expect(configuration.history.maximumAge == .seconds(7 * 86_400))
-        #expect(configuration.crl == nil && configuration.metrics == nil)
+        #expect(configuration.listen == "127.0.0.1:7002" && configuration.origin == .join)
+        #expect(configuration.keyValue.historyAge == .seconds(7 * 86_400))
+        #expect(configuration.tls.crl == nil && configuration.metrics == nil)
     }
 
     @Test("A duration without a unit in a variable is refused under the variable's name")
@@ -314,22 +323,46 @@ struct ServeOptionsTests {
         #expect(failure == Failure(.usage, "RAFT_ELECTION_TIMEOUT: \"1500\" has no unit; write 1500ms or 1500s"))
     }
 
-    @Test("The start line names the address once, and the timeouts")
-    func startLine() throws {
-        var configuration = try configuration(Self.complete)
-        #expect(
-            ServeOptions.startLine(configuration, port: 7002)
-                == "node 2 of cluster prod listens on 127.0.0.1:7002; election timeout 1 s to 2 s, heartbeat 100 ms, until the cluster has derived its timers"
-        )
-        let bounded = try self.configuration(Self.complete + ["--heartbeat", "200ms", "--min-election-timeout", "3s"])
-        #expect(ServeOptions.startLine(bounded, port: 1).hasSuffix("election timeout 3 s to 6 s, heartbeat 200 ms"))
-        configuration.listen = "[::1]:0"
-        #expect(ServeOptions.startLine(configuration, port: 9).contains("listens on [::1]:9;"))
-    }
-
     @Test("A variable that is neither true nor false is refused")
     func badFlagVariable() {
         let failure = failure(Self.complete, environment: ["RAFT_JOIN": "maybe"])
         #expect(failure == Failure(.usage, "RAFT_JOIN=maybe: write 1 or 0"))
+    }
+
+    @Test("No flag has two meanings for one kind of process", arguments: [NodeStart.Starter.server, .host])
+    func unique(kind: NodeStart.Starter) {
+        let settings = SettingTable.settings(of: kind)
+        #expect(Set(settings.map(\.flag)).count == settings.count)
+        #expect(Set(settings.flatMap(\.needs)).subtracting(settings.map(\.flag)) == [])
+    }
+
+    /// `.ci/checks/commands --write` sets the variable.
+    @Test("The reference lists the table")
+    func reference() throws {
+        let page = URL(filePath: #filePath).appending(path: "../../../docs/reference/settings.md").standardized
+        let old = try String(contentsOf: page, encoding: .utf8)
+        var text = String(old.prefix(upTo: try #require(old.firstRange(of: "\n## ")).lowerBound))
+        for section in SettingTable.sections {
+            text +=
+                "\n## \(section.title)\n\n| flag and variable | for | range | default | meaning |\n|---|---|---|---|---|\n"
+            for setting in section.settings {
+                let kind: NodeStart.Starter = setting.scope == .host ? .host : .server
+                if setting.scope == .both {
+                    #expect(setting.shownDefault(for: .host) == setting.shownDefault(for: .server))
+                }
+                let cells = [
+                    "`\(setting.flag)\(setting.value.name.map { " <\($0)>" } ?? "")` `\(setting.variable)`",
+                    "\(setting.scope)",
+                    setting.value.range ?? "", setting.isRequired ? "required" : setting.shownDefault(for: kind) ?? "",
+                    setting.help(for: kind),
+                ]
+                text += "| \(cells.joined(separator: " | ")) |\n"
+            }
+        }
+        guard ProcessInfo.processInfo.environment["RAFT_WRITES_REFERENCE"] == nil else {
+            return try text.write(to: page, atomically: true, encoding: .utf8)
+        }
+        let isCurrent = text == old
+        #expect(isCurrent, "run .ci/checks/commands --write")
     }
 }

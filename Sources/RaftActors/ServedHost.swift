@@ -1,7 +1,10 @@
 internal import ArgumentParser
 internal import RaftCommandLine
+internal import RaftStorage
 
-struct ServeCommand<Program: ActorProgram>: AsyncParsableCommand {
+/// A program's `serve` command.
+enum ServedHost<Program: ActorProgram>: ServedProcess {
+    static var kind: NodeStart.Starter { .host }
     static var configuration: CommandConfiguration {
         CommandConfiguration(
             commandName: "serve", abstract: "Run one host until SIGTERM or SIGINT.",
@@ -13,17 +16,15 @@ struct ServeCommand<Program: ActorProgram>: AsyncParsableCommand {
                 """)
     }
 
-    @OptionGroup var flags: HostFlags
-
-    func run() async throws {
-        let signals = Signals([.terminate, .interrupt, .hangUp], endOfInput: flags.stopOnEOF)
-        let plan = try HostPlan(flags, ServeValues(environment: Console.environment), defaults: Program.configure)
+    static func run(_ values: SettingValues) async throws {
+        let plan = try ServePlan(values, defaults: Program.configure, version: Program.version)
+        let (settings, node) = (plan.process, plan.process.node)
+        let signals = Signals([.terminate, .interrupt, .hangUp], endOfInput: plan.stopsAtEndOfInput)
         Program.bootstrapLogging()
         let logger = Logger(label: "raft")
-        for warning in HostFlags.misspelled(Console.variableNames, program: programName) {
+        for warning in SettingValues.misspelled(Console.variableNames, for: kind, program: programName) {
             logger.warning("\(warning)")
         }
-        try plan.checkFiles()
         let (untilStop, stop) = AsyncStream.makeStream(of: Void.self)
         let (hangUps, hangUp) = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
         try await withThrowingTaskGroup(of: Void.self) { tasks in
@@ -40,12 +41,8 @@ struct ServeCommand<Program: ActorProgram>: AsyncParsableCommand {
                 }
             }
             defer { tasks.cancelAll() }
-            try await withActorHost(
-                Program.self, id: plan.id, directory: plan.data, listen: plan.listen, tls: plan.tls, hosts: plan.hosts,
-                bootstrap: plan.bootstraps, options: plan.options, maximumConcurrentEffects: plan.maximumEffectCount,
-                effectTimeout: plan.effectTimeout, configure: plan.configure, logger: logger
-            ) { host in
-                logger.notice("host \(plan.id) of cluster \(plan.cluster) listens on \(plan.listen)")
+            try await withActorHost(Program.self, settings, plan.host, logger: logger) { host in
+                logger.notice("host \(node.id) of cluster \(node.cluster) listens on \(settings.listen)")
                 do throws(Failure) { try Systemd.reportStart() } catch { logger.warning("\(error.message)") }
                 do { try await Self.serve(host, until: untilStop, hangUps: hangUps, logger) } catch is Stop {}
             }
@@ -83,6 +80,21 @@ struct ServeCommand<Program: ActorProgram>: AsyncParsableCommand {
                 guard error.code == .deadlineExceeded, !Task.isCancelled else { return }
                 logger.warning("not ready: \(error.message)")
             }
+        }
+    }
+}
+
+extension ServePlan {
+    /// - Parameter version: that of the service, whatever the defaults say.
+    init(_ values: SettingValues, defaults: (inout HostOptions, inout Configuration) -> Void, version: UInt32)
+        throws(Failure)
+    {
+        try self.init(.host, values) { plan in
+            var options = HostOptions()
+            defaults(&options, &plan.process.node)
+            plan.process.adopt(options)
+            (plan.host, plan.process.acceptsUnlistedHosts) = (options.configuration, options.acceptsUnlistedHosts)
+            plan.process.node.applicationVersion = version
         }
     }
 }

@@ -1,0 +1,88 @@
+package import ArgumentParser
+package import RaftStorage
+
+/// What a ``ServeCommand`` runs.
+package protocol ServedProcess: Sendable {
+    static var kind: NodeStart.Starter { get }
+    static var configuration: CommandConfiguration { get }
+    static func run(_ values: SettingValues) async throws
+}
+
+/// A `serve` command, with the flags of ``SettingTable``.
+///
+/// ArgumentParser finds options by reflection and reads them by decoding. This type does both from the table.
+package struct ServeCommand<Process: ServedProcess>: AsyncParsableCommand, CustomReflectable {
+    package static var configuration: CommandConfiguration { Process.configuration }
+
+    /// See ``SettingValues/flags``.
+    package private(set) var flags: [String: String] = [:]
+
+    package init() {}
+
+    package init(from decoder: any Decoder) throws {
+        let container = try decoder.container(keyedBy: Name.self)
+        func read<Section: SettingSection>(_: Section.Type) throws -> [String: String] {
+            try container.decode(
+                OptionGroup<SectionFlags<Section, Process>>.self, forKey: Name(stringValue: Section.title)
+            )
+            .wrappedValue.flags
+        }
+        for section in SettingTable.sections { flags.merge(try read(section)) { $1 } }
+    }
+
+    package var customMirror: Mirror {
+        func group<Section: SettingSection>(_: Section.Type) -> Mirror.Child {
+            (Section.title, OptionGroup<SectionFlags<Section, Process>>(title: Section.title))
+        }
+        return Mirror(self, children: SettingTable.sections.map { group($0) })
+    }
+
+    package func run() async throws { try await Process.run(SettingValues(flags: flags)) }
+}
+
+private struct SectionFlags<Section: SettingSection, Process: ServedProcess>: ParsableArguments, CustomReflectable {
+    private static var settings: [Setting] { Section.settings.filter { $0.scope.contains(Process.kind) } }
+
+    private(set) var flags: [String: String] = [:]
+
+    init() {}
+
+    init(from decoder: any Decoder) throws {
+        let container = try decoder.container(keyedBy: Name.self)
+        for setting in Self.settings {
+            let name = Name(stringValue: setting.flag)
+            flags[setting.flag] =
+                setting.value.name == nil
+                ? try container.decode(Flag<Bool>.self, forKey: name).wrappedValue ? "1" : nil
+                : try container.decode(Option<String?>.self, forKey: name).wrappedValue
+        }
+    }
+
+    var customMirror: Mirror {
+        let children = Self.settings.map { setting -> Mirror.Child in
+            let name = NameSpecification.customLong(String(setting.flag.dropFirst(2)))
+            let text =
+                setting.help(for: Process.kind)
+                + (setting.shownDefault(for: Process.kind).map { " Default: \($0)." } ?? "")
+            guard let value = setting.value.name else {
+                return (
+                    setting.flag,
+                    Flag(wrappedValue: false, name: name, help: ArgumentHelp("\(text)  [\(setting.variable)=1]"))
+                )
+            }
+            return (
+                setting.flag,
+                Option<String?>(name: name, help: ArgumentHelp("\(text)  [\(setting.variable)]", valueName: value))
+            )
+        }
+        return Mirror(self, children: children)
+    }
+}
+
+private struct Name: CodingKey {
+    let stringValue: String
+    var intValue: Int? { nil }
+
+    init(stringValue: String) { self.stringValue = stringValue }
+    init?(intValue: Int) { nil }
+}

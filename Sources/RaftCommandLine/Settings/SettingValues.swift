@@ -1,0 +1,47 @@
+package import RaftStorage
+
+/// Looks up settings: first the flag, then its environment variable.
+package struct SettingValues {
+    /// By their flags. A switch that is set has the value 1.
+    let flags: [String: String]
+    let environment: (String) -> String?
+
+    package init(flags: [String: String] = [:], environment: @escaping (String) -> String? = Console.environment) {
+        (self.flags, self.environment) = (flags, environment)
+    }
+
+    /// Nil if the setting is not given, or is a switch that is off.
+    func given(_ setting: Setting) throws(Failure) -> Setting.Given? {
+        let (flag, variable) = (setting.flag, setting.variable)
+        let text = flags[flag] ?? Console.setting(environment(variable))
+        if setting.isRequired, text?.isEmpty != false {
+            throw Failure(.usage, "\(flag) is missing; add it, or set \(variable)")
+        }
+        guard let text else { return nil }
+        if setting.value.name == nil, !["1", "true", "yes"].contains(text) {
+            guard ["0", "false", "no"].contains(text) else {
+                throw Failure(.usage, "\(variable)=\(text): write 1 or 0")
+            }
+            return nil
+        }
+        return Setting.Given(text: text, flag: flag, source: flags[flag] == nil ? variable : flag)
+    }
+
+    /// Returns a warning for each environment variable with our prefix that is no setting, and so has no effect.
+    ///
+    /// It is no error: a setting of another release has to be ignored, and Kubernetes sets variables such as `RAFT_PORT`.
+    package static func misspelled(
+        _ variables: some Sequence<String>, for kind: NodeStart.Starter, program: String = "raft"
+    ) -> [String] {
+        let prefix = "RAFT_"
+        let known = SettingTable.settings(of: kind).map { String($0.variable.dropFirst(prefix.count)) }.sorted()
+        return variables.filter { $0.hasPrefix(prefix) && $0 != "RAFT_CONTEXT" }.sorted().compactMap { variable in
+            let name = String(variable.dropFirst(prefix.count))
+            let words = name.split(separator: "_")
+            let isOfKubernetes = words.contains("PORT") || words.suffix(2) == ["SERVICE", "HOST"]
+            guard !known.contains(name), !isOfKubernetes else { return nil }
+            let advice = SimilarName.closest(to: name, known).map { "did you mean \(prefix)\($0)?" }
+            return "\(variable) is not a setting and has no effect; \(advice ?? "`\(program) serve --help` lists them")"
+        }
+    }
+}

@@ -1,1 +1,0 @@
-../../../../Sources/RaftCommand/Serve/ServeOptions.swift
