@@ -53,6 +53,8 @@ let package = Package(
         .library(name: "RaftSimulation", targets: ["RaftSimulation"]),
         // Its folder is not `raft`: that would be `Raft` on a disk that does not tell the two apart.
         .executable(name: "raft", targets: ["RaftCommand"]),
+        // `raft` without the key-value server, and so without LMDB.
+        .executable(name: "raft-admin", targets: ["RaftAdminCommand"]),
         .executable(name: "raft-simulate", targets: ["RaftSimulateCommand"]),
         // Preloaded into nodes by `raft chaos power`.
         .library(name: "drop-unsynced", type: .dynamic, targets: ["CDropUnsynced"]),
@@ -149,8 +151,10 @@ package.targets += [
 
 package.targets += [
     .target(name: "CDropUnsynced"),  // Replaces the system calls of whatever is linked with it.
+    library("RaftAdminTool", ["RaftCommandLine", "RaftApplication", "RaftKeyValueModel"]),  // Commands for any cluster.
+    program("RaftAdminCommand", ["RaftAdminTool"]),
     library("RaftEtcdClient", ["RaftEtcd", "NIOHPACK", "NIOHTTP2"]),  // Reads the source of an import.
-    program("RaftCommand", ["RaftServer", "RaftApplication", "RaftEtcdClient", "RaftHistory", "RaftCommandLine"]),
+    program("RaftCommand", ["RaftAdminTool", "RaftServer", "RaftEtcdClient", "RaftHistory"]),
     library("RaftCampaigns", ["RaftSimulation", "RaftGroups"]),  // Hosts, repairs, crash states and mutants.
     library("RaftKeyValueSimulation", ["RaftSimulation", "RaftServer"]),
     program("RaftSimulateCommand", ["RaftCampaigns", "RaftKeyValueSimulation", "ArgumentParser"]),
@@ -206,6 +210,7 @@ package.targets += [
     tests(of: "RaftHistory"),
     tests(of: "RaftSimulation", exclude: ["mutants.txt", "seeds.txt"]),
     tests(of: "RaftEtcdClient"),
+    tests(of: "RaftAdminTool"),
     tests(of: "RaftCommand", exclude: ["kubernetes-schema.json"]),
     tests(of: "RaftCampaigns"),
     tests(of: "RaftKeyValueSimulation"),
@@ -219,7 +224,7 @@ package.targets += [
     tests("PaperTests", ["Raft"]),
     tests("ScenarioTests", ["RaftCampaigns"], exclude: ["mutants.txt"]),  // Runs Tests/Scenarios.
     tests("CorpusTests", ["RaftCommand", "RaftSimulation", "NIOEmbedded"]),  // Runs Tests/Fuzzing/Corpus.
-    tests("IntegrationTests", ["RaftCommand", "RaftSimulation"] + examples.map(\.name)),  // Real processes.
+    tests("IntegrationTests", ["RaftCommand", "RaftAdminCommand", "RaftSimulation"] + examples.map(\.name)),  // Real processes.
     tests(
         "ExamplesTests",
         ["RaftSimulation"]

@@ -5,9 +5,11 @@ internal import RaftPlatform
 /// The root of a program's commands.
 struct ProgramCommand<Program: ActorProgram>: AsyncParsableCommand {
     static var configuration: CommandConfiguration {
-        CommandConfiguration(
+        let own = Program.commands.flatMap { [$0._commandName] + $0.configuration.aliases }
+        let usual: [any ParsableCommand.Type] = [DevCommand<Program>.self, ServeCommand<ServedHost<Program>>.self]
+        return CommandConfiguration(
             commandName: programName, discussion: Failure.exitCodeHelp,
-            subcommands: [DevCommand<Program>.self, ServeCommand<ServedHost<Program>>.self] + Program.commands)
+            subcommands: usual.filter { !own.contains($0._commandName) } + Program.commands)
     }
 
     static func execute(_ arguments: [String]) async -> Never {

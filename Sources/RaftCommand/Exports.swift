@@ -1,2 +1,2 @@
-// Nearly every file uses `Failure` and `Console`.
-@_exported public import RaftCommandLine
+// Nearly every file uses `Failure`, `Console` and `ClientOptions`.
+@_exported public import RaftAdminTool

@@ -10,8 +10,11 @@ private struct Nothing: ReplicatedActor {
     static let messages: [any ActorMessage<Self>.Type] = []
 }
 
+private struct Dev: ParsableCommand {}
+
 private enum Empty: ActorProgram {
     static let actors: [any ReplicatedActor.Type] = [Nothing.self]
+    static let commands: [any ParsableCommand.Type] = [Dev.self]
     static func allows(_ call: ActorCall) -> Bool { false }
 }
 
@@ -96,6 +99,12 @@ struct ServedHostTests {
         let warnings = SettingValues.misspelled(
             ["RAFT_WITNESS", "RAFT_KEEP", "RAFT_MAX_EFFECTS"], for: .host, program: "shop")
         #expect(warnings == ["RAFT_WITNESS is not a setting and has no effect; `shop serve --help` lists them"])
+    }
+
+    @Test("A program's own command wins over ours of the same name")
+    func ownCommand() throws {
+        #expect(try ProgramCommand<Empty>.parseAsRoot(["dev"]) is Dev)
+        #expect(try ProgramCommand<Empty>.parseAsRoot(["serve"]) is ServeCommand<ServedHost<Empty>>)
     }
 
     @Test("A later start needs only the host's own address, unless it accepts only listed hosts")

@@ -4,6 +4,7 @@ import RaftClient
 import RaftTransport
 import Testing
 
+@testable import RaftAdminTool
 @testable import RaftCommand
 
 @Suite("Command-line arguments")
@@ -101,7 +102,7 @@ struct ArgumentTests {
     @Test("A recovery that is to be compared with its own directory is refused before that is opened")
     func comparedWithItself() throws {
         let options = try RecoverOptions.parse(["--data", "raft/data", "--compare", "./raft/data/"])
-        let failure = #expect(throws: Failure.self) { try options.load() }
+        let failure = #expect(throws: Failure.self) { try options.load(isKeyValue: true) }
         #expect(failure?.code == .usage)
         #expect(failure?.message.hasPrefix("--compare names the same directory as --data") == true)
     }
@@ -131,8 +132,10 @@ struct ArgumentTests {
         #expect(throws: (any Error).self, "a live view is no JSON") {
             try RaftCommand.parseAsRoot(["top", "-o", "json"])
         }
-        #expect(try RaftCommand.parseAsRoot(["snapshot", "inspect", "x"]) is SnapshotInspect)
-        #expect(try RaftCommand.parseAsRoot(["snapshot", "inspect", "--data", "d", "--verify"]) is SnapshotInspect)
+        #expect(try RaftCommand.parseAsRoot(["snapshot", "inspect", "x"]) is SnapshotInspect<KeyValueData>)
+        #expect(
+            try RaftCommand.parseAsRoot(["snapshot", "inspect", "--data", "d", "--verify"])
+                is SnapshotInspect<KeyValueData>)
         for wrong in [[], ["x", "--data", "d"]] {
             #expect(throws: (any Error).self) { try RaftCommand.parseAsRoot(["snapshot", "inspect"] + wrong) }
         }

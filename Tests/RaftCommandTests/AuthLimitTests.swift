@@ -2,6 +2,7 @@ import ArgumentParser
 import RaftKeyValueModel
 import Testing
 
+@testable import RaftAdminTool
 @testable import RaftCommand
 
 @Suite("raft auth limit and usage")

@@ -1,5 +1,6 @@
 import Testing
 
+@testable import RaftAdminTool
 @testable import RaftCommand
 
 @Suite("raft dev")

@@ -2,6 +2,7 @@ import Raft
 import RaftKeyValue
 import Testing
 
+@testable import RaftAdminTool
 @testable import RaftCommand
 
 @Suite("Printing log entries")
@@ -10,7 +11,7 @@ struct EntryViewTests {
         var builder = EntryBatch.Builder(first: 99, term: 7)
         add(&builder)
         guard let batch = builder.finish() else { return [] }
-        return (0..<batch.count).map { EntryView(batch[$0]) }
+        return (0..<batch.count).map { EntryView(batch[$0], server: KeyValueData.self) }
     }
 
     private static func encoded(_ command: KeyValueCommand) -> [UInt8] {

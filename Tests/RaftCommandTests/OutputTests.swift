@@ -5,6 +5,7 @@ import Raft
 import RaftClient
 import Testing
 
+@testable import RaftAdminTool
 @testable import RaftCommand
 
 @Suite("Output")
@@ -46,17 +47,19 @@ struct OutputTests {
             byteCount: 10, checksum: 6)
         let head = #"{"file":"f","id":"0000000000000005-7","index":40,"term":3,"bytes":10,"members":["#
         #expect(
-            SnapshotInspect.json("f", .success(manifest)).text == head
+            SnapshotInspect<KeyValueData>.json("f", .success(manifest)).text == head
                 + #"{"id":1,"address":"a:1","voter":true,"incarnation":"000000000000000a","preference":"preferred","promotedWhenReady":false},"#
                 + #"{"id":2,"address":"b:1","voter":false,"incarnation":null,"preference":"ordinary","promotedWhenReady":true}"#
                 + #"],"leaseMilliseconds":900}"#)
         #expect(
-            SnapshotInspect.table([("f", .success(manifest))]).text(color: false)
+            SnapshotInspect<KeyValueData>.table([("f", .success(manifest))]).text(color: false)
                 == "THROUGH  BYTES  MEMBERS  FILE\n40@3     10     1, 2     f\n")
         manifest.configuration = try ClusterConfiguration(voters: [.init(id: 1, address: "a:1")])
-        #expect(SnapshotInspect.json("f", .success(manifest)).text.hasSuffix(#"],"leaseMilliseconds":null}"#))
         #expect(
-            SnapshotInspect.json("f", .failure(RaftError(.corrupt, "bad"))).text == #"{"file":"f","damage":"bad"}"#)
+            SnapshotInspect<KeyValueData>.json("f", .success(manifest)).text.hasSuffix(#"],"leaseMilliseconds":null}"#))
+        #expect(
+            SnapshotInspect<KeyValueData>.json("f", .failure(RaftError(.corrupt, "bad"))).text
+                == #"{"file":"f","damage":"bad"}"#)
     }
 
     @Test(

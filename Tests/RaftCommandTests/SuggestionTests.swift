@@ -1,5 +1,6 @@
 import Testing
 
+@testable import RaftAdminTool
 @testable import RaftCommand
 
 @Suite("Suggestions for mistyped commands")
@@ -11,14 +12,14 @@ struct SuggestionTests {
             (["gett", "a"], "Did you mean `raft get`?"),
         ])
     func mistyped(arguments: [String], line: String) {
-        #expect(Suggestion.line(for: arguments) == line)
+        #expect(Suggestion.line(for: arguments, of: RaftCommand.self) == line)
     }
 
     @Test(
         "Nothing is suggested for a right command, an option, or a word that resembles none",
         arguments: [["get", "stauts"], ["--hepl"], ["frobnicate"], [], [""]])
     func others(arguments: [String]) {
-        #expect(Suggestion.line(for: arguments) == nil)
+        #expect(Suggestion.line(for: arguments, of: RaftCommand.self) == nil)
     }
 
     @Test("Only commands that take a key explain how to write one that begins with -")

@@ -3,6 +3,7 @@ import RaftClient
 import RaftTransport
 import Testing
 
+@testable import RaftAdminTool
 @testable import RaftCommand
 
 @Suite("The timeout of a command")

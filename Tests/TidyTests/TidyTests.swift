@@ -82,8 +82,12 @@ struct TidyTests {
 
     @Test("Libraries do not import Foundation, but executables may")
     func noFoundation() {
-        // RaftCommandLine is the part of `raft` that other executables share; ModuleGraphTests keeps it out of the rest.
-        let executables = ["Sources/RaftCommand/", "Sources/RaftCommandLine/", "Sources/RaftSimulateCommand/"]
+        // RaftCommandLine and RaftAdminTool are parts of `raft` that other executables share; ModuleGraphTests keeps them
+        // out of the rest.
+        let executables = [
+            "Sources/RaftCommand/", "Sources/RaftAdminTool/", "Sources/RaftCommandLine/",
+            "Sources/RaftSimulateCommand/",
+        ]
         for file in Self.sources where !executables.contains(where: file.path.hasPrefix) {
             for (number, text) in file.code where Self.holds(text, "import") && text.contains("Foundation") {
                 breach(

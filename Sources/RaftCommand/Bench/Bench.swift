@@ -136,7 +136,7 @@ struct Bench: AsyncParsableCommand {
         #endif
         let ways = try (0..<connections).map { _ throws(Failure) in
             let loop = MultiThreadedEventLoopGroup.singleton.next()
-            let client = try ClientOptions.client(
+            let client = try KeyValueClient(
                 context, .client, timeout: options.timeout.duration, usesSessions: sessions, spreadsReads: spreadReads,
                 forwardsWrites: forwarding.forward, on: loop)
             return BenchRun.Way(client: client, executor: LoopExecutor(loop), usesCompletions: !tasks)
@@ -193,7 +193,7 @@ struct Bench: AsyncParsableCommand {
                         let (done, failed, p99) = run.progress
                         let seconds = (ContinuousClock.now - start).components.seconds
                         Console.replaceLine(
-                            with: "\(seconds) s: \(done) done, p99 \(BenchReport.shown(p99)), \(failed) failed")
+                            with: "\(seconds) s: \(done) done, p99 \(LatencyHistogram.shown(p99)), \(failed) failed")
                     }
                     return nil
                 }

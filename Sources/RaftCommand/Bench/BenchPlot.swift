@@ -24,7 +24,7 @@ struct BenchPlot {
         lines += rates + latencies
         for part in 0...4 {
             let seconds = length * Double(part) / 4
-            lines.append(text(x(seconds), 450, "\(BenchReport.number(seconds)) s", anchor: "middle"))
+            lines.append(text(x(seconds), 450, "\(LatencyHistogram.number(seconds)) s", anchor: "middle"))
         }
         return (lines + ["</svg>"]).joined(separator: "\n") + "\n"
     }
@@ -39,7 +39,7 @@ struct BenchPlot {
         var lines = [text(Self.left, Self.rateTop - 8, "calls a second")]
         for part in 0...4 {
             let value = highest * Double(part) / 4
-            lines += rule(at: y(value), BenchReport.number(value))
+            lines += rule(at: y(value), LatencyHistogram.number(value))
         }
         lines.append(line(zip(middles, values).map { ($0, y(min($1, highest))) }, "#15803d"))
         var hasFailures = false
@@ -69,7 +69,7 @@ struct BenchPlot {
         var lines = [text(Self.left, Self.latencyTop - 8, "latency")]
         var mark = least
         while mark <= highest {
-            lines += rule(at: y(mark), BenchReport.shown(mark))
+            lines += rule(at: y(mark), LatencyHistogram.shown(mark))
             mark *= 10
         }
         for (place, share) in Self.shares.enumerated() {

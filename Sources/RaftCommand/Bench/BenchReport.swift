@@ -12,10 +12,6 @@ struct BenchReport {
     private var seconds: Double { max(Double(elapsed.nanoseconds) / 1e9, 1e-9) }
     private var throughput: Double { Double(tally.doneCount) / seconds }
 
-    static let shares: [(name: String, share: Double)] = [
-        ("p50", 0.5), ("p90", 0.9), ("p99", 0.99), ("p99.9", 0.999),
-    ]
-
     /// A one-line description of the run.
     var title: String {
         let clients = plan.clientCount == 1 ? "1 client" : "\(plan.clientCount) clients"
@@ -24,17 +20,20 @@ struct BenchReport {
 
     func text(color: Bool) -> String {
         let pace =
-            plan.rate.map { "\(Self.number($0)) calls a second, latencies measured from when each call was due" }
+            plan.rate.map {
+                "\(LatencyHistogram.number($0)) calls a second, latencies measured from when each call was due"
+            }
             ?? "each client makes its next call when it gets its answer"
-        var table = Table(["CALL", "DONE"] + Self.shares.map { $0.name.uppercased() } + ["MAX"])
+        var table = Table(["CALL", "DONE"] + LatencyHistogram.shares.map { $0.name.uppercased() } + ["MAX"])
         var rows = BenchCall.allCases.compactMap { call in tally.latencies[call].map { (call.rawValue, $0) } }
         if rows.count > 1 { rows.append(("all", tally.all)) }
         for (name, latencies) in rows {
-            let times = Self.shares.map { latencies.percentile($0.share) } + [latencies.maximum]
-            table.add([.init(name), .init("\(latencies.count)")] + times.map { .init(Self.shown($0)) })
+            let times = LatencyHistogram.shares.map { latencies.percentile($0.share) } + [latencies.maximum]
+            table.add([.init(name), .init("\(latencies.count)")] + times.map { .init(LatencyHistogram.shown($0)) })
         }
         var text = "\(title); \(pace)\n"
-        text += "\(tally.doneCount) done in \(Self.number(seconds)) s, \(Self.number(throughput)) a second\n"
+        text +=
+            "\(tally.doneCount) done in \(LatencyHistogram.number(seconds)) s, \(LatencyHistogram.number(throughput)) a second\n"
         if !rows.isEmpty { text += table.text(color: color) }
         if tally.failedSwapCount > 0 {
             text += "\(tally.failedSwapCount) of the cas calls found another value, and changed nothing\n"
@@ -55,7 +54,9 @@ struct BenchReport {
         func times(_ latencies: LatencyHistogram) -> JSON {
             .object(
                 [.init("done", .number(UInt64(latencies.count)))]
-                    + Self.shares.map { .init("\($0.name)Nanoseconds", .number(latencies.percentile($0.share))) }
+                    + LatencyHistogram.shares.map {
+                        .init("\($0.name)Nanoseconds", .number(latencies.percentile($0.share)))
+                    }
                     + [.init("maximumNanoseconds", .number(latencies.count > 0 ? latencies.maximum : nil))])
         }
         let calls = BenchCall.allCases.compactMap { call in
@@ -75,23 +76,4 @@ struct BenchReport {
         ])
     }
 
-    /// A time with three significant digits: `850 ns`, `12.3 µs`, `4.56 ms`, `1.20 s`.
-    static func shown(_ nanoseconds: UInt64?) -> String {
-        guard let nanoseconds else { return "-" }
-        let units: [(String, Double)] = [("s", 1e9), ("ms", 1e6), ("µs", 1e3)]
-        for (unit, size) in units where Double(nanoseconds) >= size {
-            return "\(number(Double(nanoseconds) / size)) \(unit)"
-        }
-        return "\(nanoseconds) ns"
-    }
-
-    /// A number with three significant digits, or with all digits before the decimal point.
-    static func number(_ value: Double) -> String {
-        let digits = value < 9.995 ? 2 : value < 99.95 ? 1 : 0
-        let scale = digits == 2 ? 100 : digits == 1 ? 10 : 1
-        let scaled = Int((value * Double(scale)).rounded())
-        guard digits > 0 else { return "\(scaled)" }
-        let fraction = String(scaled % scale)
-        return "\(scaled / scale)." + String(repeating: "0", count: digits - fraction.count) + fraction
-    }
 }

@@ -40,8 +40,3 @@ struct BenchTally: Sendable {
         messages.merge(other.messages) { first, _ in first }
     }
 }
-
-extension Duration {
-    /// The duration in whole nanoseconds.
-    var nanoseconds: Int64 { Int64(attoseconds / 1_000_000_000) }
-}

@@ -53,7 +53,7 @@ final class ChaosCluster: Sendable {
             }
             layout = try DevLayout.make(directory, addresses: addresses)
             context = try ClusterContext.load(layout.contextFile)
-            admin = try ClientOptions.client(context, .admin, timeout: .milliseconds(500))
+            admin = try KeyValueClient(context, .admin, timeout: .milliseconds(500))
         } catch {
             await namespaces?.remove()
             throw error
@@ -61,7 +61,7 @@ final class ChaosCluster: Sendable {
     }
 
     func client(timeout: Duration, usesSessions: Bool, forwardsWrites: Bool) throws(Failure) -> KeyValueClient {
-        try ClientOptions.client(
+        try KeyValueClient(
             context, .client, timeout: timeout, usesSessions: usesSessions, forwardsWrites: forwardsWrites)
     }
 

@@ -73,7 +73,7 @@ struct KeyExport: AsyncParsableCommand, TakesBytes {
         }
         do {
             let snapshot = try SavedSnapshot(file.path).reader
-            guard try OwnData.isKeyValue(snapshot) else {
+            guard try KeyValueData.isKeyValue(snapshot) else {
                 throw Failure(.refused, "\(file.name) holds a program's own state machine, which has no keys to export")
             }
             let keys = try SnapshotKeys(of: snapshot, in: range, revision: past.revision)

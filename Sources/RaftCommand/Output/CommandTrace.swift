@@ -17,7 +17,7 @@ struct CommandTrace {
     }
 
     /// - Parameter endpoints: the nodes to ask for their spans.
-    func report(_ client: KeyValueClient, _ endpoints: [String]) async {
+    func report(_ client: AdminClient, _ endpoints: [String]) async {
         try? await Task.sleep(for: Self.delay)
         var view = TraceView(trace: trace)
         view.add(recorder.spans(of: trace), from: "client")

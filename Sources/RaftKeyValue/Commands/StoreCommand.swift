@@ -24,7 +24,7 @@ package enum StoreCommand: Hashable, Sendable {
     case refuse(String)
 
     /// The highest revision to continue with. Readers of JSON are exact up to twice as much.
-    package static let maximumRevision: UInt64 = 1 << 52
+    package static let maximumRevision = KeyValue.maximumRevision
 
     @inline(__always)
     package init(_ command: KeyValueCommand) {

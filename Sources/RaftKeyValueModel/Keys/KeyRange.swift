@@ -39,6 +39,8 @@ public struct KeyRange: Hashable, Sendable {
 /// A *revision* is the log index of the command that made a change: one increasing number for the whole cluster. All
 /// changes of one command, such as a transaction, have the same revision.
 public struct KeyValue: Hashable, Sendable {
+    package static let maximumRevision: UInt64 = 1 << 52
+
     public var key, value: [UInt8]
     /// The revision at which the value was set.
     public var revision: UInt64

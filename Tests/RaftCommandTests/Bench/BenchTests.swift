@@ -161,6 +161,6 @@ struct BenchTests {
             (4_560_000, "4.56 ms"), (9_996_000, "10.0 ms"), (1_200_000_000, "1.20 s"), (120_000_000_000, "120 s"),
         ] as [(UInt64?, String)])
     func times(_ nanoseconds: UInt64?, _ text: String) {
-        #expect(BenchReport.shown(nanoseconds) == text)
+        #expect(LatencyHistogram.shown(nanoseconds) == text)
     }
 }

@@ -7,6 +7,7 @@ import RaftTransport
 import TestSupport
 import Testing
 
+@testable import RaftAdminTool
 @testable import RaftCommand
 
 /// Checks the files of Deploy/Kubernetes without a cluster: their fields, and what the program does with them.
@@ -106,7 +107,7 @@ struct KubernetesTests {
         for member in 1...count {
             let first = try configuration(of: member, isFirstStart: true)
             #expect(first.node.id == NodeID(UInt64(member)) && first.origin == .bootstrap)
-            #expect(first.zone == "eu-\(member)")
+            #expect(first.node.zone == "eu-\(member)")
             let list = try #require(first.members)
             #expect(list.voters.count == count)
             let service = try #require(members["spec"]["serviceName"].string)

@@ -1,1 +1,1 @@
-../../../../Sources/RaftCommand/Bundles/BundleFile.swift
+../../../../Sources/RaftAdminTool/Bundles/BundleFile.swift

@@ -1,1 +1,1 @@
-../../../../Sources/RaftCommand/Bundles/BundlePlan.swift
+../../../../Sources/RaftAdminTool/Bundles/BundlePlan.swift

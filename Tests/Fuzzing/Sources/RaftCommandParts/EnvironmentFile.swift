@@ -1,1 +1,1 @@
-../../../../Sources/RaftCommand/Installed/EnvironmentFile.swift
+../../../../Sources/RaftAdminTool/Installed/EnvironmentFile.swift

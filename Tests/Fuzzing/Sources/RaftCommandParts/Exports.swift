@@ -1,1 +1,1 @@
-../../../../Sources/RaftCommand/Exports.swift
+../../../../Sources/RaftAdminTool/Exports.swift

@@ -1,1 +1,1 @@
-../../../../Sources/RaftCommand/Installed/FileOwner.swift
+../../../../Sources/RaftAdminTool/Installed/FileOwner.swift

@@ -1,1 +1,1 @@
-../../../../Sources/RaftCommand/Installed/Installation.swift
+../../../../Sources/RaftAdminTool/Installed/Installation.swift

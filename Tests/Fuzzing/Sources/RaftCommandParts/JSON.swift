@@ -1,1 +1,1 @@
-../../../../Sources/RaftCommand/Output/JSON.swift
+../../../../Sources/RaftAdminTool/Output/JSON.swift

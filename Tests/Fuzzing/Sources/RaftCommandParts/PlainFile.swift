@@ -1,1 +1,1 @@
-../../../../Sources/RaftCommand/Input/PlainFile.swift
+../../../../Sources/RaftAdminTool/Input/PlainFile.swift

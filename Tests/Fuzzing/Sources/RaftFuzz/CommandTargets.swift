@@ -8,6 +8,7 @@ internal import RaftKeyValueModel
 #if canImport(RaftCommandParts)
     @testable internal import RaftCommandParts
 #else
+    @testable internal import RaftAdminTool
     @testable internal import RaftCommand
     @testable internal import RaftEtcdClient
 #endif

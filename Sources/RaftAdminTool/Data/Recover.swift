@@ -1,0 +1,179 @@
+internal import ArgumentParser
+internal import Raft
+internal import RaftStorage
+
+struct Recover<Server: ServerData>: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "recover",
+            abstract: "Recover from the permanent loss of a quorum, with the data of one member.",
+            discussion: """
+                Unsafe. Use it only if a majority of the voters is lost for ever: acknowledged writes that only the lost members \
+                had are gone. The commands work on the data directories of stopped nodes.
+                """,
+            subcommands: [RecoverPlan<Server>.self, RecoverApply<Server>.self])
+    }
+
+}
+
+/// The options of both commands.
+struct RecoverOptions: ParsableArguments {
+    @Option(help: ArgumentHelp("The data directory of the member to recover from.", valueName: "dir")) var data: String
+
+    @Option(
+        help: ArgumentHelp(
+            "The data directory of another surviving member; may be given more than once. The recovery is refused if one of them has a newer log. They fill the gaps that damage has left.",
+            valueName: "dir"))
+    var compare: [String] = []
+
+    @Option(help: ArgumentHelp("The new address of the node. Default: its old address.", valueName: "host:port"))
+    var address: String?
+
+    @Flag(help: "Without --compare, recover what is intact even if the end of the log is damaged.")
+    var acceptLoss = false
+
+    @Flag(help: "Recover a copy for practice or to read it: the old cluster does not stop when it meets the result.")
+    var drill = false
+
+    @OptionGroup var generation: SuccessionOptions
+
+    func validate() throws {
+        if drill, !generation.supersedeGeneration.isEmpty {
+            throw ValidationError("--drill stops no generation; leave out --supersede-generation or --drill")
+        }
+    }
+
+    func load(isKeyValue: Bool) throws(Failure) -> OfflineRecovery {
+        let succession = generation.succession(supersedesSource: !drill, isKeyValue: isKeyValue)
+        if let address { try MembersArgument.checkMemberAddress(address, "--address") }
+        guard !compare.contains(where: { PlainFile.absolute($0) == PlainFile.absolute(data) }) else {
+            throw Failure(.usage, "--compare names the same directory as --data; name those of other members, or none")
+        }
+        var generator = SystemRandomNumberGenerator()
+        do throws(RaftError) {
+            return try OfflineRecovery(
+                data: data, comparing: compare, address: address, acceptsLoss: acceptLoss, succession: succession,
+                using: &generator)
+        } catch {
+            throw Failure(error)
+        }
+    }
+}
+
+struct RecoverPlan<Server: ServerData>: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "plan",
+            abstract: "Show what a recovery would do, without changing anything.",
+            discussion: """
+                The new incarnation and entry are random, and differ each time.
+
+                \(Failure.exitCodeHelp)
+                """)
+    }
+
+    @OptionGroup var options: RecoverOptions
+
+    @Option(name: [.customShort("o"), .customLong("output")], help: "The output format: table or json.")
+    var output = OutputFormat.table
+
+    func run() throws {
+        let recovery = try options.load(isKeyValue: Server.isKeyValue(directory: options.data))
+        defer { recovery.close() }
+        let view = RecoverView(plan: recovery.plan, data: options.data, damage: recovery.damageNotes)
+        switch output {
+        case .table: try Console.out(view.text)
+        case .json: try Console.out(view.json.text + "\n")
+        }
+    }
+}
+
+struct RecoverApply<Server: ServerData>: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "apply",
+            abstract: "Create a new cluster of one member from its data.",
+            discussion: """
+                Prints the plan, and asks you to confirm it with the cluster's name. Writes a new data directory. The old one is \
+                kept, with a marker that prevents a node from starting on it. If the command is interrupted, run it again to \
+                finish: there is always one usable directory. Then start the node on the new directory, with its old \
+                certificate, and add the other nodes with --join and empty data directories.
+
+                For a program with its own state machine, only that program can apply the log. The command then writes the file \
+                DIR.recover beside the new directory, and the program does the rest when it is started on DIR.
+
+                \(Failure.exitCodeHelp)
+                """)
+    }
+
+    @OptionGroup var options: RecoverOptions
+
+    @Option(help: ArgumentHelp("The new data directory, which must not exist or be empty.", valueName: "dir")) var into:
+        String
+
+    @Flag(help: "Do not ask for confirmation.") var yes = false
+
+    func run() throws {
+        let isFinished: Bool
+        do throws(RaftError) { isFinished = try OfflineRecovery.finish(data: options.data, into: into) } catch {
+            throw Failure(error)
+        }
+        if isFinished {
+            return try Console.out(
+                "\(into) has already been recovered from \(options.data); nothing is left to do\n",
+                orExitWith: .unwritten)
+        }
+        let isKeyValue = Server.isKeyValue(directory: options.data)
+        let recovery = try options.load(isKeyValue: isKeyValue)
+        defer { recovery.close() }
+        let (plan, options) = (recovery.plan, options)
+        try Console.out(RecoverView(plan: plan, data: options.data, damage: recovery.damageNotes).text)
+        try confirm(plan.survivor.cluster)
+        guard isKeyValue else {
+            return try order(for: plan.survivor.node, copies: recovery.damageNotes.isEmpty ? [] : options.compare)
+        }
+        let progress = ProgressLine()
+        do throws(RaftError) {
+            // The old directory names the new one, and that is read in any working directory.
+            try Server.recover(recovery, into: PlainFile.absolute(into)) { step in
+                switch step {
+                case .applying(let index, let last): progress.show("applied entry \(index) of \(last)")
+                case .writing(let count): progress.show("wrote \(count) bytes of state")
+                }
+            }
+        } catch {
+            throw Failure(error)
+        }
+        progress.end()
+        let listen = MembersArgument.listenOptions(plan.configuration.address(of: plan.survivor.node))
+        try Console.out(
+            """
+            cluster generation id \(String(plan.mark, radix: 16))
+            done. Start this node first, alone: raft serve --id \(plan.survivor.node) --cluster \(plan.survivor.cluster) --data \(into) \(listen) …
+            Then start each other node with --join and an empty data directory, and add it: raft member add ID HOST:PORT --promote
+
+            """, orExitWith: .unwritten)
+    }
+
+    private func order(for node: NodeID, copies: [String]) throws {
+        var order = RecoveryOrder(
+            from: PlainFile.absolute(options.data), into: PlainFile.absolute(into), address: options.address,
+            copies: copies.map(PlainFile.absolute), acceptsLoss: options.acceptLoss)
+        order.succession = options.generation.succession(supersedesSource: !options.drill, isKeyValue: false)
+        do throws(RaftError) { try order.write() } catch { throw Failure(error) }
+        try Console.out(
+            """
+            \(options.data) holds a program's own state machine. Start that program as node \(node), alone, on the directory \(into): it completes the recovery, as \(order.path) says.
+            Then start each other node with `members: .join` and an empty directory, and add it: raft member add ID HOST:PORT --promote
+
+            """, orExitWith: .unwritten)
+    }
+
+    private func confirm(_ cluster: String) throws(Failure) {
+        guard !yes else { return }
+        Console.error("type the cluster's name to continue: ", prefix: "", ending: "")
+        guard readLine() == cluster else {
+            throw Failure(.refused, "that is not \"\(cluster)\"; nothing was changed")
+        }
+    }
+}

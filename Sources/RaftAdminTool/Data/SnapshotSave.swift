@@ -1,0 +1,137 @@
+internal import ArgumentParser
+internal import Raft
+internal import RaftRouting
+internal import RaftStorage
+internal import RaftTransport
+
+struct SnapshotSave: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "save",
+        abstract: "Save a new snapshot to a file, as a backup.",
+        discussion: """
+            The snapshot is created by the leader, so it contains every write acknowledged before. The cluster keeps \
+            working meanwhile. The data is written to FILE.tmp, which is renamed to FILE once it is complete and durable; \
+            then the file is read again to verify its checksums. An interrupted command leaves FILE.tmp, which the next one \
+            overwrites. --timeout applies to each step: finding the leader, creating the snapshot, and reading each piece.
+
+            With -, the snapshot is written to standard output, and messages to standard error: \
+            raft snapshot save - | gzip > backup.gz. If the exit code is not 0, the output is incomplete.
+
+            \(Failure.exitCodeHelp)
+            """)
+
+    @Argument(help: "The file to write; - for standard output.") var file: String
+
+    @Option(
+        help: ArgumentHelp(
+            "Save the state of this node, which need not be the leader but must not be a witness. Use this when there is no leader.",
+            valueName: "host:port"))
+    var endpoint: String?
+
+    @Flag(help: "Replace an existing file, once the new one is complete.") var replace = false
+
+    @OptionGroup var options: AdminOptions
+
+    func validate() throws {
+        do throws(Failure) {
+            if let endpoint { try MembersArgument.checkAddress(endpoint, "--endpoint") }
+        } catch {
+            throw ValidationError(error.message)
+        }
+    }
+
+    func run() async throws {
+        if isStreamed, Console.isOutputTerminal {
+            throw Failure(.usage, "standard output is a terminal; name a file, or pipe the output to another program")
+        }
+        let manifest = try await options.withAdmin(saysWaiting: false) { client, context in
+            let node = try await client.retrying(for: options.timeout.duration) {
+                guard let endpoint else { return try await Self.leader(client, context) }
+                _ = try await client.status(of: endpoint)
+                return endpoint
+            }
+            // Open the file first, so that the node does not create a snapshot in vain.
+            let writer = try Self.local {
+                isStreamed
+                    ? try SavedSnapshot.write(at: UTC.now, Self.stream)
+                    : try SavedSnapshot.write(file, replacing: replace, at: UTC.now)
+            }
+            defer { writer.abandon() }
+            let built = try await client.triggerSnapshot(onceServing: node, timeout: options.timeout.duration)
+            if endpoint != nil, let status = try? await client.status(of: node), status.leader == nil,
+                status.last.index > built.last.index
+            {
+                Console.error(
+                    "the node has no leader, and its log ends at \(status.last): the backup lacks the entries after \(built.last), which may be acknowledged writes. `raft recover` and `raft group recover` keep them"
+                )
+            }
+            return try await Self.copy(
+                SnapshotDownload(client, of: node, built.id, timeout: options.timeout.duration), to: writer)
+        }
+        if !isStreamed { try Self.local { try SavedSnapshot(file).verify() } }
+        let summary = SnapshotSummary(id: manifest.id, last: manifest.last, byteCount: manifest.byteCount)
+        let text =
+            switch options.output {
+            case .table:
+                "saved through \(summary.last) (\(summary.byteCount) bytes, snapshot \(summary.id)) to \(isStreamed ? "standard output" : file)\n"
+            case .json: JSON.object([.init("file", .string(file))] + summary.fields).text + "\n"
+            }
+        if isStreamed {
+            Console.error(text, prefix: "", ending: "")
+        } else {
+            try Console.out(text, orExitWith: .unwritten)
+        }
+    }
+
+    private var isStreamed: Bool { file == "-" }
+
+    /// Writes to standard output. A closed pipe is an error here, since the backup would be incomplete.
+    private static func stream(_ bytes: [UInt8]) throws(RaftError) {
+        do throws(Failure) {
+            guard try Console.outPart(bytes) else {
+                throw Failure(.refused, "the reader of standard output closed the pipe; the snapshot is incomplete")
+            }
+        } catch {
+            throw RaftError(.storage, error.message)
+        }
+    }
+
+    private static func leader(_ client: some ClusterAdministration, _ context: ClusterContext) async throws -> String {
+        let status = try await Status.gather(client, context)
+        guard let leader = status.nodes.first(where: { $0.id == status.leader && $0.status?.role == "leader" }) else {
+            throw RaftClientError(
+                .unavailable,
+                "\(status.leader.map { "node \($0) leads, but does not answer this client" } ?? "there is no leader"); raise --timeout, or save the state of one node with --endpoint"
+            )
+        }
+        return leader.address
+    }
+
+    /// Copies the snapshot, and returns its manifest.
+    private static func copy(
+        _ download: SnapshotDownload, to writer: any SnapshotWriter
+    ) async throws -> SnapshotManifest {
+        var download = download
+        let progress = ProgressLine()
+        var manifest: SnapshotManifest?
+        while let piece = try await download.next() {
+            manifest = piece.manifest
+            try local { try writer.write(piece.bytes[...]) }
+            progress.show("read \(piece.end) of \(piece.manifest.byteCount) bytes")
+        }
+        progress.end()
+        guard let manifest else { throw Failure(.refused, "nothing was read") }
+        try local { try writer.commit(manifest) }
+        return manifest
+    }
+
+    /// Runs local work, and converts its errors to a ``Failure``.
+    private static func local<Result>(_ body: () throws -> Result) throws -> Result {
+        do { return try body() } catch {
+            guard case .exists(let path)? = (error as? RaftError)?.cause as? FileProblem else {
+                throw Failure(.refused, "\(error)")
+            }
+            throw Failure(.refused, "the file \(path) already exists; name another, or replace it with --replace")
+        }
+    }
+}

@@ -1,0 +1,2 @@
+// Nearly every file uses `Failure` and `Console`.
+@_exported public import RaftCommandLine

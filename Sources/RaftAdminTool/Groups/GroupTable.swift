@@ -1,0 +1,238 @@
+internal import Raft
+internal import RaftRouting
+
+/// The hosts and their groups, assembled from each host's own answer.
+struct GroupTable {
+    typealias Answer = (endpoint: String, result: Result<GroupList, RaftClientError>)
+
+    struct Row {
+        /// The leader's replica, or else the one that knows most.
+        var replica: GroupList.Replica
+        var leader: NodeID?
+        var problem: String?
+    }
+
+    let hosts: [Answer]
+    /// Those without a leader first, and then those with another problem.
+    let rows: [Row]
+
+    init(_ hosts: [Answer]) {
+        self.hosts = hosts.sorted { Self.order($0) < Self.order($1) }
+        var replicas: [String: [(host: NodeID, replica: GroupList.Replica)]] = [:]
+        let lists = self.hosts.compactMap { try? $0.result.get() }
+        for list in lists {
+            for replica in list.replicas { replicas[replica.group, default: []].append((list.host, replica)) }
+        }
+        let answering = Set(lists.map(\.host))
+        let troubled = lists.compactMap { list in
+            list.problem.map { (host: list.host, text: "host \(list.host): \($0)") }
+        }
+        rows = replicas.values.compactMap { Self.row($0, answering, troubled) }.sorted {
+            ($0.leader == nil ? 0 : $0.problem == nil ? 2 : 1, $0.replica.group)
+                < ($1.leader == nil ? 0 : $1.problem == nil ? 2 : 1, $1.replica.group)
+        }
+    }
+
+    private static func order(_ answer: Answer) -> (NodeID, String) {
+        ((try? answer.result.get().host) ?? NodeID(.max), answer.endpoint)
+    }
+
+    private static func row(
+        _ all: [(host: NodeID, replica: GroupList.Replica)], _ answering: Set<NodeID>,
+        _ troubled: [(host: NodeID, text: String)]
+    ) -> Row? {
+        func rank(_ replica: GroupList.Replica) -> (UInt64, Int, UInt64) {
+            (replica.term, replica.role == "leader" ? 1 : 0, replica.applied)
+        }
+        guard let best = all.max(by: { rank($0.replica) < rank($1.replica) })?.replica else { return nil }
+        // A leader that has answered speaks for itself.
+        let leader = best.leader.flatMap { best.role == "leader" || !answering.contains($0) ? $0 : nil }
+        let stopped = all.first { $0.replica.role == "stopped" }.map { host, replica in
+            let cure = "; `raft group move \(best.group) --from \(host) --to \(host)` builds it again"
+            return (replica.problem ?? "the replica on host \(host) has stopped") + (leader == nil ? "" : cure)
+        }
+        let missing = best.voters.filter { voter in !all.contains { $0.host == voter } }.map {
+            answering.contains($0) ? "host \($0) has no replica" : "host \($0) does not answer"
+        }
+        let lacking = missing.isEmpty ? nil : missing.joined(separator: "; ")
+        let namesake = all.first { ![0, best.generation].contains($0.replica.generation) && best.generation != 0 }.map {
+            "host \($0.host) has another group of this name, with the voters \($0.replica.voters)"
+        }
+        let stalled = troubled.first { (best.voters + best.learners).contains($0.host) }?.text
+        let moves = all.map { host, replica in
+            replica.movingFrom.map { "the move from host \($0) to \(host) is not complete" }
+        }
+        let problems: [String?] =
+            [namesake, stopped, lacking, stalled, best.problem] + all.map(\.replica.problem) + moves
+        let problem = problems.compactMap { $0 }.first
+        return Row(
+            replica: best, leader: leader,
+            problem: leader == nil ? "no leader" + (problem.map { "; \($0)" } ?? "") : problem)
+    }
+
+    var lists: [GroupList] { hosts.compactMap { try? $0.result.get() } }
+
+    // MARK: Asking
+
+    /// Asks the endpoints, and then the hosts that they know.
+    init(_ client: some ClusterAdministration, _ context: ClusterContext, onlyHosts: Bool = false) async throws {
+        self.init(try await client.retrying { try await Self.answers(client, context, onlyHosts: onlyHosts) })
+    }
+
+    private static func answers(_ client: some ClusterAdministration, _ context: ClusterContext, onlyHosts: Bool)
+        async throws
+        -> [Answer]
+    {
+        var (answers, next): ([Answer], [String]) = ([], context.endpoints)
+        while !next.isEmpty {
+            answers += await Self.ask(client, next, onlyHosts: onlyHosts)
+            let known = answers.flatMap { (try? $0.result.get().addresses) ?? [] }
+            next = Set(known).subtracting(answers.map(\.endpoint)).sorted()
+        }
+        var seen: Set<NodeID> = []
+        answers.removeAll { (try? $0.result.get().host).map { !seen.insert($0).inserted } ?? false }
+        guard !seen.isEmpty else { throw Self.failure(answers.compactMap(\.result.failure)) }
+        return answers
+    }
+
+    private static func ask(_ client: some ClusterAdministration, _ endpoints: [String], onlyHosts: Bool) async
+        -> [Answer]
+    {
+        await withTaskGroup { group in
+            for endpoint in endpoints { group.addTask { await ask(client, endpoint, onlyHost: onlyHosts) } }
+            return await group.reduce(into: []) { $0.append($1) }
+        }
+    }
+
+    private static func ask(_ client: some ClusterAdministration, _ endpoint: String, onlyHost: Bool) async -> Answer {
+        do {
+            return (
+                endpoint,
+                .success(try await client.groups(of: endpoint, onlyHost: onlyHost, timeout: client.roundTimeout))
+            )
+        } catch {
+            return (endpoint, .failure(error))
+        }
+    }
+
+    /// Returns the address of a host, or for nil of the first one that answers.
+    static func find(_ host: NodeID?, _ client: some ClusterAdministration, _ context: ClusterContext) async throws
+        -> String
+    {
+        try await withThrowingTaskGroup(of: Answer.self) { group in
+            defer { group.cancelAll() }
+            var (asked, found, errors): (Set<String>, [NodeID], [RaftClientError]) = ([], [], [])
+            func add(_ endpoints: [String]) {
+                for endpoint in endpoints where asked.insert(endpoint).inserted {
+                    group.addTask { await ask(client, endpoint, onlyHost: true) }
+                }
+            }
+            add(context.endpoints)
+            while let answer = try await group.next() {
+                switch answer.result {
+                case .failure(let error): errors.append(error)
+                case .success(let list):
+                    if list.host == host ?? list.host { return answer.endpoint }
+                    found.append(list.host)
+                    add(list.addresses)
+                }
+            }
+            guard let host, !found.isEmpty else { throw failure(errors) }
+            throw Failure(
+                errors.isEmpty ? .absent : .unavailable, "the hosts \(Set(found).sorted()) answer, but not host \(host)"
+            )
+        }
+    }
+
+    private static func failure(_ errors: [RaftClientError]) -> RaftClientError {
+        if errors.allSatisfy({ $0.code == .refused }) {
+            return RaftClientError(.refused, "these are single nodes, and have no groups; use `raft status`")
+        }
+        return RaftClientError(ofAll: errors)
+    }
+
+    // MARK: Printing
+
+    func text(limit: Int, color: Bool) -> String {
+        var top = Table(["HOST", "ADDRESS", "GROUPS", "LEADS", "STATE"])
+        for (endpoint, result) in hosts {
+            switch result {
+            case .failure(let error):
+                top.add([.init("?"), .init(endpoint), .init("?"), .init("?"), .init(error.message, .red)])
+            case .success(let list):
+                let cells = [
+                    "\(list.host)", endpoint, "\(list.replicas.count)", "\(list.leaderCount)",
+                ]
+                top.add(
+                    cells.map { .init($0) } + [
+                        list.problem.map { .init($0, .red) } ?? .init(list.isDraining ? "drained" : "ok")
+                    ])
+            }
+        }
+        var table = Table(["GROUP", "LEADER", "VOTERS", "TERM", "APPLIED", "STATE"])
+        for row in rows.prefix(limit) {
+            let replica = row.replica
+            let cells = [
+                replica.group, row.leader.map { "\($0)" } ?? "-",
+                replica.voters.map { "\($0)" }.joined(separator: ",") + replica.learners.map { " +\($0)" }.joined(),
+                "\(replica.term)", "\(replica.applied)",
+            ]
+            table.add(
+                cells.map { .init($0) } + [
+                    row.problem.map { .init($0, .red) } ?? .init(replica.isResting ? "resting" : "ok")
+                ])
+        }
+        let more = rows.count > limit ? "; --limit 0 prints all" : ""
+        let counts = "groups: \(rows.count), in trouble: \(rows.count { $0.problem != nil })\(more)"
+        let aside = lists.flatMap { list in list.setAside.map { "set aside on host \(list.host) in \($0)\n" } }
+        let parts = [
+            top.text(color: color), backupNotes, aside.prefix(limit).joined(),
+            (rows.isEmpty ? "" : table.text(color: color)) + counts,
+        ]
+        return parts.filter { !$0.isEmpty }.joined(separator: "\n") + "\n"
+    }
+
+    private var backupNotes: String {
+        guard lists.contains(where: { $0.backups != nil }) else { return "" }
+        let ages = lists.compactMap { list in list.backups?.newest.map { (age: $0.age, host: list.host) } }
+        let newest = ages.min { $0.age < $1.age }.map {
+            "the newest backup is \(ClusterStatus.age($0.age)) old, on host \($0.host)\n"
+        }
+        let problems = lists.compactMap { list in
+            list.backups?.problem.map { "host \(list.host) makes no backups: \(MemberText.escaped($0))\n" }
+        }
+        return (newest ?? "there is no regular backup yet\n") + problems.joined()
+    }
+
+    func json(limit: Int) -> JSON {
+        let hosts = hosts.map { endpoint, result in
+            let list = try? result.get()
+            return JSON.object([
+                .init("id", .number(list?.host.rawValue)), .init("address", .string(endpoint)),
+                .init("groups", .number(list.map { UInt64($0.replicas.count) })),
+                .init("leads", .number(list.map { UInt64($0.leaderCount) })),
+                .init("drained", list.map { .bool($0.isDraining) } ?? .null),
+                .init("problem", .string(result.failure?.message ?? list?.problem)),
+                .init(
+                    "backupSecondsAgo",
+                    .number(list?.backups?.newest.map { UInt64(clamping: $0.age.components.seconds) })),
+                .init("backupProblem", .string(list?.backups?.problem)),
+                .init("setAside", .array((list?.setAside ?? []).map { .string($0) })),
+            ])
+        }
+        let groups = rows.prefix(limit).map { row in
+            JSON.object([
+                .init("name", .string(row.replica.group)), .init("leader", .number(row.leader?.rawValue)),
+                .init("voters", .array(row.replica.voters.map { .number($0.rawValue) })),
+                .init("learners", .array(row.replica.learners.map { .number($0.rawValue) })),
+                .init("term", .number(row.replica.term)), .init("applied", .number(row.replica.applied)),
+                .init("resting", .bool(row.replica.isResting)), .init("problem", .string(row.problem)),
+            ])
+        }
+        return .object([.init("hosts", .array(hosts)), .init("groups", .array(groups))])
+    }
+}
+
+extension GroupList {
+    fileprivate var leaderCount: Int { replicas.count { $0.role == "leader" } }
+}

@@ -1,0 +1,87 @@
+internal import ArgumentParser
+internal import Raft
+internal import RaftRouting
+internal import RaftTransport
+
+struct Cluster: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        abstract: "Show and raise the version of the cluster.", subcommands: [ClusterVersionCommand.self])
+}
+
+struct ClusterVersionCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "version",
+        abstract: "Show what the members may write, or raise it.",
+        discussion: """
+            Each version adds kinds of entries that older releases cannot read. The leader raises it when something needs the \
+            next one and every member can read that, unless the nodes run with `raft serve --hold-cluster-version`. Once it is \
+            raised, no older release can be started on the data any more. The version of the server's commands rises with it, \
+            to what every member can apply, and has the same effect.
+
+            \(Failure.exitCodeHelp)
+            """)
+
+    @Argument(help: "Raise the cluster to this version.") var version: UInt16?
+    @OptionGroup var options: MemberChangeOptions
+
+    func run() async throws {
+        let status = try await options.client.withAdmin { client, context in
+            if let version {
+                try await client.change(
+                    .version(ClusterVersion(rawValue: version)), ifUnchangedSince: options.ifEntry?.id,
+                    timeout: options.client.timeout.duration)
+                client.budget?.allowReport()
+            }
+            return try await Status.gather(client, context)
+        }
+        let view = ClusterVersionView(status)
+        switch options.client.output {
+        case .table: try Console.out(view.text)
+        case .json: try Console.out(view.json.text + "\n")
+        }
+    }
+}
+
+/// The version of a cluster, and what its members can read.
+struct ClusterVersionView: Hashable {
+    var version: UInt64
+    var commandVersion: UInt64
+    var members: [Member]
+    /// The members that raise the versions only on request.
+    var holders: [NodeID]
+
+    struct Member: Hashable {
+        var id: UInt64
+        /// The newest version that the member can read; nil if it did not answer.
+        var version: UInt64?
+    }
+
+    init(_ status: ClusterStatus) {
+        let statuses = status.nodes.compactMap(\.status)
+        holders = status.holders
+        let newest = statuses.max { ($0.commit, $0.last) < ($1.commit, $1.last) }
+        version = UInt64(newest?.policy.version.rawValue ?? 1)
+        commandVersion = UInt64(newest?.policy.applicationVersion ?? 0)
+        members = (newest?.members ?? []).map { member in
+            let answer = statuses.first { $0.id == member.id }
+            return Member(id: member.id.rawValue, version: answer.map { UInt64($0.supportedVersion.rawValue) })
+        }
+    }
+
+    var text: String {
+        "cluster version \(version)\nversion \(commandVersion) of the server's commands\n"
+            + members.map { member in
+                "node \(member.id) \(member.version.map { "can read version \($0)" } ?? "did not answer")\n"
+            }.joined() + (ClusterStatus.note(ofHolders: holders).map { $0 + "\n" } ?? "")
+    }
+
+    var json: JSON {
+        .object([
+            .init("version", .number(version)), .init("commandVersion", .number(commandVersion)),
+            .init(
+                "members",
+                .array(members.map { .object([.init("id", .number($0.id)), .init("version", .number($0.version))]) })),
+            .init("heldBy", .array(holders.map { .number($0.rawValue) })),
+        ])
+    }
+}

@@ -1,0 +1,63 @@
+internal import ArgumentParser
+internal import Raft
+internal import RaftRouting
+
+struct MemberAdd: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "add",
+        abstract: "Add a node as a learner.",
+        discussion: """
+            Start the node with `raft serve --join` and an empty data directory. Its id must be new, or that of a removed \
+            member. The node receives the log, but has no vote until `raft member promote` or, with --promote, until it has \
+            caught up and is steady. Adding an existing member has no effect, except that --zone sets its zone. If the node is \
+            added, but --zone fails or --wait times out, the exit code is 5.
+
+            \(Failure.exitCodeHelp)
+            """)
+
+    @Argument(help: "The node's id.", transform: { try NodeArgument(parsing: $0) }) var node: NodeArgument
+    @Argument(
+        help:
+            "The address at which the other members reach it: host:port. With --peer-listen, that for clients, a +, and that for members."
+    ) var address: String
+    @Flag(help: "Wait until the node has caught up and can be promoted. Raise --timeout to allow for that.")
+    var wait = false
+    @Flag(
+        inversion: .prefixedNo,
+        help: """
+            Promote the node automatically once it has caught up and is steady. Default: the leader's setting, `raft serve \
+            --promote-learners`.
+            """)
+    var promote: Bool?
+    @Option(
+        help: "The node's zone, such as paris. Default: the one it is started with, `raft serve --zone`.",
+        transform: { try ZoneArgument.parse($0) })
+    var zone: String?
+    @Flag(
+        help: """
+            The node is a witness, started with `raft serve --witness`: it never gets any data. Without this flag it may \
+            get some until the leader has recorded what it is.
+            """)
+    var witness = false
+    @OptionGroup var options: MemberChangeOptions
+
+    func run() async throws {
+        try MembersArgument.checkMemberAddress(address, "address")
+        let request = ConfigurationRequest.add(
+            node.id, address: address, promotedWhenReady: promote, zone: zone, isWitness: witness)
+        guard let zone else { return try await options.make(request, waiting: wait) }
+        try await options.make(request, waiting: wait) { client in
+            let deadline = ContinuousClock.now + options.client.timeout.duration
+            do {
+                try await client.addMember(
+                    node.id, at: address, zone: zone, isWitness: witness, promotedWhenReady: promote,
+                    ifUnchangedSince: options.ifEntry?.id, timeout: options.client.timeout.duration)
+            } catch let error as RaftClientError where error.code == .outcomeUnknown {
+                // As a `Failure`, because `CatchUp` would go on waiting and succeed without the zone.
+                throw Failure(.unknown, error.message)
+            }
+            guard wait else { return }
+            try await client.change(request, waiting: true, timeout: max(deadline - .now, .milliseconds(1)))
+        }
+    }
+}

@@ -1,0 +1,111 @@
+package import ArgumentParser
+internal import Raft
+package import RaftRouting
+internal import RaftTransport
+
+package struct Status: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
+        abstract: "Show the status of every node; works without a leader.",
+        discussion: """
+            The exit code is 0 if at least one node answered.
+
+            \(Failure.exitCodeHelp)
+            """)
+
+    private typealias Answer = (endpoint: String, result: Result<MemberStatus, RaftClientError>)
+
+    @OptionGroup var options: AdminOptions
+
+    package init() {}
+
+    package func run() async throws {
+        let (status, warnings) = try await options.withAdmin { client, context in
+            var status = try await Self.gather(client, context)
+            if let count = status.failureTolerance, count < 0, client.hasTime(.seconds(2)) {
+                // A leader that has just been elected has not heard from its followers yet: look again.
+                try await Task.sleep(for: .milliseconds(500))
+                status = try await Self.gather(client, context)
+            }
+            return (status, await AddressCheck.warnings(status, client))
+        }
+        switch options.output {
+        case .table:
+            try Console.out(
+                "cluster \(status.cluster)\(options.group.map { ", group \($0)" } ?? ""), term \(status.term)\n")
+            try Console.out(status.table.text(color: Console.usesColor))
+            for note in status.notes { try Console.out("\(note)\n") }
+        case .json: try Console.out(status.json.text + "\n")
+        }
+        for warning in warnings { Console.error(warning) }
+    }
+
+    /// Asks all endpoints concurrently, then the members that their answers name and that were not asked.
+    ///
+    /// - Throws: when no node answers within the client's budget.
+    package static func gather(
+        _ client: some ClusterAdministration, _ context: ClusterContext, timeout: Duration? = nil
+    ) async throws -> ClusterStatus {
+        try await client.retrying { try await gatherOnce(client, context, timeout: timeout) }
+    }
+
+    package static func gatherOnce(
+        _ client: some ClusterAdministration, _ context: ClusterContext, timeout: Duration? = nil
+    ) async throws -> ClusterStatus {
+        var answers = await ask(client, context.endpoints, timeout: timeout)
+        answers += await ask(client, ClusterStatus.missing(answers), timeout: timeout)
+        if !answers.contains(where: { (try? $0.result.get()) != nil }) {
+            let errors = answers.compactMap(\.result.failure)
+            if errors.allSatisfy(isWithoutReplica), let first = errors.first {
+                throw Failure(.absent, "\(first.message), nor has any other; `raft group list` shows the groups")
+            }
+            if let first = errors.first, errors.allSatisfy({ $0.code == .refused }) { throw first }
+            throw RaftClientError(ofAll: errors)
+        }
+        answers = withoutBystanders(answers)
+        let status = ClusterStatus(cluster: context.cluster, answers: answers)
+        guard status.leading == nil, answers.contains(where: { (try? $0.result.get())?.leader != nil }) else {
+            return status
+        }
+        // While this client waited for the leader, its followers may have given it up.
+        let again = await ask(client, status.nodes.compactMap(\.answeredAt), timeout: timeout)
+            .filter { $0.result.failure == nil }
+        return ClusterStatus(
+            cluster: context.cluster, answers: answers.map { old in again.first { $0.endpoint == old.endpoint } ?? old }
+        )
+    }
+
+    /// For one group of many, leaves out the hosts that are not its members.
+    private static func withoutBystanders(_ answers: [Answer]) -> [Answer] {
+        let current = answers.compactMap { try? $0.result.get() }.max { ($0.commit, $0.last) < ($1.commit, $1.last) }
+        guard let current, current.cluster.contains("/"), !current.members.isEmpty else { return answers }
+        return answers.filter { endpoint, result in
+            current.members.contains { $0.address == endpoint || $0.id == (try? result.get().id) }
+        }
+    }
+
+    /// - Parameter error: of a call that every member answers itself, so that only a host without one sends the caller on.
+    static func isWithoutReplica(_ error: RaftClientError) -> Bool { error.reason == .node(.notLeader) }
+
+    /// Asks the endpoints concurrently. The answers are in their order.
+    static func ask(
+        _ client: some ClusterAdministration, _ endpoints: [String], timeout: Duration? = nil
+    ) async -> [(endpoint: String, result: Result<MemberStatus, RaftClientError>)] {
+        let timeout = timeout ?? client.roundTimeout
+        return await withTaskGroup { group in
+            for (position, endpoint) in endpoints.enumerated() {
+                group.addTask {
+                    let result: Result<MemberStatus, RaftClientError>
+                    do throws(RaftClientError) {
+                        result = .success(try await client.status(of: endpoint, timeout: timeout))
+                    } catch {
+                        result = .failure(error)
+                    }
+                    return (position, result)
+                }
+            }
+            var results: [(position: Int, result: Result<MemberStatus, RaftClientError>)] = []
+            for await (position, result) in group { results.append((position, result)) }
+            return results.sorted { $0.position < $1.position }.map { (endpoints[$0.position], $0.result) }
+        }
+    }
+}

@@ -1,0 +1,125 @@
+import Foundation
+import RaftTransport
+import TestSupport
+import Testing
+
+@testable import RaftAdminTool
+
+@Suite("Bundles")
+struct BundleTests {
+    private let directory: TemporaryDirectory
+    private let folder: BundleFolder
+    private let system: Installation
+
+    init() throws {
+        directory = try TemporaryDirectory(isInMemory: true)
+        folder = BundleFolder(path: directory.file("prod"))
+        system = Installation(root: directory.path, service: FileOwner(user: geteuid(), group: getegid()))
+        for name in ["etc/raft", "run", "var/lib/raft"] {
+            try FileManager.default.createDirectory(atPath: directory.file(name), withIntermediateDirectories: true)
+        }
+        let plan = try BundlePlan(
+            cluster: "prod", machines: ["a=10.0.0.1@new york", "b=b.example:8001", "c=[::1]@rome"], witnesses: ["c"],
+            settings: ["RAFT_BACKUP=/var/lib/raft/backups"])
+        try folder.create(plan, days: 1)
+    }
+
+    private func text(_ name: String) throws -> String { try PlainFile.text(directory.file(name)) }
+    private func write(_ name: String, _ text: String) throws {
+        try PlainFile.replace(directory.file(name), with: text, mode: 0o600)
+    }
+    private func bundle(_ name: String) throws -> BundleFile { try .decode(text("prod/\(name).bundle"), from: name) }
+
+    private func install(_ name: String, _ start: Installation.FirstStart? = nil, replacing: Bool = false) throws {
+        _ = try system.install(bundle(name), start: start, replacing: replacing)
+    }
+
+    private func refusal(_ body: () throws -> Void) -> String {
+        #expect(throws: Failure.self, performing: body)?.message ?? ""
+    }
+
+    @Test("A node gets its certificate and settings, and only its first start may bootstrap")
+    func node() throws {
+        try write("etc/raft/raft.env", "#RAFT_ID=7\nRAFT_DATA=/srv/data\nRAFT_BOOTSTRAP=1\n")
+        try install("a", .bootstrap)
+        let settings = try text("etc/raft/raft.env")
+        #expect(settings.hasPrefix("RAFT_ID=1\nRAFT_DATA=/srv/data\n#RAFT_BOOTSTRAP=1\n"))
+        #expect(settings.contains("RAFT_ZONE='new york'\n") && !settings.contains("RAFT_MEMBERS"))
+        #expect(
+            try text("run/raft-first-start")
+                == "RAFT_BOOTSTRAP=1\nRAFT_MEMBERS='1=10.0.0.1:7001,2=b.example:8001,3=[::1]:7001'\n")
+        let etc = directory.file("etc/raft/")
+        let tls = try TLSContext(TLSFiles(certificate: etc + "node.pem", key: etc + "node-key.pem", ca: etc + "ca.pem"))
+        #expect(tls.principal.uri == "raft://prod/peer/1")
+        #expect(try CertificateInfo.inspect(etc + "node.pem").ips == ["10.0.0.1"])
+        #expect(FileManager.default.fileExists(atPath: directory.file("var/lib/raft/backups")))
+    }
+
+    @Test("A second installation keeps corrections, and another node's bundle needs --replace")
+    func repeated() throws {
+        try install("c", .bootstrap)
+        let corrected = try text("etc/raft/raft.env") + "RAFT_LISTEN=[::1]:7001\n"
+        #expect(corrected.contains("RAFT_WITNESS=1") && !corrected.contains("RAFT_BACKUP"))
+        try write("etc/raft/raft.env", corrected)
+        try write("etc/raft/node.pem", "renewed")
+        try install("c", .bootstrap)
+        #expect(refusal { try install("b") }.contains("is for node 3"))
+        #expect(try [text("etc/raft/raft.env"), text("etc/raft/node.pem")] == [corrected, "renewed"])
+        try install("b", replacing: true)
+        let variables = EnvironmentFile(try text("etc/raft/raft.env"))
+        #expect(variables["RAFT_LISTEN"] == "0.0.0.0:8001" && variables["RAFT_WITNESS"] == nil)
+    }
+
+    @Test("An installation for a restore withdraws the permission that a failed first start has left")
+    func withdrawn() throws {
+        try install("a", .bootstrap)
+        try install("a")
+        #expect(!FileManager.default.fileExists(atPath: system.firstStart))
+    }
+
+    @Test("A witness gets no keys of the backups' storage", arguments: ["AWS_SECRET_ACCESS_KEY", "RCLONE_CONFIG_PASS"])
+    func witness(name: String) throws {
+        let plan = try BundlePlan(cluster: "x", machines: ["a=h", "w=i"], witnesses: ["w"], settings: [name + "=1"])
+        #expect(plan.machines.map { plan.variables(of: $0)[name] } == ["1", nil])
+    }
+
+    @Test("A machine that has lost its data can join, but not bootstrap")
+    func lostData() throws {
+        try write("var/lib/raft/data.started", "")
+        #expect(refusal { try install("a", .bootstrap, replacing: true) }.contains("it had data"))
+        #expect(try FileManager.default.contentsOfDirectory(atPath: directory.file("etc/raft")).isEmpty)
+        try install("a", .join)
+        #expect(try text("run/raft-first-start") == "RAFT_JOIN=1\n")
+    }
+
+    @Test("An added machine gets the next id and a place in the operator's context, and cannot bootstrap")
+    func added() throws {
+        #expect(try folder.add("d=10.0.0.4", id: nil, isWitness: false, days: 1).id == 4)
+        #expect(refusal { try install("d", .bootstrap) }.contains("use --join"))
+        try install("operator")
+        let context = try ClusterContext.load(directory.file("etc/raft"))
+        #expect(context.endpoints.last == "10.0.0.4:7001")
+        #expect(try CertificateInfo.inspect(#require(context.admin).certificate).uris == ["raft://prod/admin/ops"])
+    }
+
+    @Test("Mistakes are refused before anything is written")
+    func mistakes() throws {
+        for machines in [["a"], ["../a=h"], ["operator=h"], ["a=h@"], ["a=h", "a=i"], ["a=h", "b=h:7001"]] {
+            #expect(throws: Failure.self) { try BundlePlan(cluster: "x", machines: machines) }
+        }
+        for setting in ["RAFT_QOUTA=1GiB", "RAFT_QUOTA=much", "RAFT_BOOTSTRAP=1", "A=1\nB=2"] {
+            #expect(throws: Failure.self) { try BundlePlan(cluster: "x", machines: ["a=h"], settings: [setting]) }
+        }
+        #expect(refusal { try folder.create(BundlePlan(cluster: "x", machines: ["a=h"]), days: 1) }.contains("exists"))
+        let whole = try text("prod/a.bundle")
+        for damaged in [String(whole.dropLast(9)), whole.replacing("\"node.pem", with: "\"../node.pem")] {
+            #expect(throws: Failure.self) { try BundleFile.decode(damaged, from: "a") }
+        }
+    }
+
+    @Test("The installed context is the default, except beside a development cluster")
+    func defaultContext() {
+        #expect(ClusterContext.defaultPath { $0.hasPrefix("/etc") } == "/etc/raft/context.json")
+        #expect(ClusterContext.defaultPath { _ in true } == "./raft-dev/context.json")
+    }
+}
