@@ -97,8 +97,8 @@ spec:
       containers:
         - name: raft
           image: swift-raft:latest
-          command:
-            - raft
+          # For the image's entry point: `raft`, or the program of a service of actors.
+          args:
             - serve
           env:
             - name: RAFT_ID
@@ -115,6 +115,8 @@ spec:
               value: prod
             - name: RAFT_LISTEN
               value: 0.0.0.0:7001
+            - name: RAFT_ADVERTISE
+              value: raft-$(RAFT_ID).members.raft.svc:7001
             - name: RAFT_METRICS
               value: 0.0.0.0:7101
             - name: RAFT_DATA

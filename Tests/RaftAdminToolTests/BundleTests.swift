@@ -1,4 +1,6 @@
 import Foundation
+import RaftHosting
+import RaftStorage
 import RaftTransport
 import TestSupport
 import Testing
@@ -55,6 +57,41 @@ struct BundleTests {
         #expect(FileManager.default.fileExists(atPath: directory.file("var/lib/raft/backups")))
     }
 
+    @Test("A host of actors gets the package's unit with its program, and the list of hosts only for its first start")
+    func host() throws {
+        let shop = BundleFolder(path: directory.file("shop"))
+        try shop.create(BundlePlan(cluster: "shop", machines: ["a=a:1", "b=b:1"], program: "/opt/Shop"), days: 1)
+        #expect(try shop.add("c=c:1", id: nil, isWitness: false, days: 1).isHost)
+        let added = try BundleFile.decode(text("shop/c.bundle"), from: "c")
+        #expect(added.format == 2)
+        #expect(refusal { _ = try system.install(added, start: .bootstrap, replacing: false) }.contains("use --join"))
+        _ = try system.install(added, start: .join, replacing: false)
+        #expect(try text("run/raft-first-start") == "RAFT_JOIN=1\nRAFT_MEMBERS=1=a:1,2=b:1,3=c:1\n")
+        let variables = EnvironmentFile(try text("etc/raft/raft.env"))
+        #expect(try ServePlan(.host, SettingValues { variables[$0] }).process.hosts == [3: "c:1"])
+        func lines(_ unit: String) -> Set<Substring> { Set(unit.split(separator: "\n").filter { !$0.hasPrefix("#") }) }
+        let packaged = URL(filePath: #filePath).appending(path: "../../../.ci/packaging/raft.service").standardized.path
+        let (own, usual) = (try lines(text("etc/systemd/system/raft.service")), try lines(PlainFile.text(packaged)))
+        #expect(own.contains("ExecStart=/opt/Shop serve"))
+        let differing = Set(own.symmetricDifference(usual).map { $0.prefix { $0 != "=" } })
+        #expect(differing == ["Description", "Documentation", "ExecStart", "LimitMEMLOCK"])
+    }
+
+    @Test("The bundles of actors refuse what a host or its unit cannot do")
+    func hostRefusals() {
+        for (program, witnesses, settings, part) in [
+            ("Shop", [], [], "absolute path"), ("/root/Shop", [], [], "outside /home"), ("/opt/a b", [], [], "letters"),
+            ("/opt/Shop", ["b"], [], "no witnesses"), ("/opt/Shop", [], ["RAFT_QUOTA=1GiB"], "not a setting"),
+        ] {
+            let message = refusal {
+                _ = try BundlePlan(
+                    cluster: "shop", machines: ["a=a", "b=b"], witnesses: witnesses, settings: settings,
+                    program: program)
+            }
+            #expect(message.contains(part), "\(message)")
+        }
+    }
+
     @Test("A second installation keeps corrections, and another node's bundle needs --replace")
     func repeated() throws {
         try install("c", .bootstrap)
@@ -94,7 +131,7 @@ struct BundleTests {
 
     @Test("An added machine gets the next id and a place in the operator's context, and cannot bootstrap")
     func added() throws {
-        #expect(try folder.add("d=10.0.0.4", id: nil, isWitness: false, days: 1).id == 4)
+        #expect(try folder.add("d=10.0.0.4", id: nil, isWitness: false, days: 1).machine.id == 4)
         #expect(refusal { try install("d", .bootstrap) }.contains("use --join"))
         try install("operator")
         let context = try ClusterContext.load(directory.file("etc/raft"))

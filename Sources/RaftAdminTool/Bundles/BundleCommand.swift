@@ -39,12 +39,17 @@ struct BundleCreate: ParsableCommand {
             "A variable for every node, such as RAFT_QUOTA=8GiB; may be given more than once. Witnesses get only RAFT_ variables, and none about backups.",
             valueName: "name=value"))
     var settings: [String] = []
+    @Option(
+        help: ArgumentHelp(
+            "Run this service of actors instead of the key-value server: its path on the machines.", valueName: "file"))
+    var program: String?
     @Option(help: "The validity of the certificates in days.") var days = 365
 
     func validate() throws { try CertIssue.checkDays(days) }
 
     func run() throws {
-        let plan = try BundlePlan(cluster: cluster, machines: machines, witnesses: witness, settings: settings)
+        let plan = try BundlePlan(
+            cluster: cluster, machines: machines, witnesses: witness, settings: settings, program: program)
         let folder = BundleFolder(path: folder ?? cluster)
         try BundleCommand.local { try folder.create(plan, days: days) }
         var table = Table(["ID", "ADDRESS", "ZONE", "BUNDLE"])
@@ -55,7 +60,7 @@ struct BundleCreate: ParsableCommand {
         try Console.out(
             table.text(color: Console.usesColor) + """
                 On each machine, as root: raft bundle install NAME.bundle --bootstrap
-                Then here: raft status --context \(folder.path)
+                Then here: raft \(program == nil ? "status" : "group list") --context \(folder.path)
 
                 """, orExitWith: .unwritten)
     }
@@ -66,7 +71,8 @@ struct BundleAdd: ParsableCommand {
         commandName: "add",
         abstract: "Write the bundle of a further machine.",
         discussion: """
-            Also adds its address to the context file. The cluster changes only with `raft member add`.
+            Also adds its address to the context file. A key-value cluster changes only with `raft member add`; \
+            a host of actors gets replicas once it runs.
 
             \(Failure.exitCodeHelp)
             """)
@@ -81,12 +87,16 @@ struct BundleAdd: ParsableCommand {
 
     func run() throws {
         let folder = BundleFolder(path: folder)
-        let added = try BundleCommand.local { try folder.add(machine, id: id, isWitness: witness, days: days) }
+        let (added, isHost) = try BundleCommand.local {
+            try folder.add(machine, id: id, isWitness: witness, days: days)
+        }
+        let next =
+            isHost ? "group list" : "member add \(added.id) \(added.address)\(witness ? " --witness" : "") --promote"
         try Console.out(
             """
             \(folder.file(added.name + ".bundle")) is for node \(added.id)
             On its machine, as root: raft bundle install \(added.name).bundle --join
-            Then here: raft member add \(added.id) \(added.address)\(witness ? " --witness" : "") --promote --context \(folder.path)
+            Then here: raft \(next) --context \(folder.path)
 
             """, orExitWith: .unwritten)
     }
@@ -97,9 +107,10 @@ struct BundleInstall: AsyncParsableCommand {
         commandName: "install",
         abstract: "Install a bundle in /etc/raft, and start its node.",
         discussion: """
-            Run it as root, after installing the package. With --bootstrap or --join it enables and starts the service; \
-            without them it only writes the files, as a restore needs. If the start fails, remove the cause and repeat the \
-            command. It never changes a data directory, and keeps the certificates and settings of an installed node.
+            Run it as root, after installing the package. A service of actors needs only its program: this command adds the \
+            user raft and the unit raft.service. With --bootstrap or --join it enables and starts the service; without them it \
+            only writes the files, as a restore needs. If the start fails, remove the cause and repeat the command. It never \
+            changes a data directory, and keeps the certificates and settings of an installed node.
 
             Exit codes:
               0 success
@@ -110,7 +121,8 @@ struct BundleInstall: AsyncParsableCommand {
 
     @Argument(help: "The bundle; - for standard input.") var file: String
     @Flag(help: "Start the node as an initial member of a cluster that has never run.") var bootstrap = false
-    @Flag(help: "Start the node as a new or replaced member, which waits for `raft member add`.") var join = false
+    @Flag(help: "Start the node as a new or replaced member. A key-value server then waits for `raft member add`.")
+    var join = false
     @Flag(help: "Overwrite certificates and settings that differ from the bundle's.") var replace = false
 
     func validate() throws {
@@ -121,6 +133,12 @@ struct BundleInstall: AsyncParsableCommand {
         guard geteuid() == 0 else { throw Failure(.refused, "only root can install a bundle; use sudo") }
         let text = file == "-" ? String(decoding: try Console.readAll(), as: UTF8.self) : try PlainFile.text(file)
         let bundle = try BundleFile.decode(text, from: file == "-" ? "standard input" : file)
+        if let program = bundle.program {
+            guard access(program, X_OK) == 0 else {
+                throw Failure(.refused, "there is no program \(program); copy it there, and make it executable")
+            }
+            try await ServiceUnit.addUser()
+        }
         let system = Installation()
         let start: Installation.FirstStart? = bootstrap ? .bootstrap : join ? .join : nil
         guard let node = try BundleCommand.local({ try system.install(bundle, start: start, replacing: replace) })
@@ -136,10 +154,11 @@ struct BundleInstall: AsyncParsableCommand {
         guard Systemd.isRunning else {
             let first = node.hasData ? "" : " and, the first time only, of \(system.firstStart)"
             return try say(
-                "\(node.title) is installed, but systemd does not run; start `raft serve` as the user raft, with the variables of /etc/raft/raft.env\(first)"
+                "\(node.title) is installed, but systemd does not run; start `\(bundle.program ?? "raft") serve` as the user raft, with the variables of /etc/raft/raft.env\(first)"
             )
         }
         do throws(Failure) {
+            if bundle.program != nil { try await Systemd.reload() }
             try? await Systemd.control("reset-failed")
             for verb in ["enable", "restart"] { try await Systemd.control(verb) }
         } catch {
@@ -149,7 +168,7 @@ struct BundleInstall: AsyncParsableCommand {
             )
         }
         try say(
-            "\(node.title) runs\(node.hasData ? " on its earlier data" : join ? ", and waits for `raft member add`" : "")"
+            "\(node.title) runs\(node.hasData ? " on its earlier data" : join && bundle.program == nil ? ", and waits for `raft member add`" : "")"
         )
     }
 

@@ -11,6 +11,7 @@ struct BundleFile: Codable, Hashable {
         "ca.pem", "admin-ops-key.pem", "admin-ops.pem", "client-app-key.pem", "client-app.pem", "context.json",
     ]
 
+    /// 2 with a ``program``, which earlier releases would ignore.
     var format = 1
     /// The text of each file in `/etc/raft`.
     var files: [String: String]
@@ -18,19 +19,26 @@ struct BundleFile: Codable, Hashable {
     var settings: [String: String]?
     /// The initial members; nil unless the node is one of them.
     var members: String?
+    /// The path of the program of a service of actors; nil for the key-value server.
+    var program: String?
+    /// The hosts that a host of actors calls when it joins.
+    var hosts: String?
 
     /// The files, in the order in which to write them.
     var names: [String] { settings == nil ? Self.operatorFiles : Self.nodeFiles }
 
     static func decode(_ text: String, from source: String) throws(Failure) -> BundleFile {
-        guard let bundle = try? JSONDecoder().decode(Self.self, from: Data(text.utf8)), bundle.format == 1,
+        guard let bundle = try? JSONDecoder().decode(Self.self, from: Data(text.utf8)),
+            bundle.format == (bundle.program == nil ? 1 : 2),
             Set(bundle.files.keys) == Set(bundle.names)
         else {
             throw Failure(
-                .usage, "\(source) is not a complete bundle of format 1; name a file that `raft bundle create` wrote")
+                .usage,
+                "\(source) is not a complete bundle of format 1 or 2; name a file that `raft bundle create` wrote")
         }
         for (name, value) in bundle.settings ?? [:] { try EnvironmentFile.check(name, value) }
-        try EnvironmentFile.check("RAFT_MEMBERS", bundle.members ?? "")
+        for list in [bundle.members, bundle.hosts] { try EnvironmentFile.check("RAFT_MEMBERS", list ?? "") }
+        if let program = bundle.program { try ServiceUnit.check(program: program) }
         return bundle
     }
 }

@@ -46,7 +46,9 @@ struct BundleFolder {
     }
 
     /// Writes the bundle of a further machine. The plan is written last, so an interrupted call can be repeated.
-    func add(_ text: String, id: UInt64?, isWitness: Bool, days: Int) throws -> BundlePlan.Machine {
+    func add(_ text: String, id: UInt64?, isWitness: Bool, days: Int) throws -> (
+        machine: BundlePlan.Machine, isHost: Bool
+    ) {
         let lock = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
         guard lock >= 0 else { throw Failure.system("open", path) }
         defer { close(lock) }
@@ -60,7 +62,7 @@ struct BundleFolder {
         if !context.endpoints.contains(machine.endpoint) { context.endpoints.append(machine.endpoint) }
         try write(context)
         try write(plan, to: "cluster.json")
-        return machine
+        return (machine, plan.program != nil)
     }
 
     private func write(_ machine: BundlePlan.Machine, of plan: BundlePlan, members: String?, days: Int) throws {
@@ -74,9 +76,9 @@ struct BundleFolder {
         let files = [
             "ca.pem": try PlainFile.text(file("ca.pem")), "node.pem": issued.certificate, "node-key.pem": issued.key,
         ]
-        try write(
-            BundleFile(files: files, settings: plan.variables(of: machine), members: members),
-            to: machine.name + ".bundle")
+        var bundle = BundleFile(files: files, settings: plan.variables(of: machine), members: members)
+        if let program = plan.program { (bundle.format, bundle.program, bundle.hosts) = (2, program, plan.members) }
+        try write(bundle, to: machine.name + ".bundle")
         try PlainFile.replace(key, with: issued.key, mode: 0o600)
         try PlainFile.replace(certificate, with: issued.certificate, mode: 0o644)
     }

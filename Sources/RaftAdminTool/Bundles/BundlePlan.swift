@@ -51,14 +51,20 @@ struct BundlePlan: Codable, Hashable {
     ].map { "RAFT_" + $0 }
 
     let cluster: String
+    /// See ``BundleFile/program``.
+    let program: String?
+    private var kind: NodeStart.Starter { program == nil ? .server : .host }
     private(set) var machines: [Machine] = []
     /// Further variables for every machine.
     private(set) var settings: [String: String] = [:]
 
     var members: String { machines.map { "\($0.id)=\($0.address)" }.joined(separator: ",") }
 
-    init(cluster: String, machines: [String], witnesses: [String] = [], settings: [String] = []) throws(Failure) {
-        self.cluster = cluster
+    init(cluster: String, machines: [String], witnesses: [String] = [], settings: [String] = [], program: String? = nil)
+        throws(Failure)
+    {
+        (self.cluster, self.program) = (cluster, program)
+        if let program { try ServiceUnit.check(program: program) }
         for setting in settings {
             let sides = setting.split(separator: "=", maxSplits: 1).map(String.init)
             guard sides.count == 2 else { throw Failure(.usage, "--set \(setting): write NAME=VALUE") }
@@ -67,7 +73,7 @@ struct BundlePlan: Codable, Hashable {
             }
             self.settings[sides[0]] = sides[1]
         }
-        if let problem = SettingValues.misspelled(self.settings.keys, for: .server).first {
+        if let problem = SettingValues.misspelled(self.settings.keys, for: kind, program: program ?? "raft").first {
             throw Failure(.usage, "--set \(problem)")
         }
         for text in machines { try add(text, isWitness: witnesses.contains { text.hasPrefix($0 + "=") }) }
@@ -80,19 +86,22 @@ struct BundlePlan: Codable, Hashable {
         _ = try MembersArgument.parse(members)
     }
 
-    /// Adds a machine, and checks its settings as `raft serve` will.
+    /// Adds a machine, and checks its settings as its `serve` command will.
     ///
     /// - Parameter id: nil for the next one.
     @discardableResult
     mutating func add(_ text: String, id: UInt64? = nil, isWitness: Bool) throws(Failure) -> Machine {
         var machine = try Machine(text, id: id ?? (machines.map(\.id).max() ?? 0) &+ 1)
+        guard program == nil || !isWitness else {
+            throw Failure(.usage, "a service of actors has no witnesses; leave out --witness")
+        }
         machine.isWitness = isWitness
         if let other = machines.first(where: { $0.name == machine.name || $0.id == machine.id }) {
             throw Failure(.usage, "machine \(other.name) is node \(other.id) already; choose another name and id")
         }
         let variables = variables(of: machine)
         for (name, value) in variables { try EnvironmentFile.check(name, value) }
-        _ = try ServePlan(.server, SettingValues { variables[$0] ?? ($0 == "RAFT_DATA" ? Installation.data : nil) })
+        _ = try ServePlan(kind, SettingValues { variables[$0] ?? ($0 == "RAFT_DATA" ? Installation.data : nil) })
         machines.append(machine)
         return machine
     }

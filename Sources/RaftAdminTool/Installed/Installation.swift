@@ -65,14 +65,16 @@ struct Installation {
             if variables["RAFT_DATA"] == nil { variables["RAFT_DATA"] = Self.data }
         }
         let first = try start.map { try Self.variables(for: $0, bundle) }
-        let process = try ServePlan(.server, SettingValues { [variables] in first?[$0] ?? variables[$0] }).process
+        let process = try ServePlan(
+            bundle.program == nil ? .server : .host, SettingValues { [variables] in first?[$0] ?? variables[$0] }
+        ).process
         let (node, data) = (process.node, process.directory)
-        let hasData = try hasData(node, in: data)
+        let hasData = try hasData(node, in: data, isHost: bundle.program != nil)
         let mark = root + StartedMark(beside: data, cluster: node.cluster, node: node.id).path
         if start == .bootstrap, !hasData, access(mark, F_OK) == 0 {
             throw Failure(
                 .refused,
-                "\(data) is empty, but \(mark) says that it had data; mount its disk. If the data is lost, remove the member and use --join. Only to begin a new cluster, remove that file"
+                "\(data) is empty, but \(mark) says that it had data; mount its disk. If the data is lost, \(bundle.program == nil ? "remove the member and " : "")use --join. Only to begin a new cluster, remove that file"
             )
         }
 
@@ -80,6 +82,7 @@ struct Installation {
             try write(bundle, keysFor: service, replacing: replacing)
             try PlainFile.replace(file("raft.env"), with: variables.text, mode: 0o640)
         }
+        if let program = bundle.program { try installUnit(of: program, for: service, replacing: replacing) }
         // A folder elsewhere may be a disk that is not mounted.
         if let folder = variables["RAFT_BACKUP"], folder.split(separator: "/").dropLast() == ["var", "lib", "raft"],
             mkdir(root + folder, 0o700) == 0
@@ -97,22 +100,36 @@ struct Installation {
         return Node(title: "node \(node.id) of cluster \(node.cluster)", hasData: hasData, isKept: isKept)
     }
 
+    /// An operator's changes to the unit stay, unless it is replaced.
+    private func installUnit(of program: String, for service: FileOwner, replacing: Bool) throws {
+        // A restore writes there before the first start.
+        if mkdir(root + "/var/lib/raft", 0o750) == 0 { try service.take(root + "/var/lib/raft") }
+        let path = root + ServiceUnit.path
+        guard replacing || access(path, F_OK) != 0 else { return }
+        try? FileManager.default.createDirectory(
+            at: URL(fileURLWithPath: path).deletingLastPathComponent(), withIntermediateDirectories: true)
+        try PlainFile.replace(path, with: ServiceUnit.text(program: program), mode: 0o644)
+    }
+
     private static func variables(for start: FirstStart, _ bundle: BundleFile) throws(Failure) -> EnvironmentFile {
-        guard start == .bootstrap else { return EnvironmentFile("RAFT_JOIN=1") }
-        guard let members = bundle.members else {
+        guard start == .join || bundle.members != nil else {
             throw Failure(.usage, "this bundle is not for an initial member; use --join")
         }
-        var variables = EnvironmentFile("RAFT_BOOTSTRAP=1")
-        variables["RAFT_MEMBERS"] = members
+        var variables = EnvironmentFile(start == .join ? "RAFT_JOIN=1" : "RAFT_BOOTSTRAP=1")
+        variables["RAFT_MEMBERS"] = start == .join ? bundle.hosts : bundle.members
         return variables
     }
 
-    private func hasData(_ node: Configuration, in data: String) throws -> Bool {
+    private func hasData(_ node: Configuration, in data: String, isHost: Bool) throws -> Bool {
         let problem: String
         switch try DataDirectory.contents(of: root + data) {
         case .empty: return false
         case .ours(let identity):
-            if identity.node == node.id, identity.cluster == node.cluster { return true }
+            if identity.node == node.id,
+                identity.cluster == (isHost ? SharedLog.identity(of: node.cluster) : node.cluster)
+            {
+                return true
+            }
             problem = "it belongs to node \(identity.node) of cluster \(identity.cluster)"
         case .foreign(let reason): problem = reason
         }

@@ -63,6 +63,7 @@ struct KubernetesTests {
         -> ProcessSettings
     {
         let environment = try environment(of: member, isFirstStart: isFirstStart)
+        #expect(container["args"].strings == ["serve"])
         #expect(SettingValues.misspelled(environment.keys, for: kind) == [])
         return try ServePlan(kind, SettingValues { environment[$0] }).process
     }
@@ -118,6 +119,14 @@ struct KubernetesTests {
         }
         #expect(lists.count == 1)
         #expect(members["spec"]["podManagementPolicy"] == .string("Parallel"), "no member is ready without a majority")
+    }
+
+    @Test("The same manifests run a service of actors")
+    func actors() throws {
+        let first = try configuration(of: 2, isFirstStart: true, as: .host)
+        #expect(first.origin == .bootstrap && first.hosts.count == 3)
+        let later = try configuration(of: 2, isFirstStart: false, as: .host)
+        #expect(later.origin == .refuse && later.hosts == first.hosts.filter { $0.key == 2 })
     }
 
     /// Returns the certificate whose secret is mounted at a path of the container.

@@ -1,0 +1,64 @@
+internal import RaftPlatform
+
+/// What the Debian package brings to the key-value server, for a service of actors: the user, and the unit of systemd.
+enum ServiceUnit {
+    static let path = "/etc/systemd/system/raft.service"
+
+    /// - Throws: if a unit cannot run a program at this path.
+    static func check(program: String) throws(Failure) {
+        guard program.hasPrefix("/"),
+            program.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "/-_.+".contains($0)) }),
+            !["/home/", "/root/", "/tmp/", "/var/tmp/"].contains(where: program.hasPrefix)
+        else {
+            throw Failure(
+                .usage,
+                "the service cannot run \"\(program)\"; give an absolute path of letters, digits and -_.+ outside /home, /root and /tmp, such as /usr/local/bin/Shop"
+            )
+        }
+    }
+
+    static func addUser() async throws(Failure) {
+        guard FileOwner.service == nil else { return }
+        let group = getgrnam("raft") == nil ? ["--user-group"] : ["--gid", "raft"]
+        let options = ["--system", "--home-dir", "/var/lib/raft", "--no-create-home", "--shell", "/usr/sbin/nologin"]
+        try await ChildProcess.run(
+            "/usr/sbin/useradd", options + group + ["raft"], log: "/run/raft-useradd-\(getpid())")
+    }
+
+    /// The package's unit, which explains its lines, with another program.
+    static func text(program: String) -> String {
+        """
+        [Unit]
+        Description=Service of actors (swift-raft)
+        Wants=network-online.target
+        After=network-online.target
+
+        [Service]
+        Type=notify
+        TimeoutStartSec=infinity
+        User=raft
+        Group=raft
+        EnvironmentFile=/etc/raft/raft.env
+        EnvironmentFile=-/run/raft-first-start
+        ExecStart=\(program) serve
+        ExecStartPost=+/bin/rm -f /run/raft-first-start
+        ExecReload=/bin/kill -HUP $MAINPID
+        Restart=on-failure
+        RestartSec=5
+        RestartPreventExitStatus=2
+        TimeoutStopSec=30
+        LimitNOFILE=65536
+        RuntimeDirectory=raft
+        StateDirectory=raft
+        StateDirectoryMode=0750
+        NoNewPrivileges=yes
+        PrivateTmp=yes
+        ProtectHome=yes
+        ProtectSystem=strict
+
+        [Install]
+        WantedBy=multi-user.target
+
+        """
+    }
+}
