@@ -1,4 +1,5 @@
 import Foundation
+import RaftCommandLine
 import TestSupport
 import Testing
 
@@ -12,14 +13,19 @@ private final class DevService {
 
     deinit { for process in started { process.signal(SIGKILL) } }
 
-    func start(_ line: String, _ environment: [String: String] = [:]) throws -> RunningProgram {
+    func start(_ line: String, _ environment: [String: String] = [:], program: String? = nil) throws -> RunningProgram {
         let process = try RaftProgram.start(
-            line.split(separator: " ").map(String.init), program: program, environment: environment, in: directory.path)
+            line.split(separator: " ").map(String.init), program: program ?? self.program, environment: environment,
+            in: directory.path)
         started.append(process)
         return process
     }
 
     func run(_ line: String) async throws -> RaftProgram.Ending { try await start(line).ending() }
+
+    func admin(_ line: String) async throws -> RaftProgram.Ending {
+        try await start(line, program: "raft-admin").ending()
+    }
 
     /// Returns once the hosts are ready, with their process ids.
     func dev(_ flags: String = "", _ environment: [String: String] = [:]) async throws -> (RunningProgram, [Int32]) {
@@ -66,6 +72,71 @@ struct ActorProgramTests {
             let ending = try await service.start(line, ["RAFT_CONTEXT": "missing"]).ending()
             #expect(ending.code == code && ending.errors.contains(text), "\(ending.errors)")
         }
+    }
+
+    @Test("Hosts from bundles need the flags of their first start only once, also if it is interrupted", .long)
+    func bundles() async throws {
+        struct Bundle: Decodable {
+            let settings: [String: String]
+            let members: String
+        }
+        let service = try DevService("CounterExample")
+        let machines = zip(1..., try Ports.free(3)).map { "h\($0)=127.0.0.1:\($1)" }.joined(separator: " ")
+        try #require(
+            try await service.admin("bundle create --cluster prod --program /opt/Counter \(machines)").code == 0)
+        func bundle(_ id: Int) throws -> Bundle {
+            try JSONDecoder().decode(
+                Bundle.self, from: Data(contentsOf: URL(filePath: service.directory.file("prod/h\(id).bundle"))))
+        }
+        func start(_ id: Int, isFirst: Bool = false, data: String = "data") async throws -> RunningProgram {
+            var variables = try bundle(id).settings
+            (variables["RAFT_HEALTH"], variables["RAFT_DATA"]) = (nil, "\(data)-\(id)")
+            if isFirst { (variables["RAFT_BOOTSTRAP"], variables["RAFT_MEMBERS"]) = ("1", try bundle(id).members) }
+            let host = try service.start(
+                "serve --cert prod/peer-\(id).pem --key prod/peer-\(id)-key.pem --ca prod/ca.pem --backup backups --every 2s",
+                variables)
+            try await eventually("host \(id) listens") {
+                guard host.isRunning else { throw Unexpected(host.errors) }
+                return host.errors.contains("listens on")
+            }
+            return host
+        }
+        func stop(_ hosts: [RunningProgram]) async throws {
+            for host in hosts { host.signal(SIGTERM) }
+            for host in hosts { #expect(try await host.ending().code == 0) }
+        }
+        func count(on hosts: [RunningProgram]) async throws -> String {
+            try await eventually("all are ready", limit: .seconds(180)) {
+                hosts.allSatisfy { $0.errors.contains("ready: every group") }
+            }
+            return try await service.start("count tea", ["RAFT_CONTEXT": "prod"]).ending().text
+        }
+        try FileManager.default.createDirectory(
+            atPath: service.directory.file("backups"), withIntermediateDirectories: true)
+        for id in 2...3 { try await stop([start(id, isFirst: true)]) }
+        try await stop([start(1, isFirst: true)])
+        var hosts = try await [start(1), start(2), start(3)]
+        #expect(try await count(on: hosts) == "tea: 1\n")
+        try await stop(hosts)
+        hosts = try await [start(1), start(2), start(3)]
+        #expect(try await count(on: hosts) == "tea: 2\n")
+        #expect(try await service.admin("group list --context prod").text.contains("groups: 32"))
+
+        // The second backup from now has begun after the count.
+        func backups() -> [String] {
+            hosts.flatMap { $0.errors.matches(of: /backup (\S+) is complete/).map { String($0.1) } }.sorted()
+        }
+        let before = backups().count
+        try await eventually("two more backups", limit: .seconds(180)) { backups().count >= before + 2 }
+        try await stop(hosts)
+        let file = try #require(backups().last)
+        for id in 1...3 {
+            let line = try
+                "snapshot restore \(file) --id \(id) --cluster prod --data restored-\(id) --members \(bundle(1).members)"
+            try #require(try await service.admin(line).code == 0)
+        }
+        hosts = try await [start(1, data: "restored"), start(2, data: "restored"), start(3, data: "restored")]
+        #expect(try await count(on: hosts) == "tea: 3\n")
     }
 
     @Test("A host reopens its audit log at SIGHUP, and ends with success at SIGTERM", .long)
