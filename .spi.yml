@@ -7,6 +7,7 @@ builder:
         - Raft
         - RaftActors
         - RaftRuntime
+        - RaftEmbedding
         - RaftApplication
         - RaftCodable
         - RaftSimulation

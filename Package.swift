@@ -164,19 +164,19 @@ package.targets += [
 
 package.targets += [
     .systemLibrary(name: "CSQLite", pkgConfig: "sqlite3", providers: [.apt(["libsqlite3-dev"]), .brew(["sqlite"])]),
-    library("ExamplesSupport", ["RaftServer"], path: "Examples/Support"),  // Starts a server for a client's example.
+    library("ExamplesSupport", ["RaftServer"], path: "Examples/KeyValue/Support"),  // Starts a server for a client's example.
 ]
 let examples = [
-    runtimeExample("Counter", "RaftActors"),
-    runtimeExample("Durable"),
-    runtimeExample("JobQueue", "RaftActors"),
-    runtimeExample("Bank", "RaftActors"),
-    runtimeExample("Upgrade"),
-    example("InMemory", ["Raft"]),
-    example("Ledger", ["RaftStorage"]),
-    example("SQLite", ["RaftStorage", "CSQLite"]),
-    example("Discovery", ["ExamplesSupport"]),
-    example("Election", ["ExamplesSupport"]),
+    runtimeExample("Actors/Counter", "RaftActors"),
+    runtimeExample("Actors/JobQueue", "RaftActors"),
+    runtimeExample("Actors/Bank", "RaftActors"),
+    runtimeExample("StateMachines/Durable"),
+    runtimeExample("StateMachines/Upgrade"),
+    example("StateMachines/InMemory", ["Raft"]),
+    example("StateMachines/Ledger", ["RaftStorage"]),
+    example("StateMachines/SQLite", ["RaftStorage", "CSQLite"]),
+    example("KeyValue/Discovery", ["ExamplesSupport"]),
+    example("KeyValue/Election", ["ExamplesSupport"]),
 ]
 package.targets += examples
 
@@ -184,7 +184,7 @@ package.targets += examples
 
 package.targets += [
     library("TestSupport", ["Raft"], path: "Tests/Support"),
-    .target(name: "CProtobufSpy", dependencies: ["CProtobufC"], path: "Tests/CProtobufSpy"),
+    .target(name: "CProtobufSpy", dependencies: ["CProtobufC"], path: "Tests/Tools/CProtobufSpy"),
     tests(of: "RaftPlatform"),
     tests(of: "Raft"),
     tests(of: "RaftStorage", ["RaftSimulation"]),
@@ -222,8 +222,8 @@ package.targets += [
 package.targets += [
     tests("TidyTests", []),  // The house rules.
     tests("PaperTests", ["Raft"]),
-    tests("ScenarioTests", ["RaftCampaigns"], exclude: ["mutants.txt"]),  // Runs Tests/Scenarios.
-    tests("CorpusTests", ["RaftCommand", "RaftSimulation", "NIOEmbedded"]),  // Runs Tests/Fuzzing/Corpus.
+    tests("ScenarioTests", ["RaftCampaigns"], exclude: ["mutants.txt"]),  // Runs Tests/Data/Scenarios.
+    tests("CorpusTests", ["RaftCommand", "RaftSimulation", "NIOEmbedded"]),  // Runs Tests/Tools/Fuzzing/Corpus.
     tests("IntegrationTests", ["RaftCommand", "RaftAdminCommand", "RaftSimulation"] + examples.map(\.name)),  // Real processes.
     tests(
         "ExamplesTests",
@@ -249,17 +249,18 @@ if Context.environment["RAFT_COMPATIBILITY"] != nil {
         released("ActorQueue", ["RaftActors"], settings: []),
         released("ActorBank", ["RaftActors"], settings: []),
         released("BankBackups", ["RaftRuntime"], settings: []),
-        program("LongRuns", ["RaftCampaigns", "RaftKeyValueSimulation"], path: "Tests/LongRuns"),  // Runs optimized.
+        program("LongRuns", ["RaftCampaigns", "RaftKeyValueSimulation"], path: "Tests/Tools/LongRuns"),  // Runs optimized.
         // The service and the load of .ci/campaigns/actors.
         .executableTarget(
-            name: "ActorCampaign", dependencies: ["RaftActors"], path: "Tests/ActorCampaign", packageAccess: false),
+            name: "ActorCampaign", dependencies: ["RaftActors"], path: "Tests/Tools/ActorCampaign", packageAccess: false
+        ),
         // The fragments in a release's articles, and every public symbol that it had.
         .testTarget(
             name: "ReleasedProgramTests",
             dependencies: [
                 "RaftLifecycle", "RaftServer", "RaftSimulation", "ReleasedElection", "ReleasedSQLite", "TestSupport",
             ],
-            path: "Tests/Compatibility/Interface", packageAccess: false, swiftSettings: language + testSettings),
+            path: "Tests/Data/Compatibility/Interface", packageAccess: false, swiftSettings: language + testSettings),
         // Runs the released programs and the recorded data, with the launchers of the other tests of processes.
         tests("CompatibilityTests", ["IntegrationTests"]),
     ]
@@ -306,12 +307,16 @@ func tests(of module: String, _ uses: [String] = [], exclude: [String] = []) -> 
     tests("\(module)Tests", [module] + uses, exclude: exclude)
 }
 
-func example(_ name: String, _ uses: [String]) -> Target { program("\(name)Example", uses, path: "Examples/\(name)") }
+func name(ofExample path: String) -> String { "\(path.drop { $0 != "/" }.dropFirst())Example" }
+
+func example(_ path: String, _ uses: [String]) -> Target {
+    program(name(ofExample: path), uses, path: "Examples/\(path)")
+}
 
 /// Like a reader's package, it has the default settings and sees only what is public.
-func runtimeExample(_ name: String, _ product: Target.Dependency = "RaftRuntime") -> Target {
+func runtimeExample(_ path: String, _ product: Target.Dependency = "RaftRuntime") -> Target {
     .executableTarget(
-        name: "\(name)Example", dependencies: [product], path: "Examples/\(name)", packageAccess: false)
+        name: name(ofExample: path), dependencies: [product], path: "Examples/\(path)", packageAccess: false)
 }
 
 /// An example of a release, unchanged. It may use deprecated names.
@@ -319,6 +324,6 @@ func released(_ name: String, _ uses: [String], packageAccess: Bool = false, set
     -> Target
 {
     .executableTarget(
-        name: "Released\(name)", dependencies: uses.map(dependency), path: "Tests/Compatibility/Programs/\(name)",
+        name: "Released\(name)", dependencies: uses.map(dependency), path: "Tests/Data/Compatibility/Programs/\(name)",
         packageAccess: packageAccess, swiftSettings: settings)
 }

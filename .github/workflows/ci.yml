@@ -43,7 +43,7 @@ jobs:
       - uses: actions/cache@v4
         with:
           path: ~/.cache/swift-raft
-          key: released-programs-${{ hashFiles('Tests/Compatibility/releases.txt') }}
+          key: released-programs-${{ hashFiles('Tests/Data/Compatibility/releases.txt') }}
       - run: .ci/run lint
       - run: .ci/run cluster
       - run: .ci/run tests

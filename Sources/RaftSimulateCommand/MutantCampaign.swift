@@ -25,7 +25,7 @@ struct MutantOptions: ParsableArguments {
     var mutantChild: String?
 
     static let refusal =
-        "this build has no mutants: they are patches in Tests/Mutants. Build one that has them with `.ci/campaigns/mutants --build`, then run .build-mutants/release/raft-simulate --mutants"
+        "this build has no mutants: they are patches in Tests/Data/Mutants. Build one that has them with `.ci/campaigns/mutants --build`, then run .build-mutants/release/raft-simulate --mutants"
 
     /// - Throws: If this build has no mutants, or if options are combined that exclude each other.
     func check(areBuilt: Bool = MutantSwitch.areBuilt) throws {

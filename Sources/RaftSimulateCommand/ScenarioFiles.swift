@@ -41,7 +41,7 @@ extension MutantOptions {
         }
         guard mutant.isEmpty || areBuilt else { throw ValidationError(Self.refusal) }
         for wanted in mutant where !DeclaredMutant.all.contains(where: { $0.name == wanted }) {
-            throw ValidationError("--mutant \(wanted) does not exist; the patches in Tests/Mutants have the names")
+            throw ValidationError("--mutant \(wanted) does not exist; the patches in Tests/Data/Mutants have the names")
         }
     }
 

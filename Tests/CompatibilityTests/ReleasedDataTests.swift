@@ -4,12 +4,12 @@ import Testing
 
 @testable import IntegrationTests
 
-/// Each archive in `Tests/Compatibility/Data` has the data directories of a cluster `dev` of three members, and `keys.jsonl`, the
+/// Each archive in `Tests/Data/Compatibility/Data` has the data directories of a cluster `dev` of three members, and `keys.jsonl`, the
 /// output of its `raft kv export`. The data was written by the release that introduced the cluster version in the name.
 @Suite("Data of earlier releases", .processes, .timeLimit(.minutes(20)))
 struct ReleasedDataTests {
     static let folder = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-        .appending(path: "Compatibility/Data")
+        .appending(path: "Data/Compatibility/Data")
 
     /// - Returns: The exported keys.
     private func unpack(_ version: Int, for cluster: ServedCluster) async throws -> String {

@@ -4,7 +4,7 @@ import Testing
 
 @testable import IntegrationTests
 
-/// The programs of Tests/Compatibility/Programs, which were written against a release.
+/// The programs of Tests/Data/Compatibility/Programs, which were written against a release.
 @Suite("Programs written against a release run", .processes, .timeLimit(.minutes(20)))
 struct ReleasedProgramsTests {
     @Test(

@@ -11,7 +11,7 @@ func require(_ condition: Bool, _ text: @autoclosure () -> String) {
 @Suite("The recorded fuzzing inputs", .heavy)
 struct CorpusTests {
     private static let folder = URL(filePath: #filePath).deletingLastPathComponent()
-        .appending(path: "../Fuzzing/Corpus")
+        .appending(path: "../Tools/Fuzzing/Corpus")
 
     /// The recorded inputs, one per line in Base64.
     private static func kept(_ target: String) throws -> [[UInt8]] {

@@ -3,7 +3,7 @@ import RaftSimulation
 import TestSupport
 import Testing
 
-/// Tests/LongRuns has more seeds, and the false answers that the checks must detect.
+/// Tests/Tools/LongRuns has more seeds, and the false answers that the checks must detect.
 @Suite("Simulating the key-value service", .heavy)
 struct KeyValueSimulationTests {
     @Test("Watches, leases and transactions keep their guarantees, and the same seed gives the same run")

@@ -14,7 +14,7 @@ private let seeds: Range<UInt64> = {
     return first..<(first + count)
 }()
 
-/// Tests/LongRuns has more seeds and profiles.
+/// Tests/Tools/LongRuns has more seeds and profiles.
 @Suite("Simulating a cluster in one thread from one seed", .heavy)
 struct SimulationTests {
     @Test("Clusters of every size keep all invariants under every fault")

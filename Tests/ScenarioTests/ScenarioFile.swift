@@ -1,18 +1,18 @@
 import Foundation
 import Testing
 
-/// One text file in Tests/Scenarios.
+/// One text file in Tests/Data/Scenarios.
 struct ScenarioFile: CustomTestStringConvertible, Sendable {
     let name: String
     let text: String
 
-    var path: String { "Tests/Scenarios/\(name).txt" }
+    var path: String { "Tests/Data/Scenarios/\(name).txt" }
     var testDescription: String { name }
 
     static let tests: URL = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
 
     static let all: [ScenarioFile] = {
-        let folder = tests.appending(path: "Scenarios")
+        let folder = tests.appending(path: "Data/Scenarios")
         let names = (try? FileManager.default.contentsOfDirectory(atPath: folder.path())) ?? []
         return names.filter { $0.hasSuffix(".txt") }.sorted().compactMap { name in
             (try? String(contentsOf: folder.appending(path: name), encoding: .utf8)).map {

@@ -6,10 +6,10 @@ import Testing
 @Suite("Getting started", .heavy)
 struct GettingStartedTests {
     private static let compiled = [
-        "Sources/Tally/Counter.swift": "Examples/Counter/Counter.swift",
+        "Sources/Tally/Counter.swift": "Examples/Actors/Counter/Counter.swift",
         "Tests/TallyTests/CounterTests.swift": "Tests/ExamplesTests/CounterTests.swift",
-        "Sources/Votes/Votes.swift": "Examples/Durable/Votes.swift",
-        "Sources/Votes/Program.swift": "Examples/Durable/Program.swift",
+        "Sources/Votes/Votes.swift": "Examples/StateMachines/Durable/Votes.swift",
+        "Sources/Votes/Program.swift": "Examples/StateMachines/Durable/Program.swift",
         "Tests/VotesTests/VotesTests.swift": "Tests/ExamplesTests/VotesTests.swift",
     ]
 

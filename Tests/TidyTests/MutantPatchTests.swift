@@ -5,7 +5,7 @@ import Testing
 /// Rules broken on purpose are patches: the source itself knows nothing of them.
 @Suite("Patches of mutants", .heavy)
 struct MutantPatchTests {
-    private static let patches = SourceFile.all(under: "Tests/Mutants", endings: [".patch"])
+    private static let patches = SourceFile.all(under: "Tests/Data/Mutants", endings: [".patch"])
 
     @Test("Each patch applies", .needs(program: "git"))
     func apply() throws {

@@ -14,8 +14,8 @@ struct ReadmeTests {
         let shown = readme.components(separatedBy: "<!-- counter: begin -->\n```swift\n").dropFirst().first?
             .components(separatedBy: "```\n<!-- counter: end -->").first
         #expect(
-            try shown == Self.text("Examples/Counter/Counter.swift"),
-            "copy Examples/Counter/Counter.swift between the two marks of README.md")
+            try shown == Self.text("Examples/Actors/Counter/Counter.swift"),
+            "copy Examples/Actors/Counter/Counter.swift between the two marks of README.md")
         #expect(try #require(shown).count(where: \.isNewline) <= 40)
     }
 

@@ -1,4 +1,4 @@
-/// A rule that is broken on purpose by a patch in `Tests/Mutants`.
+/// A rule that is broken on purpose by a patch in `Tests/Data/Mutants`.
 package struct DeclaredMutant: Sendable, Hashable {
     /// Its row, and the variant in it: `4.1`.
     package let number: String
@@ -16,7 +16,7 @@ package struct DeclaredMutant: Sendable, Hashable {
     package let profile: RunKind
     /// What a run must have to notice it. The search skips other seeds.
     package let features: Set<SimulationProfile.Feature>
-    /// Which text under `Tests/Scenarios` notices it, where no seed does: it breaks no promise, or needs what no run draws.
+    /// Which text under `Tests/Data/Scenarios` notices it, where no seed does: it breaks no promise, or needs what no run draws.
     package let scenario: String?
 
     init(

@@ -1,1 +1,1 @@
-../../Fuzzing/Sources/RaftFuzz/ClientTargets.swift
+../../Tools/Fuzzing/Sources/RaftFuzz/ClientTargets.swift

@@ -1,1 +1,1 @@
-../../Fuzzing/Sources/RaftFuzz/CommandTargets.swift
+../../Tools/Fuzzing/Sources/RaftFuzz/CommandTargets.swift

@@ -1,1 +1,1 @@
-../../Fuzzing/Sources/RaftFuzz/CoreTargets.swift
+../../Tools/Fuzzing/Sources/RaftFuzz/CoreTargets.swift

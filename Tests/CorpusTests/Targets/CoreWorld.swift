@@ -1,1 +1,1 @@
-../../Fuzzing/Sources/RaftFuzz/CoreWorld.swift
+../../Tools/Fuzzing/Sources/RaftFuzz/CoreWorld.swift

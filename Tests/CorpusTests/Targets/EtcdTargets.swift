@@ -1,1 +1,1 @@
-../../Fuzzing/Sources/RaftFuzz/EtcdTargets.swift
+../../Tools/Fuzzing/Sources/RaftFuzz/EtcdTargets.swift

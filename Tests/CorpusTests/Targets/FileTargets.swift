@@ -1,1 +1,1 @@
-../../Fuzzing/Sources/RaftFuzz/FileTargets.swift
+../../Tools/Fuzzing/Sources/RaftFuzz/FileTargets.swift

@@ -1,1 +1,1 @@
-../../Fuzzing/Sources/RaftFuzz/HTTP2Targets.swift
+../../Tools/Fuzzing/Sources/RaftFuzz/HTTP2Targets.swift

@@ -1,1 +1,1 @@
-../../Fuzzing/Sources/RaftFuzz/HandshakeTargets.swift
+../../Tools/Fuzzing/Sources/RaftFuzz/HandshakeTargets.swift

@@ -1,1 +1,1 @@
-../../Fuzzing/Sources/RaftFuzz/HostTargets.swift
+../../Tools/Fuzzing/Sources/RaftFuzz/HostTargets.swift

@@ -1,1 +1,1 @@
-../../Fuzzing/Sources/RaftFuzz/MemoryBackend.swift
+../../Tools/Fuzzing/Sources/RaftFuzz/MemoryBackend.swift

@@ -1,1 +1,1 @@
-../../Fuzzing/Sources/RaftFuzz/PartTargets.swift
+../../Tools/Fuzzing/Sources/RaftFuzz/PartTargets.swift

@@ -1,1 +1,1 @@
-../../Fuzzing/Sources/RaftFuzz/ProgramTargets.swift
+../../Tools/Fuzzing/Sources/RaftFuzz/ProgramTargets.swift

@@ -1,1 +1,1 @@
-../../Fuzzing/Sources/RaftFuzz/StateTargets.swift
+../../Tools/Fuzzing/Sources/RaftFuzz/StateTargets.swift

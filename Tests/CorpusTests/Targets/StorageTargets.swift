@@ -1,1 +1,1 @@
-../../Fuzzing/Sources/RaftFuzz/StorageTargets.swift
+../../Tools/Fuzzing/Sources/RaftFuzz/StorageTargets.swift

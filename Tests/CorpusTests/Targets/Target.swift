@@ -1,1 +1,1 @@
-../../Fuzzing/Sources/RaftFuzz/Target.swift
+../../Tools/Fuzzing/Sources/RaftFuzz/Target.swift

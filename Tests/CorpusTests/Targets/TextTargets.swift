@@ -1,1 +1,1 @@
-../../Fuzzing/Sources/RaftFuzz/TextTargets.swift
+../../Tools/Fuzzing/Sources/RaftFuzz/TextTargets.swift

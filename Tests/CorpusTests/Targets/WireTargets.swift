@@ -1,1 +1,1 @@
-../../Fuzzing/Sources/RaftFuzz/WireTargets.swift
+../../Tools/Fuzzing/Sources/RaftFuzz/WireTargets.swift

@@ -5,7 +5,7 @@ import Testing
 
 @Suite("A flipped bit on a member's disk", .heavy)
 struct BitFlipsTests {
-    @Test("Every kind of file is among those that Tests/LongRuns damages")
+    @Test("Every kind of file is among those that Tests/Tools/LongRuns damages")
     func kinds() throws {
         let files = try BitFlips().files()
         for kind in ["vote", "identity", "log/", "snapshots/"] {

@@ -28,7 +28,7 @@ struct DeclaredMutantTests {
 
     @Test("Each mutant breaks the files that its declaration names, and no others")
     func files() throws {
-        let folder = Self.root.appending(path: "Tests/Mutants")
+        let folder = Self.root.appending(path: "Tests/Data/Mutants")
         var broken: [String: Set<String>] = [:]
         for name in try FileManager.default.contentsOfDirectory(atPath: folder.path()) {
             let lines = try String(contentsOf: folder.appending(path: name), encoding: .utf8).split(separator: "\n")

@@ -4,7 +4,7 @@ import Testing
 
 @testable import RaftTransport
 
-/// `Tests/Compatibility/Protos` has the schemas of the last release, and messages between members that the first one encoded.
+/// `Tests/Data/Compatibility/Protos` has the schemas of the last release, and messages between members that the first one encoded.
 @Suite("Messages of the releases")
 struct ReleasedMessagesTests {
     // This file is four levels below the package's root.
@@ -32,14 +32,14 @@ struct ReleasedMessagesTests {
         "Every field keeps its name, type and number",
         arguments: ["admin", "calls", "client", "etcd", "host", "raft", "storage"])
     func schema(name: String) throws {
-        let released = try Self.fields(of: "Tests/Compatibility/Protos/\(name).proto")
+        let released = try Self.fields(of: "Tests/Data/Compatibility/Protos/\(name).proto")
         #expect(!released.isEmpty)
         #expect(released.subtracting(try Self.fields(of: "Protos/\(name).proto")).isEmpty)
     }
 
     @Test("Messages between members are read, and written with the same bytes")
     func bytes() throws {
-        let lines = try Self.lines(of: "Tests/Compatibility/Protos/messages.txt")
+        let lines = try Self.lines(of: "Tests/Data/Compatibility/Protos/messages.txt")
         #expect(lines.count == 15)
         for line in lines {
             let words = line.split(separator: " ")

@@ -44,7 +44,7 @@ extension LeaderRules {
         serve([.peer(path, request.id)], at: state.commitIndex, &state, &effects)
     }
 
-    /// Whether a request of this term needs no round of heartbeats (`Tests/Model/Reads.pml`).
+    /// Whether a request of this term needs no round of heartbeats (`Tests/Data/Model/Reads.pml`).
     ///
     /// The asker was in this term after its reads began, and this node still is. If the two are a quorum, no later leader
     /// was elected before those reads. The request may be of any age, so it proves nothing for other reads.

@@ -1,0 +1,1 @@
+// with: Examples/StateMachines/Upgrade/FirstShop.swift

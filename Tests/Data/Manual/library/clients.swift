@@ -1,0 +1,14 @@
+// with: Examples/StateMachines/Durable/Votes.swift
+import RaftRuntime
+
+func serve(id: NodeID, directory: String, listen: String, tls: TLSFiles, members: InitialMembers) async throws {
+    // block: struct Count
+
+    func call() async throws {
+        // block: let tls = TLSFiles(certificate: "client
+    }
+}
+
+func administer() async throws {
+    // block: let tls = TLSFiles(certificate: "admin
+}

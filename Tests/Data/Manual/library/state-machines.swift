@@ -1,0 +1,18 @@
+// with: Examples/StateMachines/Durable/Votes.swift
+import Raft
+import RaftSimulation
+
+// block: struct Add
+
+struct Counter: StateMachine {
+    struct BadSnapshot: Error {}
+    var total = 0
+    mutating func apply(_ command: Add, at id: LogID) -> Int { total }
+
+    // block: static let makesSnapshots
+    // block: var stateDigest
+}
+
+func pin() throws {
+    // block: let conformance
+}

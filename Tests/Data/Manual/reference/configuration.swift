@@ -1,0 +1,6 @@
+// with: Examples/StateMachines/Durable/Votes.swift
+import RaftRuntime
+
+func start(listen: String, tls: TLSFiles, members: InitialMembers) async throws {
+    // block: try await withRaftNode
+}

@@ -1,1 +1,0 @@
-// with: Examples/Upgrade/FirstShop.swift

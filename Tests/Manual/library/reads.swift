@@ -1,6 +1,0 @@
-// with: Examples/InMemory/Counter.swift
-import RaftRuntime
-
-func read(node: RaftNode<Counter>) async throws {
-    // block: let total
-}

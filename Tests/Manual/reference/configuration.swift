@@ -1,6 +1,0 @@
-// with: Examples/Durable/Votes.swift
-import RaftRuntime
-
-func start(listen: String, tls: TLSFiles, members: InitialMembers) async throws {
-    // block: try await withRaftNode
-}

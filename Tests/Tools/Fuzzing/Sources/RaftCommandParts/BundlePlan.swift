@@ -1,0 +1,1 @@
+../../../../../Sources/RaftAdminTool/Bundles/BundlePlan.swift

@@ -1,0 +1,1 @@
+../../../../../Sources/RaftEtcdClient/EtcdConnection+Users.swift

@@ -1,0 +1,1 @@
+../../../../../Sources/RaftAdminTool/Installed/FileOwner.swift

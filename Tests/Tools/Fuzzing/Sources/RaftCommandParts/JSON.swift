@@ -1,0 +1,1 @@
+../../../../../Sources/RaftAdminTool/Output/JSON.swift

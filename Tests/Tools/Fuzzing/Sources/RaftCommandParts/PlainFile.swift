@@ -1,0 +1,1 @@
+../../../../../Sources/RaftAdminTool/Input/PlainFile.swift
