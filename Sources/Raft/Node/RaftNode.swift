@@ -272,6 +272,88 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
         let call = PendingCompletion(completion)
         afterLastSnapshot { [mailbox, supervisor] in if !mailbox.post(.stop(call)) { supervisor.succeedAtEnd(call) } }
     }
+
+    /// The current leader, the members' leadership preferences, and leadership transfer.
+    public var leadership: Leadership { Leadership(node: self) }
+
+    /// Leadership of the cluster (dissertation §3.10). Only the leader can transfer it.
+    public struct Leadership: Sendable {
+        let node: RaftNode
+
+        /// The leader, as far as this node knows.
+        public var current: LeaderHint? { node.status.leader }
+
+        /// The leadership preference of a member, in the configuration that this node uses.
+        public func preference(of id: NodeID) -> LeadershipPreference {
+            node.status.configuration?.preference(of: id) ?? .ordinary
+        }
+
+        /// Transfers leadership to `target`, or to the most up-to-date other voter if `target` is nil. Returns once
+        /// this node has stepped down: the target has started an election, and a later term has begun.
+        ///
+        /// The transfer takes at most the minimum election timeout (``Configuration/electionTimeout``). Meanwhile
+        /// writes are refused and reads wait. If the time runs out, this node continues to lead and throws. The target
+        /// may still start an election later if the request reaches it late.
+        ///
+        /// - Throws:
+        ///   - ``RaftError/Code/alreadyLeader``, ``RaftError/Code/unknownNode``, ``RaftError/Code/notAVoter``,
+        ///     ``RaftError/Code/mayNotLead``, ``RaftError/Code/targetSilent``, ``RaftError/Code/targetLags``,
+        ///     ``RaftError/Code/noSuccessor``, ``RaftError/Code/transferInProgress``,
+        ///     ``RaftError/Code/changeInProgress``, ``RaftError/Code/transferTimedOut``: this node continues to lead.
+        ///   - ``RaftError/Code/notLeader``, ``RaftError/Code/overloaded``, ``RaftError/Code/stopped``: nothing
+        ///     happened.
+        ///   - ``RaftError/Code/transferFailed``: this node lost leadership for another reason during the transfer.
+        public func transfer(to target: NodeID? = nil) async throws(RaftError) {
+            try await waiting { done in transfer(to: target, completion: done) }
+        }
+
+        /// Like ``transfer(to:)``, with a completion handler. `completion` is called once, on any thread.
+        public func transfer(
+            to target: NodeID? = nil, completion: @escaping @Sendable (Result<Void, RaftError>) -> Void
+        ) {
+            let call = PendingCompletion(completion)
+            node.offer(.transfer(to: target, call), call)
+        }
+
+        /// Sets whether a member is preferred as leader, may lead, or should never lead. Returns once the setting is
+        /// committed. Leadership may move later; see ``LeadershipPreference``.
+        ///
+        /// Every member must run a version that supports preferences, because older versions cannot read the entry.
+        ///
+        /// - Throws: ``RaftError/Code/invalidConfiguration`` if no remaining voter could lead. Otherwise the same
+        ///   errors as ``RaftNode/Membership/changeAddress(of:to:ifUnchangedSince:timeout:)``.
+        public func prefer(
+            _ id: NodeID, _ preference: LeadershipPreference = .preferred, timeout: Duration? = nil
+        ) async throws(RaftError) {
+            try await node.membership.perform(.prefer(id, preference), timeout: timeout)
+        }
+    }
+
+    /// Starts the node and returns once it has stopped. If the calling task is cancelled, the node shuts down as with
+    /// ``stop()``. Use this to run the node beside other services.
+    ///
+    /// - Throws: The reason why the node could not start, or why it stopped on its own.
+    public func run() async throws(RaftError) {
+        try await start()
+        await withTaskCancellationHandler {
+            await untilClosed(nil)
+        } onCancel: {
+            beginGracefulShutdown()
+        }
+        if let reason = status.stopReason { throw reason }
+    }
+
+    /// Begins to stop the node like ``stop()``, without waiting for it.
+    public func beginGracefulShutdown() { stop { _ in } }
+
+    /// Waits until everything is closed. With a slot, also returns when the task is cancelled.
+    fileprivate func untilClosed(_ slot: PendingCallSlot?) async {
+        try? await waiting(slot) { (done: @escaping @Sendable (Result<Void, RaftError>) -> Void) in
+            let call = PendingCompletion(done)
+            supervisor.succeedAtEnd(call)
+            slot?.set(call)
+        }
+    }
 }
 
 /// A pending read that runs the caller's closure on the state machine.
@@ -308,5 +390,45 @@ private final class PendingStateAccess<Machine: StateMachine>: PendingStateRead<
         body = nil
         failure = nil
         run?(machine)
+    }
+}
+
+/// Starts a node, runs `body`, and stops the node again, even if `body` throws.
+///
+/// ```swift
+/// let total = try await withRaftNode(try RaftNode(configuration: …)) { node in
+///     try await node.propose(.init(5))
+/// }
+/// ```
+///
+/// If the node stops on its own, for example because its disk fails, the task of `body` is cancelled.
+///
+/// The node must not have been started.
+/// - Returns: The result of `body`.
+/// - Throws: The reason why the node could not start or why it stopped on its own, or the error that `body` throws.
+public func withRaftNode<Machine: StateMachine, Value: Sendable>(
+    _ node: RaftNode<Machine>, _ body: @escaping @Sendable (RaftNode<Machine>) async throws -> Value
+) async throws -> Value {
+    try await node.start()
+    do {
+        let value = try await withThrowingTaskGroup(of: Value?.self) { group in
+            group.addTask { try await body(node) }
+            group.addTask {
+                await node.untilClosed(PendingCallSlot())
+                // No reason means a cancellation or a requested stop. `body` notices either by itself.
+                if let reason = node.status.stopReason { throw reason }
+                return nil
+            }
+            defer { group.cancelAll() }
+            while let value = try await group.next() {
+                if let value { return value }
+            }
+            throw RaftError(.stopped, "node \(node.settings.id) has stopped")
+        }
+        await node.stop()
+        return value
+    } catch {
+        await node.stop()
+        throw node.status.stopReason ?? error
     }
 }

@@ -131,6 +131,130 @@ public final class KeyValueClient: ClusterAdministration {
         }
     }
 
+    /// Returns the permissions of clients. Needs a certificate of role `admin`.
+    package func accessRules(timeout: Duration? = nil) async throws(RaftClientError) -> AccessRules {
+        try await router.call(ClientMethods.readAccess, [], isRead: true, timeout) { bytes throws(RPCStatus) in
+            try ReadAccessResponse(decoding: bytes).rules
+        }
+    }
+
+    /// Whether permissions apply. Every client may ask; a node of release 0.3.0 refuses.
+    package func enforcesPermissions(timeout: Duration? = nil) async throws(RaftClientError) -> Bool {
+        try await router.call(ClientMethods.accessStatus, [], isRead: true, timeout) { bytes throws(RPCStatus) in
+            try AccessStatusResponse(decoding: bytes).isEnforced
+        }
+    }
+
+    /// Changes the permissions of clients. Needs a certificate of role `admin`.
+    package func changeAccess(_ change: AccessChange, timeout: Duration? = nil) async throws(RaftClientError) {
+        let request = ChangeAccessRequest(change).encoded()
+        do throws(RaftClientError) {
+            try await router.call(ClientMethods.changeAccess, request, isRead: false, timeout) { _ in }
+        } catch {
+            // Release 0.3.0 gives a reason for every change that it can decode.
+            guard change.isNewInVersion4, error.code == .refused, error.reason == nil else { throw error }
+            throw RaftClientError(error.code, "\(error.message); update all members first")
+        }
+    }
+
+    /// Makes the cluster continue with a revision unless it is there already, and deletes the history before it.
+    package func raiseRevision(to revision: UInt64, timeout: Duration? = nil) async throws(RaftClientError) {
+        // `isRead` is true because the call is safe to repeat.
+        let request = CompactRequest(revision: revision, forwards: false)
+        try await router.call(ClientMethods.raiseRevision, request.encoded(), isRead: true, timeout) { _ in }
+    }
+
+    // Calls without a task, for programs that make so many concurrent calls that the cost of a task for each would limit
+    // them.
+    //
+    // `completion` is called exactly once, and never before the method returns. Usually it runs on the event loop of the
+    // connection, where it must not block or compute for long. If the call had to be repeated, it runs on any thread.
+
+    /// Does the same as ``put(_:_:timeout:)-([UInt8],_,_)``, without a task.
+    public func put(
+        _ key: [UInt8], _ value: [UInt8], timeout: Duration? = nil,
+        completion: @escaping @Sendable (Result<PutResult, RaftClientError>) -> Void
+    ) {
+        guard !options.usesSessions else {
+            return router.inTask(completion) { () throws(RaftClientError) in
+                try await self.put(key, value, timeout: timeout)
+            }
+        }
+        let request = PutRequest(key: key, value: value, forwards: options.forwardsWrites)
+        router.begin(ClientMethods.put, request.encoded(), isRead: false, timeout, completion) {
+            bytes throws(RPCStatus) in try PutResult(decoding: bytes)
+        }
+    }
+
+    /// Does the same as ``compareAndSwap(_:expecting:_:timeout:)-([UInt8],_,_,_)``, without a task.
+    public func compareAndSwap(
+        _ key: [UInt8], expecting expectation: KeyExpectation, _ value: [UInt8], timeout: Duration? = nil,
+        completion: @escaping @Sendable (Result<SwapResult, RaftClientError>) -> Void
+    ) {
+        guard !options.usesSessions else {
+            return router.inTask(completion) { () throws(RaftClientError) in
+                try await self.compareAndSwap(key, expecting: expectation, value, timeout: timeout)
+            }
+        }
+        let request = CompareAndSwapRequest(
+            key: key, expectation: expectation, value: value, forwards: options.forwardsWrites)
+        router.begin(ClientMethods.compareAndSwap, request.encoded(), isRead: false, timeout, completion) {
+            bytes throws(RPCStatus) in try SwapResult(decoding: bytes)
+        }
+    }
+
+    /// Does the same as ``get(_:_:timeout:)-([UInt8],_,_)``, without a task.
+    public func get(
+        _ key: [UInt8], _ consistency: Consistency = .linearizable, timeout: Duration? = nil,
+        completion: @escaping @Sendable (Result<KeyValue?, RaftClientError>) -> Void
+    ) {
+        let request = GetRequest(key: key, consistency: consistency)
+        router.begin(
+            ClientMethods.get, request.encoded(), isRead: true, needsLeader: consistency.needsLeader,
+            first: router.nextReadEndpoint, timeout, completion
+        ) {
+            bytes throws(RPCStatus) in try GetResponse(decoding: bytes, key: key).found
+        }
+    }
+
+    // Reads with options, among them reads of past revisions. Nodes of older versions refuse them.
+
+    /// Reads the keys of a range, as they are now or as they were at a past revision.
+    ///
+    /// A result has at most 10,000 entries and about 1 MiB. To continue it, read from the last key with a zero byte
+    /// appended, at `RaftKeyValueModel.KeyQueryResult.revision`: then all parts show the same state.
+    ///
+    /// - Throws: `RaftClientError.Code.compacted` if the revision is not kept any more, and
+    ///   `RaftClientError.Code.refused` if it does not exist yet.
+    public func query(
+        _ query: KeyQuery, _ consistency: Consistency = .linearizable, timeout: Duration? = nil
+    ) async throws(RaftClientError) -> KeyQueryResult {
+        let request = QueryRequest(query, consistency: consistency)
+        return try await router.call(
+            ClientMethods.query, request.encoded(), isRead: true, needsLeader: consistency.needsLeader,
+            first: router.nextReadEndpoint, timeout
+        ) { bytes throws(RPCStatus) in try KeyQueryResult(decoding: bytes) }
+    }
+
+    /// Asks one node once, and no other if that fails.
+    package func query(_ query: KeyQuery, _ consistency: Consistency, onlyAt endpoint: String)
+        async throws(RaftClientError) -> KeyQueryResult
+    {
+        try await router.ask(
+            endpoint, ClientMethods.query, QueryRequest(query, consistency: consistency).encoded(), nil
+        ) {
+            bytes throws(RPCStatus) in try KeyQueryResult(decoding: bytes)
+        }
+    }
+
+    /// Reads a key as it was at a past revision. Returns nil if it was absent.
+    ///
+    /// - Throws: the errors of ``query(_:_:timeout:)``.
+    public func get(
+        _ key: [UInt8], at revision: UInt64, _ consistency: Consistency = .linearizable, timeout: Duration? = nil
+    ) async throws(RaftClientError) -> KeyValue? {
+        try await query(KeyQuery(KeyRange(key: key), revision: revision), consistency, timeout: timeout).entries.first
+    }
 }
 
 extension SnapshotDownload {

@@ -195,3 +195,13 @@ public func withClusterClient<Machine: StateMachine, Value>(
     let client = try ClusterClient<Machine>(endpoints: endpoints, tls: tls, options: options)
     return try await withClosing(client, body) { await client.close() }
 }
+
+extension ClusterClient where Machine: Application, Machine.Output == CodedOutput<Machine.PlainOutput> {
+    /// Replicates a command, and returns what `apply` has returned for it.
+    @discardableResult
+    public func propose(
+        _ command: Machine.Command, timeout: Duration? = nil
+    ) async throws(RaftClientError) -> Machine.PlainOutput {
+        (try await propose(command, timeout: timeout) as Machine.Output).value
+    }
+}

@@ -194,4 +194,87 @@ final class EtcdStore: EtcdBackend {
             }
         }
     }
+
+    func accessRules(for caller: EtcdCaller, answer: @escaping Answer<AccessRules>) {
+        look(.linearizable, caller, answer) { $0.published.policy.rules }
+    }
+
+    func changeAccess(_ change: AccessChange, for caller: EtcdCaller, answer: @escaping Answer<Void>) {
+        changeAccess(change, caller, after: nil, answer)
+    }
+
+    private func changeAccess(
+        _ change: AccessChange, _ caller: EtcdCaller, after wait: LeaderWait?, _ answer: @escaping Answer<Void>
+    ) {
+        let timeout = caller.timeout ?? Self.longestCall
+        let options = ProposalOptions(
+            timeout: wait?.rest(of: timeout) ?? timeout,
+            forwarding: .toLeader(for: forwardedCaller(caller.principal, ClientMethods.changeAccess)))
+        node.changeAccess(change, by: caller.principal, options: options, front.audit) { [self] result in
+            switch result {
+            case .success(let revision): whenApplied(revision, caller, answer)
+            case .failure(let error):
+                let status = (error.cause as? RefusalReason).map(RPCStatus.init(etcd:)) ?? RPCStatus(etcd: error)
+                fail(status, isLeaderless: error.code == .notLeader, after: wait, caller, answer) { [self] wait in
+                    changeAccess(change, caller, after: wait, answer)
+                }
+            }
+        }
+    }
+
+    func noteRefusal(of principal: Principal, _ reason: String) { front.audit?.recordRefusal(of: principal, reason) }
+
+    /// Each part is a read of its own: it waits for memory, takes turns with other long reads, and obeys the permissions of
+    /// its time.
+    func rangePart(from cursor: EtcdRangeCursor, for caller: EtcdCaller, answer: @escaping Answer<EtcdRangePart>) {
+        let query = KeyQuery(cursor.request)
+        read(cursor.request.consistency, caller, at: query.revision, answer) { [self] state, size in
+            try state.rights(of: caller.principal)?.checkRead(query.range)
+            return try state.rangePart(query, cursor, header, within: size.room)
+        }
+    }
+}
+
+extension StateReader {
+    /// Only a part with a single key may be larger.
+    private static let maximumPartBytes = 1 << 20
+
+    fileprivate func rangePart(
+        _ query: KeyQuery, _ cursor: EtcdRangeCursor, _ header: EtcdHeader, within room: AnswerRoom
+    ) throws -> EtcdRangePart {
+        let limit = query.limit.map { Int64($0) } ?? .max
+        var (writer, count, byteCount) = (RangeWriter(), Int64(0), 0)
+        var next: [UInt8]?
+        _ = try forEach(in: query.range, at: query.revision, countsRest: false) { key, stored in
+            let value = query.includesValues ? stored.value : UnsafeRawBufferPointer(start: nil, count: 0)
+            byteCount += key.count + value.count + AnswerSize.entryBytes
+            guard count < limit, count == 0 || byteCount <= Self.maximumPartBytes else {
+                next = Array(key)
+                return false
+            }
+            try room.check(byteCount)
+            count += 1
+            writer.append(
+                key: key, value: value, createRevision: Int64(clamping: stored.created),
+                modRevision: Int64(clamping: stored.revision), version: Int64(clamping: stored.version),
+                lease: Int64(bitPattern: stored.lease))
+            return true
+        }
+        let firstRevision = cursor.firstRevision ?? Int64(clamping: changeRevision)
+        var restCount = 0
+        if let next, count < limit {
+            var rest = cursor
+            rest.firstRevision = firstRevision
+            rest.advance(to: next, by: count, at: Int64(clamping: query.revision ?? current))
+            return EtcdRangePart(writer.bytes, rest: rest)
+        } else if let next {
+            let rest = KeyRange(from: next, upTo: query.range.upTo)
+            restCount = try forEach(in: rest, at: query.revision, countsRest: true) { _, _ in false }
+        }
+        writer.append(header, at: firstRevision)
+        return EtcdRangePart(
+            writer.finish(
+                hasMore: restCount > 0 && !cursor.request.wantsCountOnly,
+                count: cursor.sentCount + count + Int64(restCount)))
+    }
 }

@@ -339,6 +339,104 @@ final class ClientService: Sendable {
             )
         }
     }
+
+    // The plain commands refuse long keys, and must do so forever, because members of older versions do. So requests for long
+    // keys become nested transactions. Their answers are the same.
+
+    func putLongKey(_ key: [UInt8], _ value: [UInt8], _ context: WriteContext) {
+        execute(NestedTransaction(then: [.put(key, value, returnsPrevious: true)]), context) { result in
+            PutResult(revision: result.revision, previousRevision: result.results.first?.previous.first?.revision)
+                .encoded()
+        }
+    }
+
+    func deleteLongKey(_ key: [UInt8], _ context: WriteContext) {
+        let delete = NestedTransaction(then: [.delete(KeyRange(key: key), returnsPrevious: true)])
+        execute(delete, context) { result in
+            let previous = result.results.first?.previous.first
+            return DeleteResult(revision: previous.map { _ in result.revision }, previousRevision: previous?.revision)
+                .encoded()
+        }
+    }
+
+    func swapLongKey(
+        _ key: [UInt8], _ expectation: KeyValueCommand.Expectation, _ value: [UInt8], _ context: WriteContext
+    ) {
+        let property: NestedTransaction.Condition.Property =
+            switch expectation {
+            case .value(let value): .value(value)
+            case .revision(let revision): .revision(revision)
+            case .absent: .created(0)
+            }
+        let range = KeyRange(key: key)
+        var current = KeyQuery(range)
+        current.includesValues = false
+        let swap = NestedTransaction(
+            if: [.init(range, property)], then: [.put(key, value, returnsPrevious: true)], else: [.read(current)])
+        execute(swap, context) { result in
+            let step = result.results.first
+            return SwapResult(
+                revision: result.succeeded ? result.revision : nil,
+                previousRevision: (step?.previous.first ?? step?.found?.entries.first)?.revision
+            ).encoded()
+        }
+    }
+
+    private func execute(
+        _ transaction: NestedTransaction, _ context: WriteContext,
+        encode: @escaping @Sendable (NestedTransactionResult) -> [UInt8]
+    ) {
+        propose(.transaction(KeyValueTransaction(transaction)), context) { output in
+            guard case .transaction(let result) = output else { return nil }
+            return result.nested.map(encode)
+        }
+    }
+
+    /// Proposes a command unless the ``WriteScreen`` objects.
+    func screenAndSubmit(
+        _ command: KeyValueCommand, _ context: WriteContext, namesCaller: Bool,
+        _ encode: @escaping @Sendable (KeyValueOutput) -> [UInt8]?
+    ) {
+        let (call, user) = (context.call, context.call.principal.name)
+        let checkCommand: WriteScreen.Completion = { objection, waited in
+            if let objection { return self.fail(call, for: objection) }
+            let context = context.after(waited)
+            self.screen.check(command, by: user, within: context.timeout) { objection, waited in
+                var command = command
+                if let objection {
+                    guard context.session != nil, case .refused(let reason) = objection else {
+                        return self.fail(call, for: objection)
+                    }
+                    // Another attempt may be applied or on its way, so only the session can answer.
+                    if self.screen.knowsTenants { command = KeyValueCommand(.refuse(reason.encoded)) }
+                }
+                self.submit(command, context.after(waited), isNamed: namesCaller || self.published.isEnforced, encode)
+            }
+        }
+        guard let session = context.session?.session else { return checkCommand(nil, .zero) }
+        screen.check(session: session, of: user, within: context.timeout, checkCommand)
+    }
+
+    var sessions: SessionService<KeyValueMachine> {
+        SessionService(node) { call, session, proceed in
+            self.screen.check(session: session, of: call.principal.name, within: call.timeout) { objection, _ in
+                switch objection {
+                case nil: proceed(self.screen.owner(call.principal.name))
+                case .failed(let error)?
+                where error.code == .sessionExpired && call.method.id == ClientMethods.closeSession.id:
+                    call.respond(SessionResponse().encoded())
+                case let objection?: self.fail(call, for: objection)
+                }
+            }
+        }
+    }
+
+    private func fail(_ call: ServerCall, for objection: WriteScreen.Objection) {
+        switch objection {
+        case .refused(let reason): refuse(call, reason)
+        case .failed(let error): call.fail(RPCStatus(error))
+        }
+    }
 }
 
 extension RPCStatus {

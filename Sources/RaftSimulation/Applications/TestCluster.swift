@@ -270,6 +270,59 @@ public final class TestCluster<Machine: StateMachine> {
         try advance(by: .seconds(5))
         return acknowledged.withLock { $0 }
     }
+
+    /// Creates a cluster that runs the release `old`, and holds its version until ``raiseVersion()``.
+    ///
+    /// The test uses the types of `new`. For nodes with `old`, commands, outputs, effects and snapshots are converted
+    /// through their encodings. The methods throw if the releases have different states after an idle second, or if a node
+    /// refuses its data.
+    public convenience init<Old: StateMachine>(
+        seed: UInt64 = 1, nodeCount: Int = 3, configure: (inout Configuration) -> Void = { _ in },
+        from old: TestRelease<Old>, to new: TestRelease<Machine>
+    ) throws {
+        guard old.version <= new.version, Old.makesSnapshots, Machine.makesSnapshots else {
+            throw RaftError(
+                .invalidConfiguration,
+                "both releases must make snapshots, and version \(new.version) must not be below \(old.version)")
+        }
+        let upgrade = TestUpgrade()
+        let guest = TestGuest<Machine> { try upgrade.makeMember($0, $1, old: old, new: new) }
+        guest.upgrade = upgrade
+        try self.init(
+            seed, nodeCount,
+            {
+                $0.raisesClusterVersion = false
+                configure(&$0)
+            }, guest)
+        try raiseVersion()
+    }
+
+    /// Restarts a node with the later release. About three seconds pass.
+    public func upgrade(_ node: NodeID) throws { try replace(node) { $0.insert(node) } }
+
+    /// Restarts a node with the earlier release. It refuses to start once the version has risen above its own.
+    public func downgrade(_ node: NodeID) throws { try replace(node) { $0.remove(node) } }
+
+    /// Raises the version to what all nodes support, as `raft cluster version` does. All of them must run.
+    public func raiseVersion() throws {
+        _ = try leader()
+        // The leader must have heard the version of each node.
+        try advance(by: .seconds(1))
+        try call(nil) { member, done in
+            member.node.change(.version(.newest), ifUnchangedSince: nil, timeout: .seconds(30), completion: done)
+        }
+    }
+
+    private func replace(_ node: NodeID, _ change: (inout Set<NodeID>) -> Void) throws {
+        guard let upgrade = guest.upgrade else {
+            throw RaftError(.invalidConfiguration, "this cluster has one release; create it with `from:` and `to:`")
+        }
+        // The node marks its state once a second.
+        try advance(by: .milliseconds(1200))
+        change(&upgrade.upgraded)
+        try restart(node)
+        try advance(by: .seconds(2))
+    }
 }
 
 extension TestCluster where Machine: Application {
@@ -281,5 +334,23 @@ extension TestCluster where Machine: Application {
     /// Sets what an attempt of an effect does. If it throws, the effect is not done, and is tried again.
     public func onEffect(_ body: @escaping (Machine.Effect, EffectID) throws -> Void) {
         guest.onEffect = { effect, id in if let effect = effect as? Machine.Effect { try body(effect, id) } }
+    }
+}
+
+extension TestCluster where Machine: Application, Machine.Output == CodedOutput<Machine.PlainOutput> {
+    /// Applies a command through the leader, and returns what `apply` has returned for it.
+    @discardableResult
+    public func propose(_ command: Machine.Command, as caller: String? = nil) throws -> Machine.PlainOutput {
+        (try propose(command, as: caller) as Machine.Output).value
+    }
+
+    /// Runs with random faults, and returns the acknowledged commands with what `apply` has returned for them.
+    @discardableResult
+    public func runWithFaults(
+        for duration: Duration, command: (_ random: inout RandomSource) -> Machine.Command? = { _ in nil }
+    ) throws -> [(command: Machine.Command, output: Machine.PlainOutput)] {
+        let coded: [(command: Machine.Command, output: Machine.Output)] = try runWithFaults(
+            for: duration, command: command)
+        return coded.map { ($0.command, $0.output.value) }
     }
 }

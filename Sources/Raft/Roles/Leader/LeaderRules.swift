@@ -291,4 +291,102 @@ struct LeaderRules: RoleRules {
             id == me || progress.contains { $0.peer == id && counts($0) }
         }
     }
+
+    /// Whether this leader only replicates commands, and sends them to each peer itself.
+    private func hasOnlyWrites(_ state: borrowing NodeState) -> Bool {
+        transfer == nil && reads.isEmpty && copies.isEmpty && pushes.isEmpty && membershipWork.isEmpty
+            && state.isConfigurationCommitted && state.traces.isEmpty && state.now >= heartbeatDelay.regularUntil
+            && progress.indices.allSatisfy { at in
+                progress[at].state == .replicate && !progress[at].isWitness && progress[at].relay.entrySender == nil
+            }
+    }
+
+    /// Heartbeats show members how recent their state is, so that they can serve ``ReadConsistency/noOlderThan(_:)``.
+    mutating func keepHeartbeatsRegular(_ state: borrowing NodeState) {
+        guard state.settings.environment.share != nil else { return }
+        heartbeatDelay.regularUntil = state.now + state.timing.heartbeatInterval * HeartbeatDelay.regularCount
+    }
+
+    /// Postpones the next heartbeat once all members have stored a recent entry. Call it before a step's entries are
+    /// appended.
+    mutating func delayHeartbeat(_ state: borrowing NodeState) {
+        if let (index, appendedAt) = heartbeatDelay.mark {
+            guard state.durableIndex >= index, progress.indices.allSatisfy({ progress[$0].matchIndex >= index })
+            else { return }
+            heartbeatDelay.mark = nil
+            let timing = state.timing
+            let silence = timing.heartbeatInterval * HeartbeatDelay.longestSilence
+            if silence * 3 <= timing.electionTimeout.lowerBound, state.membership.leaseWindow == nil,
+                hasOnlyWrites(state)
+            {
+                nextHeartbeat = max(nextHeartbeat, min(appendedAt + silence, heartbeatDelay.latest))
+            }
+        }
+        if !gathered.isEmpty { heartbeatDelay.mark = (state.log.last.index.next, state.now) }
+    }
+
+    func unawaited(_ state: borrowing NodeState) -> Unawaited {
+        guard !state.isResting, hasOnlyWrites(state) else { return Unawaited() }
+        let (durable, last) = (state.durableIndex, state.log.last.index)
+        return Unawaited(
+            // No commit can follow before a peer answers.
+            writes: state.commitIndex <= durable && state.membership.current?.voters.count ?? 0 > 1
+                && progress.indices.allSatisfy { progress[$0].matchIndex <= durable },
+            // All is sent and committed, and a step follows soon to tell the peers so.
+            acknowledgements: state.commitIndex == last && nextNotice != nil
+                && progress.indices.allSatisfy { progress[$0].nextIndex > last })
+    }
+
+    // Reports what happens to the entries of traced calls.
+
+    /// Begins to trace those of `proposals` whose callers ask for it. Their entries begin at `first`.
+    func trace(
+        _ proposals: [Proposal], from first: LogIndex, _ state: inout NodeState, _ effects: inout Effects
+    ) {
+        var traced: [TracedEntry] = []
+        var steps: [TracedStep] = []
+        // By position, because copying each proposal would cost more than looking at it.
+        var next = first
+        for position in proposals.indices {
+            let index = next
+            next = index.advanced(by: proposals[position].entryCount)
+            guard let call = proposals[position].call.trace else { continue }
+            traced.append(TracedEntry(index: index, span: call.span))
+            steps.append(
+                TracedStep(
+                    name: .queue, parent: call.span, node: state.me, entry: index, began: call.since,
+                    ended: max(call.since, state.now)))  // It may have been proposed during this step.
+        }
+        guard !traced.isEmpty else { return }
+        state.traces.append(
+            traced, entryCount: proposals.count, sentTo: progress.filter { $0.stream != nil }.map(\.peer),
+            now: state.now)
+        effects.add(.trace(steps))
+    }
+
+    func noteTracedCopies(_ state: inout NodeState, _ effects: inout Effects) {
+        let (progress, me, now) = (progress, state.me, state.now)
+        let steps = state.traces.noteCopies(on: me, now: now) { peer in
+            progress.first { $0.peer == peer && $0.stream != nil }?.matchIndex
+        }
+        if !steps.isEmpty { effects.add(.trace(steps)) }
+    }
+}
+
+// Among many busy groups each write is a batch of its own, so a leader on a host saves messages and steps.
+//
+// Why it is safe: a heartbeat is sent later, or a message is read later. Raft allows any delay.
+
+/// Lets appends stand in for heartbeats.
+struct HeartbeatDelay: Sendable {
+    /// In heartbeat intervals: the longest time without any message, and without a heartbeat.
+    static let longestSilence = 2
+    static let longestDelay = 5
+    /// For how many intervals heartbeats stay regular after a read that profits from them.
+    static let regularCount = 50
+
+    var latest = Instant.zero
+    var regularUntil = Instant.zero
+    /// An entry, and when it was appended. A peer that holds it has heard this leader since.
+    var mark: (index: LogIndex, at: Instant)?
 }
