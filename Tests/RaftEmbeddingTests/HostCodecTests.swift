@@ -92,7 +92,7 @@ struct HostCodecTests {
         var builder = EntryBatch.Builder(first: 1, term: 3)
         builder.append(.command, [UInt8](repeating: 7, count: 10_000))
         let entries = builder.finish().map { [$0] } ?? []
-        var compressor = RequestCompressor()
+        let compressor = RequestCompressor()
         func size(isLongWay: Bool) throws -> Int {
             var append = AppendRequest(
                 term: 3, leader: 1, stream: StreamID(rawValue: 4), sequence: 1, previous: .zero, leaderCommit: 0,

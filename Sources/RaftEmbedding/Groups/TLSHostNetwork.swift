@@ -1,7 +1,3 @@
-internal import Raft
-internal import RaftGroups
-internal import RaftTransport
-
 /// Carries the messages of hosts over mutual TLS.
 struct TLSHostNetwork: HostNetwork {
     let wire: HostWire
@@ -28,7 +24,7 @@ struct TLSHostNetwork: HostNetwork {
 private final class TLSHostChannel: HostChannel, HostWire.Listener, @unchecked Sendable {
     // @unchecked: belongs to the host's loop.
     private var session: HostWire.Session?
-    private var compressor = RequestCompressor()
+    private let compressor = RequestCompressor()
     var listener: (any HostListener)?
 
     init(session: HostWire.Session?) { self.session = session }

@@ -1,25 +1,26 @@
 package import Raft
 
-/// Encodes the requests on one connection between hosts, and compresses those that have a long way to go.
+/// Encodes the requests on one connection or link, and compresses those that have a long way to go.
 package struct RequestCompressor: Sendable {
-    /// Whether the other host can read compressed entries; nil before its first hello.
-    private var isUnderstood: Bool?
-    private let gauge = Locked(CompressionGauge())
+    /// `isUnderstood` says whether the other end can read compressed entries; nil before its first hello.
+    private let state = Locked((isUnderstood: Bool?.none, gauge: CompressionGauge()))
 
     package init() {}
 
-    package mutating func heard(hello bytes: [UInt8]) {
-        isUnderstood = isUnderstood ?? PeerCodec.takesCompressed(hello: bytes)
+    package func heard(hello bytes: [UInt8]) {
+        state.withLock { $0.isUnderstood = $0.isUnderstood ?? PeerCodec.takesCompressed(hello: bytes) }
     }
+
+    func set(isUnderstood: Bool) { state.withLock { $0.isUnderstood = isUnderstood } }
 
     package func encode(_ request: PeerRequest, to bytes: inout [UInt8]) {
         let count = request.longWayByteCount
-        guard count > 0, isUnderstood == true, let zstandard = Zstandard.shared,
-            gauge.withLock({ $0.isWorthTrying(count) })
+        guard count > 0, let zstandard = Zstandard.shared,
+            state.withLock({ $0.isUnderstood == true && $0.gauge.isWorthTrying(count) })
         else { return PeerCodec.encode(request, to: &bytes) }
         PeerCodec.encode(request, to: &bytes) { entries in
             let compressed = zstandard.compressed(entries)
-            gauge.withLock { $0.note(hasSaved: compressed != nil) }
+            state.withLock { $0.gauge.note(hasSaved: compressed != nil) }
             return compressed
         }
     }

@@ -13,9 +13,6 @@ final class TLSPeerLink: PeerLink, RPCStreamHandler, Sendable {
         var isClosed = false
         /// Requests that were sent before the link was open.
         var early: [PeerRequest] = []
-        /// Whether the peer can read compressed entries.
-        var takesCompressed = false
-        var gauge = CompressionGauge()
 
         /// - Returns: the streams to end.
         mutating func close() -> [RPCStream] {
@@ -42,6 +39,7 @@ final class TLSPeerLink: PeerLink, RPCStreamHandler, Sendable {
     private let observer: any PeerLinkObserver
     /// Notifies the connection's owner that this link has ended.
     private let onEnd: @Sendable (TLSPeerLink) -> Void
+    private let compressor = RequestCompressor()
     private let state = Locked(State())
 
     init(
@@ -81,7 +79,8 @@ final class TLSPeerLink: PeerLink, RPCStreamHandler, Sendable {
             case .append, .snapshot, .forward, .timeoutNow: false
             case .vote, .heartbeat, .readIndex: true
             }
-        let bytes = encode(request)
+        var bytes: [UInt8] = []
+        compressor.encode(request, to: &bytes)
         guard !stream.send(bytes, isUrgent: isUrgent), !stream.isEnded else { return }
         // A silently lost request would be waited for. A link that ends is restarted.
         stream.end(
@@ -89,19 +88,6 @@ final class TLSPeerLink: PeerLink, RPCStreamHandler, Sendable {
                 .resourceExhausted,
                 "a request of \(bytes.count) bytes could not be sent: it is larger than 4 MiB, or the peer reads too slowly"
             ))
-    }
-
-    /// Compresses what has a long way to go, if that saves enough.
-    private func encode(_ request: PeerRequest) -> [UInt8] {
-        let count = request.longWayByteCount
-        guard count > 0, let zstandard = Zstandard.shared,
-            state.withLock({ $0.takesCompressed && $0.gauge.isWorthTrying(count) })
-        else { return PeerCodec.encode(request) }
-        return PeerCodec.encode(request) { [state] bytes in
-            let compressed = zstandard.compressed(bytes)
-            state.withLock { $0.gauge.note(hasSaved: compressed != nil) }
-            return compressed
-        }
     }
 
     func close() {
@@ -116,7 +102,7 @@ final class TLSPeerLink: PeerLink, RPCStreamHandler, Sendable {
     /// Both sides have accepted each other.
     func opened(on connection: RPCConnection, _ hello: Hello, takesCompressed: Bool) {
         guard !isClosed else { return }
-        state.withLock { $0.takesCompressed = takesCompressed }
+        compressor.set(isUnderstood: takesCompressed)
         let stream = connection.open(PeerService.link(purpose), self)
         observer.linkOpened(to: hello)
         // Send the early requests in order, before any later one: other threads see the stream only after that.
