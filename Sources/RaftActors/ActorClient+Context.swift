@@ -1,8 +1,5 @@
-public import Raft
-public import RaftApplication
 internal import RaftCommandLine
 internal import RaftPlatform
-public import RaftRuntime
 
 extension ActorClient {
     /// Takes the addresses and the `client` certificate from a context file, as the program `raft` does.

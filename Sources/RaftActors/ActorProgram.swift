@@ -1,9 +1,4 @@
-public import ArgumentParser
-internal import Logging
-public import Raft
-public import RaftApplication
 internal import RaftCommandLine
-public import RaftRuntime
 
 /// A service of actors that is a whole program. Mark it `@main`.
 ///

@@ -1,5 +1,4 @@
 internal import RaftCommandLine
-internal import RaftProtocol
 
 /// The hosts of a program's `dev` command.
 struct DevHosts: SupervisedCluster {

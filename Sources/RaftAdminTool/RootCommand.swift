@@ -1,5 +1,3 @@
-package import ArgumentParser
-
 /// The root of the commands of `raft` or `raft-admin`.
 package protocol RootCommand: AsyncParsableCommand {
     /// Adds hints to the message for wrong arguments.

@@ -1,8 +1,5 @@
-package import Raft
-package import RaftHosting
 internal import RaftPlatform
 internal import RaftStorage
-package import RaftTransport
 
 // Converts the arguments of `withRaftNode`, `withRaftHost` and their relatives.
 

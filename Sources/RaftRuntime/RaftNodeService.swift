@@ -1,9 +1,4 @@
-public import Logging
-public import Raft
-public import RaftApplication
-public import RaftEmbedding
 internal import RaftLifecycle
-public import RaftTransport
 public import ServiceLifecycle
 
 /// The node of ``withRaftNode(id:directory:machine:listen:tls:members:configure:logger:_:)`` as a service of

@@ -1,8 +1,3 @@
-internal import ArgumentParser
-internal import Raft
-internal import RaftRouting
-internal import RaftTransport
-
 /// The options and the output of `raft timer list` and `raft effect list`.
 struct AgendaListing: ParsableArguments {
     @Option(help: ArgumentHelp("List at most so many, up to \(ListAgendaRequest.maximumLimit).", valueName: "n"))

@@ -1,6 +1,3 @@
-internal import ArgumentParser
-internal import RaftRouting
-
 struct EffectCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "effect", abstract: "List and drop the pending effects of an application.",

@@ -1,6 +1,3 @@
-internal import ArgumentParser
-internal import RaftRouting
-
 struct TimeCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "time", abstract: "Repair the time of an application.",

@@ -1,6 +1,3 @@
-internal import ArgumentParser
-internal import RaftRouting
-
 struct TimerCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "timer", abstract: "List, drop and resume the timers of an application.",

@@ -1,6 +1,4 @@
-internal import Raft
 internal import RaftPlatform
-internal import RaftTransport
 
 #if canImport(FoundationEssentials)
     internal import FoundationEssentials

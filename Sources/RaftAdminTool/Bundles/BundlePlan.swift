@@ -1,5 +1,3 @@
-internal import ArgumentParser
-internal import Raft
 internal import RaftStorage
 
 /// The machines of a cluster and their settings: the file `cluster.json` in a folder of bundles.

@@ -1,5 +1,3 @@
-internal import ArgumentParser
-
 struct Cert: ParsableCommand {
     static let configuration = CommandConfiguration(
         abstract: "Create, inspect, verify, renew and revoke certificates.",

@@ -1,7 +1,3 @@
-internal import ArgumentParser
-internal import Raft
-internal import RaftTransport
-
 #if canImport(FoundationEssentials)
     internal import FoundationEssentials
 #else

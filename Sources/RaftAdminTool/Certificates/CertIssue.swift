@@ -1,7 +1,3 @@
-internal import ArgumentParser
-internal import Raft
-internal import RaftTransport
-
 struct CertIssue: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "issue",

@@ -1,7 +1,3 @@
-internal import ArgumentParser
-internal import RaftRouting
-internal import RaftTransport
-
 struct CertReload: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "reload",

@@ -1,7 +1,3 @@
-internal import ArgumentParser
-internal import Raft
-internal import RaftTransport
-
 struct CertRotate: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "rotate",

@@ -1,7 +1,3 @@
-internal import ArgumentParser
-internal import Raft
-internal import RaftTransport
-
 struct CertVerify: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "verify",

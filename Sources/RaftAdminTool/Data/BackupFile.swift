@@ -1,4 +1,3 @@
-package import Raft
 internal import RaftHosting
 internal import RaftPlatform
 internal import RaftStorage

@@ -1,4 +1,3 @@
-internal import Raft
 internal import RaftStorage
 
 /// Measures a disk with writes like those of a log: into a preallocated file, each followed by a sync.

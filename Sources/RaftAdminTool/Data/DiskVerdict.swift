@@ -1,5 +1,3 @@
-internal import Raft
-
 /// Whether a disk is fast enough for nodes with a given election timeout.
 ///
 /// A change of term or vote takes two syncs. An election waits for those of the candidate and then for those of the

@@ -1,5 +1,3 @@
-internal import Raft
-
 /// Shows one log entry as text or JSON.
 struct EntryView {
     let entry: Entry

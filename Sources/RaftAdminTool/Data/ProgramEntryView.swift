@@ -1,5 +1,4 @@
 internal import RaftApplication
-internal import RaftTransport
 
 /// Shows a command of a program's own state machine or application.
 struct ProgramEntryView {

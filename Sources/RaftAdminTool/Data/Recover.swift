@@ -1,5 +1,3 @@
-internal import ArgumentParser
-internal import Raft
 internal import RaftStorage
 
 struct Recover<Server: ServerData>: ParsableCommand {

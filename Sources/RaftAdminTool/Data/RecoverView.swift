@@ -1,5 +1,3 @@
-internal import Raft
-
 /// Shows what `raft recover` is about to do, for the operator to confirm.
 struct RecoverView {
     let plan: RecoveryPlan

@@ -1,4 +1,3 @@
-package import Raft
 internal import RaftStorage
 
 // Tells the server's data from that of a program with its own state machine, which `raft` must not try to apply.

@@ -1,4 +1,3 @@
-package import Raft
 package import RaftKeyValueModel
 package import RaftStorage
 

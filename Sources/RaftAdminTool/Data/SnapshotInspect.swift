@@ -1,10 +1,6 @@
-internal import ArgumentParser
-internal import Raft
 internal import RaftKeyValueModel
 internal import RaftPlatform
-internal import RaftRouting
 internal import RaftStorage
-internal import RaftTransport
 
 struct SnapshotInspect<Server: ServerData>: ParsableCommand {
     static var configuration: CommandConfiguration {

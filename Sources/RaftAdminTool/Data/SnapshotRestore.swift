@@ -1,5 +1,3 @@
-internal import ArgumentParser
-internal import Raft
 internal import RaftGroups
 internal import RaftStorage
 

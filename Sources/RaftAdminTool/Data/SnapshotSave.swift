@@ -1,8 +1,4 @@
-internal import ArgumentParser
-internal import Raft
-internal import RaftRouting
 internal import RaftStorage
-internal import RaftTransport
 
 struct SnapshotSave: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

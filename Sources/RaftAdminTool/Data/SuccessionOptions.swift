@@ -1,5 +1,3 @@
-internal import ArgumentParser
-internal import Raft
 internal import RaftKeyValueModel
 
 /// The options that a restore and a recovery share.

@@ -1,8 +1,3 @@
-internal import ArgumentParser
-internal import Raft
-internal import RaftRouting
-internal import RaftTransport
-
 struct Group: ParsableCommand {
     static let configuration = CommandConfiguration(
         abstract: "List, create, move and delete the groups on hosts of many groups.",

@@ -1,6 +1,3 @@
-internal import Raft
-internal import RaftRouting
-
 /// The hosts and their groups, assembled from each host's own answer.
 struct GroupTable {
     typealias Answer = (endpoint: String, result: Result<GroupList, RaftClientError>)

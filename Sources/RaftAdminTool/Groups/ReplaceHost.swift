@@ -1,8 +1,3 @@
-internal import ArgumentParser
-internal import Raft
-internal import RaftRouting
-internal import RaftTransport
-
 struct ReplaceHost: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         abstract: "Move every group of which a host is a voter to another host.",

@@ -1,7 +1,3 @@
-internal import ArgumentParser
-internal import RaftRouting
-internal import RaftTransport
-
 /// The options of commands that work on a cluster, or on one group of many.
 struct AdminOptions: ParsableArguments {
     @Option(help: ArgumentHelp("The group, if the nodes are hosts of many groups.", valueName: "name"))

@@ -1,9 +1,5 @@
-internal import ArgumentParser
 package import NIOCore
 internal import NIOPosix
-internal import Raft
-package import RaftRouting
-package import RaftTransport
 
 /// The options of every client command.
 package struct ClientOptions: ParsableArguments {

@@ -1,6 +1,3 @@
-internal import Raft
-package import RaftRouting
-
 // Calls to single nodes make one attempt. These functions make commands that consist of them honour `--timeout`.
 
 extension ClusterAdministration {

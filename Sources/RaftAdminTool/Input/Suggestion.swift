@@ -1,5 +1,3 @@
-internal import ArgumentParser
-
 /// Finds the command that a mistyped word was meant to be.
 enum Suggestion {
     /// - Parameter arguments: without the program's name.

@@ -1,4 +1,3 @@
-internal import ArgumentParser
 internal import RaftPlatform
 
 #if canImport(FoundationEssentials)

@@ -1,4 +1,3 @@
-internal import Raft
 internal import RaftHosting
 internal import RaftPlatform
 internal import RaftStorage

@@ -62,3 +62,18 @@ enum ServiceUnit {
         """
     }
 }
+
+extension Systemd {
+    static var isRunning: Bool { access("/run/systemd/system", F_OK) == 0 }
+
+    /// Runs `systemctl VERB raft.service`.
+    static func control(_ verb: String) async throws(Failure) { try await run([verb, "raft.service"]) }
+
+    /// Makes systemd read the units again.
+    static func reload() async throws(Failure) { try await run(["daemon-reload"]) }
+
+    private static func run(_ arguments: [String]) async throws(Failure) {
+        let program = access("/usr/bin/systemctl", X_OK) == 0 ? "/usr/bin/systemctl" : "/bin/systemctl"
+        try await ChildProcess.run(program, arguments, log: "/run/raft-systemctl-\(getpid())")
+    }
+}

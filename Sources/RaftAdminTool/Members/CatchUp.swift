@@ -1,6 +1,3 @@
-internal import Raft
-internal import RaftRouting
-
 /// The wait of `raft member add --wait`, which outlasts changes of the leader.
 struct CatchUp {
     let node: NodeID

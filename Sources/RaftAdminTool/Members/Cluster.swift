@@ -1,8 +1,3 @@
-internal import ArgumentParser
-internal import Raft
-internal import RaftRouting
-internal import RaftTransport
-
 struct Cluster: ParsableCommand {
     static let configuration = CommandConfiguration(
         abstract: "Show and raise the version of the cluster.", subcommands: [ClusterVersionCommand.self])

@@ -1,8 +1,3 @@
-internal import ArgumentParser
-internal import Raft
-internal import RaftRouting
-internal import RaftTransport
-
 struct Leader: ParsableCommand {
     static let configuration = CommandConfiguration(
         abstract: "Show the leader, transfer leadership, and set which members should lead.",

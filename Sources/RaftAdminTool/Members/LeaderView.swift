@@ -1,6 +1,3 @@
-internal import Raft
-internal import RaftRouting
-
 /// Shows the leader, the members' preferences, and the progress of a leadership transfer.
 struct LeaderView: Hashable {
     var cluster: String

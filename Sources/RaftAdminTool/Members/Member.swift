@@ -1,8 +1,3 @@
-internal import ArgumentParser
-internal import Raft
-internal import RaftRouting
-internal import RaftTransport
-
 struct Member: ParsableCommand {
     static let configuration = CommandConfiguration(
         abstract: "Show and change the members of the cluster.",
@@ -149,5 +144,25 @@ struct NodeArgument: Hashable {
                 "\"\(text)\" is not a node id; write a whole number above 0, as `raft member list` prints it")
         }
         id = NodeID(number)
+    }
+}
+
+extension MembersArgument {
+    /// Parses a list of node ids, such as `4,5,6`.
+    static func ids(_ text: String) throws(Failure) -> [NodeID] {
+        var ids: [NodeID] = []
+        for part in parts(text) {
+            guard let number = UInt64(part), number > 0, !ids.contains(NodeID(number)) else {
+                throw Failure(.usage, "\"\(part)\" in \"\(text)\": write each voter's id once, such as 4,5,6")
+            }
+            ids.append(NodeID(number))
+        }
+        return ids
+    }
+
+    /// The options with which a node listens at its address.
+    static func listenOptions(_ text: String?) -> String {
+        let address = MemberAddress(text ?? "")
+        return "--listen \(address.client)" + (address.peer.map { " --peer-listen \($0)" } ?? "")
     }
 }

@@ -1,7 +1,3 @@
-internal import ArgumentParser
-internal import Raft
-internal import RaftRouting
-
 struct MemberDemote: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "demote",

@@ -1,7 +1,3 @@
-internal import ArgumentParser
-internal import RaftRouting
-internal import RaftTransport
-
 struct MemberList: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "list",

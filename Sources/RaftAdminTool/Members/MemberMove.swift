@@ -1,8 +1,3 @@
-internal import ArgumentParser
-internal import Raft
-internal import RaftRouting
-internal import RaftTransport
-
 struct MemberMove: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "move",

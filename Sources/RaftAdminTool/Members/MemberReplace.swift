@@ -1,7 +1,3 @@
-internal import ArgumentParser
-internal import Raft
-internal import RaftRouting
-
 struct MemberReplace: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "replace",

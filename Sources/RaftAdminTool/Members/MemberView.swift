@@ -1,6 +1,3 @@
-internal import Raft
-internal import RaftRouting
-
 /// Shows the members of a cluster and their progress.
 struct MemberView: Hashable {
     struct Row: Hashable {

@@ -1,6 +1,3 @@
-internal import ArgumentParser
-internal import Raft
-
 struct Standby: ParsableCommand {
     static let configuration = CommandConfiguration(
         abstract: "Let learners replace voters that stay silent.",

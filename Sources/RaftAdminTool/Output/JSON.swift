@@ -1,5 +1,3 @@
-internal import Raft
-
 #if canImport(FoundationEssentials)
     internal import FoundationEssentials
 #else

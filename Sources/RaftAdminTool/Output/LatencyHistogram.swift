@@ -1,5 +1,3 @@
-internal import RaftTransport
-
 /// Fine latency counts with their exact maximum, in nanoseconds.
 package struct LatencyHistogram: Hashable, Sendable {
     private var counts = LatencyCounts(.fine)

@@ -1,5 +1,3 @@
-internal import Raft
-
 /// Reports the progress of long work on standard error, at most once a second. Work that takes less than a second
 /// reports nothing.
 package final class ProgressLine: Sendable {

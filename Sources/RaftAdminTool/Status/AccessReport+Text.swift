@@ -1,6 +1,4 @@
-internal import Raft
 package import RaftKeyValueModel
-internal import RaftRouting
 
 extension ClusterStatus {
     /// The report of the node with the newest state, with the most watches that each user has at one node.

@@ -1,6 +1,3 @@
-internal import Raft
-internal import RaftRouting
-
 /// Finds running members whose address in the cluster is wrong.
 ///
 /// The leader does not report them, because it still reaches them at their old addresses.

@@ -1,5 +1,3 @@
-internal import RaftRouting
-
 extension ApplicationStatus {
     var notes: [String] {
         ["timers: \(timerCount), pending effects: \(effectCount), time offset: \(offsetMilliseconds / 1000) s"]

@@ -1,6 +1,3 @@
-internal import Raft
-package import RaftRouting
-
 /// The status of the whole cluster, assembled from each node's own answer. Needs no leader.
 package struct ClusterStatus: Hashable {
     package struct Node: Hashable {

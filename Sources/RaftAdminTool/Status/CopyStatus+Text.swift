@@ -1,5 +1,3 @@
-internal import Raft
-
 extension CopyStatus {
     /// Says that acknowledged writes are on fewer disks than usual, and why; nil if they are not.
     var warning: String? {

@@ -1,8 +1,3 @@
-internal import ArgumentParser
-internal import Raft
-internal import RaftRouting
-internal import RaftTransport
-
 struct Session: ParsableCommand {
     static let configuration = CommandConfiguration(
         abstract: "Show client sessions.",

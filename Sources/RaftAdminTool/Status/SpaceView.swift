@@ -1,6 +1,3 @@
-internal import Raft
-internal import RaftRouting
-
 /// How much of its quota a cluster uses, and whose quota that is.
 struct SpaceView {
     private let newest: MemberStatus.Space

@@ -1,8 +1,3 @@
-package import ArgumentParser
-internal import Raft
-package import RaftRouting
-internal import RaftTransport
-
 package struct Status: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
         abstract: "Show the status of every node; works without a leader.",

@@ -1,8 +1,5 @@
-internal import ArgumentParser
 internal import Dispatch
 internal import RaftPlatform
-internal import RaftRouting
-internal import RaftTransport
 
 struct Top: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,5 +1,3 @@
-internal import ArgumentParser
-
 /// What `raft top` sorts by. The first letter is the key that selects it.
 enum TopOrder: String, CaseIterable, ExpressibleByArgument {
     case node, zone, writes, reads, lag, disk, certificate

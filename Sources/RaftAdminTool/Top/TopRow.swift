@@ -1,7 +1,3 @@
-internal import Raft
-internal import RaftRouting
-internal import RaftTransport
-
 /// One node in `raft top`: its state, and what it did between two of its answers.
 struct TopRow: Hashable {
     /// Calls of one kind.

@@ -1,5 +1,3 @@
-internal import Raft
-
 /// Draws `raft top` on the terminal and obeys keys, on a thread of its own.
 final class TopScreen: Sendable {
     private let state: Locked<(view: TopView, hasChanged: Bool)>

@@ -1,6 +1,3 @@
-internal import Raft
-internal import RaftRouting
-
 /// The picture that `raft top` shows. Pure: the caller passes the size of the terminal.
 struct TopView {
     private(set) var status: ClusterStatus

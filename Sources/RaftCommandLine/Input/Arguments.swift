@@ -59,19 +59,6 @@ package struct ArgumentProblem: Error, Hashable, CustomStringConvertible {
     package init(_ description: String) { self.description = description }
 }
 
-/// Parses the id of a lease: decimal, as `raft` prints it, or hexadecimal after `0x`.
-package enum LeaseIDArgument {
-    /// Ids that etcdctl prints have 16 hexadecimal digits and no `0x`. As decimal numbers they could name other leases, so
-    /// leading zeros are refused.
-    package static func id(_ text: String) throws(ArgumentProblem) -> UInt64 {
-        if text.hasPrefix("0x"), let id = UInt64(text.dropFirst(2), radix: 16) { return id }
-        if text == "0" || !text.hasPrefix("0"), let id = UInt64(text) { return id }
-        let hint =
-            text.utf8.count == 16 && UInt64(text, radix: 16) != nil ? "; write 0x\(text) if etcdctl printed it" : ""
-        throw ArgumentProblem("\"\(text)\" is not a lease id\(hint)")
-    }
-}
-
 /// Parses the members of a cluster, such as `1=host:port,2=host:port`.
 package enum MembersArgument {
     package static func parse(_ text: String) throws(Failure) -> ClusterConfiguration {
@@ -100,20 +87,8 @@ package enum MembersArgument {
     }
 
     /// The parts between commas, without surrounding white space.
-    private static func parts(_ text: String) -> [Substring] {
+    package static func parts(_ text: String) -> [Substring] {
         text.split(separator: ",", omittingEmptySubsequences: false).map(\.trimmed)
-    }
-
-    /// Parses a list of node ids, such as `4,5,6`.
-    package static func ids(_ text: String) throws(Failure) -> [NodeID] {
-        var ids: [NodeID] = []
-        for part in parts(text) {
-            guard let number = UInt64(part), number > 0, !ids.contains(NodeID(number)) else {
-                throw Failure(.usage, "\"\(part)\" in \"\(text)\": write each voter's id once, such as 4,5,6")
-            }
-            ids.append(NodeID(number))
-        }
-        return ids
     }
 
     private static func parts(ofAddress text: String) -> Set<String> {
@@ -124,12 +99,6 @@ package enum MembersArgument {
     /// Checks an address that may have a part for members.
     package static func checkMemberAddress(_ address: String, _ name: String) throws(Failure) {
         if let fault = MemberAddress(address).fault() { throw Failure(.usage, "\(name): \(fault)") }
-    }
-
-    /// The options with which a node listens at its address.
-    package static func listenOptions(_ text: String?) -> String {
-        let address = MemberAddress(text ?? "")
-        return "--listen \(address.client)" + (address.peer.map { " --peer-listen \($0)" } ?? "")
     }
 
     /// - Parameter anyPort: whether port 0 is allowed, which lets the kernel choose a port.

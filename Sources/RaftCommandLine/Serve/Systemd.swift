@@ -2,19 +2,6 @@ internal import RaftPlatform
 
 /// Talks to the service manager.
 package enum Systemd {
-    package static var isRunning: Bool { access("/run/systemd/system", F_OK) == 0 }
-
-    /// Runs `systemctl VERB raft.service`.
-    package static func control(_ verb: String) async throws(Failure) { try await run([verb, "raft.service"]) }
-
-    /// Makes systemd read the units again.
-    package static func reload() async throws(Failure) { try await run(["daemon-reload"]) }
-
-    private static func run(_ arguments: [String]) async throws(Failure) {
-        let program = access("/usr/bin/systemctl", X_OK) == 0 ? "/usr/bin/systemctl" : "/bin/systemctl"
-        try await ChildProcess.run(program, arguments, log: "/run/raft-systemctl-\(getpid())")
-    }
-
     /// Reports that the node has started (sd_notify). Only then does the unit remove the settings of the first start.
     package static func reportStart(to path: String? = Console.environment("NOTIFY_SOCKET")) throws(Failure) {
         guard let path, !path.isEmpty else { return }

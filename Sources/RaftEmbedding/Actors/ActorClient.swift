@@ -1,8 +1,3 @@
-public import Raft
-public import RaftApplication
-internal import RaftGroups
-public import RaftTransport
-
 /// Calls the actors of a service from another program, over mutual TLS. Any number of tasks can share it.
 ///
 /// ```swift

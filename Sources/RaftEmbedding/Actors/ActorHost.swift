@@ -1,7 +1,3 @@
-public import Raft
-public import RaftApplication
-public import RaftGroups
-
 /// One process's part of a service of actors. `withActorHost` makes it. Safe to use from any task.
 public final class ActorHost<Service: ActorService>: Sendable {
     private struct Handler {

@@ -1,6 +1,3 @@
-public import Raft
-public import RaftApplication
-
 /// Calls one actor, wherever its group is. It is cheap to make, and any number of tasks can share it.
 ///
 /// An unlisted type, an id without 1 to 255 bytes and an oversized message fail with `RaftClientError.Code.refused`.

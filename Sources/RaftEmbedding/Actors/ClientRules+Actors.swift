@@ -1,6 +1,3 @@
-public import RaftApplication
-internal import RaftTransport
-
 extension ClientRules {
     /// For nodes that run a single `ActorGroup`: accepts the messages and queries that the service allows.
     public mutating func allowActors<Service>() where Machine == ActorGroup<Service> {

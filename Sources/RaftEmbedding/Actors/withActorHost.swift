@@ -1,10 +1,4 @@
-public import Logging
-public import Raft
-public import RaftApplication
-package import RaftGroups
-package import RaftHosting
 internal import RaftStorage
-public import RaftTransport
 
 /// Runs one host of a service of actors for as long as `body` takes. The hosts create and place the groups by themselves.
 ///

@@ -1,8 +1,3 @@
-internal import Raft
-internal import RaftApplication
-internal import RaftHosting
-internal import RaftTransport
-
 /// Implements the methods of Protos/admin.proto for time, timers and effects.
 struct AgendaService<Machine: Application>: Sendable {
     let node: ApplicationNode<Machine>

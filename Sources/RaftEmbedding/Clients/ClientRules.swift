@@ -1,9 +1,3 @@
-public import Raft
-public import RaftApplication
-internal import RaftCodable
-internal import RaftHosting
-public import RaftTransport
-
 /// Says which commands and queries a node accepts from a ``ClusterClient``, and from whom. What is not allowed is refused.
 ///
 /// Commands also need a certificate of role `client`, and queries `client` or `client-read`. The node that gets a call

@@ -1,8 +1,3 @@
-public import Raft
-public import RaftApplication
-internal import RaftCodable
-public import RaftTransport
-
 /// Calls a cluster's state machine from a program that is no member, over mutual TLS. Any number of tasks can share it.
 ///
 /// It finds the leader, and repeats calls through elections and lost connections. A command is applied at most once, however

@@ -1,9 +1,3 @@
-internal import Raft
-internal import RaftApplication
-internal import RaftCodable
-internal import RaftHosting
-internal import RaftTransport
-
 /// One call of a ``MachineService``, with the node that serves it.
 struct MachineCall<Machine: StateMachine>: Sendable {
     let call: ServerCall

@@ -1,9 +1,3 @@
-internal import Raft
-internal import RaftApplication
-internal import RaftCodable
-internal import RaftHosting
-internal import RaftTransport
-
 /// Implements the methods for a program's own state machine, on a single node or on all replicas of a host. Their messages
 /// are in Protos/calls.proto.
 final class MachineService<Machine: StateMachine>: Sendable {

@@ -1,9 +1,3 @@
-package import Logging
-package import Raft
-package import RaftApplication
-package import RaftHosting
-internal import RaftTransport
-
 /// A node as its clients and its process see it: a `RaftNode` for a state machine, or an `ApplicationNode`.
 package protocol ServingNode<Served>: AnyObject, Sendable {
     /// The program's type, whose commands clients send.

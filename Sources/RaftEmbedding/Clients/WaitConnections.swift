@@ -1,5 +1,3 @@
-internal import Raft
-
 /// The connections on which a ``ClusterClient`` waits. A connection has a limited number of calls in flight, so idle waits
 /// would keep commands, and further waits, from being sent.
 final class WaitConnections: Sendable {

@@ -1,8 +1,3 @@
-public import Raft
-public import RaftApplication
-internal import RaftGroups
-internal import RaftHosting
-
 /// A process's replicas of many groups that each run an `Application`: see
 /// ``withRaftHost(id:directory:listen:tls:hosts:options:clients:configure:logger:application:_:)``.
 public final class ApplicationHost<Machine: Application>: Sendable {

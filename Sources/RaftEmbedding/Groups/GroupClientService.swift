@@ -1,9 +1,3 @@
-internal import Raft
-internal import RaftGroups
-internal import RaftHosting
-internal import RaftProtocol
-internal import RaftTransport
-
 /// Passes commands and queries to the replicas of a host, and tells callers where the other groups are.
 final class GroupClientService<Node: ServingNode>: Sendable {
     private let host: GroupHost<Node.Replicated>

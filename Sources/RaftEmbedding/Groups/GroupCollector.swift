@@ -1,10 +1,5 @@
 internal import Dispatch
-internal import Raft
-internal import RaftGroups
-internal import RaftHosting
-internal import RaftProtocol
 internal import RaftStorage
-internal import RaftTransport
 
 /// Produces a ``HostBackup``: lists the groups of all hosts, and then fetches one snapshot after the other. It holds one piece
 /// in memory, and fails unless it gets every group.

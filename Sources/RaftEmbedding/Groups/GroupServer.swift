@@ -1,11 +1,4 @@
-internal import Logging
-internal import Raft
-internal import RaftApplication
-internal import RaftGroups
-internal import RaftHosting
-internal import RaftProtocol
 internal import RaftStorage
-internal import RaftTransport
 
 /// A ``GroupHost`` on ``SharedServices``, with the threads and the connections that its groups share.
 final class GroupServer<Node: ServingNode>: Sendable {

@@ -1,9 +1,3 @@
-internal import Raft
-internal import RaftGroups
-internal import RaftHosting
-internal import RaftProtocol
-internal import RaftTransport
-
 /// Implements the methods of Protos/admin.proto for a host of many groups.
 final class GroupService<Node: ServingNode>: Sendable {
     typealias Machine = Node.Replicated

@@ -1,9 +1,4 @@
-internal import Raft
-internal import RaftGroups
-internal import RaftHosting
-internal import RaftProtocol
 internal import RaftStorage
-internal import RaftTransport
 
 /// Both ends of ``HostWire/backup``. Every host answers it, also one that makes no backups itself.
 final class HostBackupService<Machine: StateMachine>: BackupOrigin {

@@ -1,9 +1,5 @@
 internal import CProtobufC
 internal import CRaftProtos
-internal import Raft
-internal import RaftGroups
-internal import RaftProtocol
-internal import RaftTransport
 
 /// Encodes and decodes the messages of Protos/host.proto with protobuf-c.
 enum HostCodec {

@@ -1,8 +1,3 @@
-internal import Raft
-internal import RaftGroups
-internal import RaftHosting
-internal import RaftTransport
-
 /// Connects the program on a host to all hosts: to its own directly, and to the others as their peer.
 ///
 /// Its endpoints are ids, because the host knows better than a group's configuration where the others are.

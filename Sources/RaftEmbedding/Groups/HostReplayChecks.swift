@@ -1,7 +1,3 @@
-internal import Logging
-internal import Raft
-internal import RaftCodable
-internal import RaftHosting
 internal import RaftStorage
 
 /// Records the states of a host's replicas, and gives each start its ``ReplayCheck``.

@@ -1,6 +1,3 @@
-internal import Raft
-internal import RaftGroups
-internal import RaftHosting
 internal import RaftStorage
 
 /// The replicas of a host beneath ``SharedServices``.

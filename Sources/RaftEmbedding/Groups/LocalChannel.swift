@@ -1,6 +1,3 @@
-internal import Raft
-internal import RaftTransport
-
 /// Makes calls within the process. The handlers keep the timeouts.
 final class LocalChannel: Channel {
     private typealias Answer = Result<[UInt8], RPCStatus>

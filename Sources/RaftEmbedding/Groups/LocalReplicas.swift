@@ -1,7 +1,3 @@
-internal import Raft
-internal import RaftGroups
-internal import RaftHosting
-
 /// Makes the nodes of a host's replicas, and finds them by the names of their groups. Safe to use on any thread.
 final class LocalReplicas<Node: ServingNode>: ReplicaOwner {
     /// Hears of each node once it can be found.

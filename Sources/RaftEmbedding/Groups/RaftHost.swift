@@ -1,7 +1,3 @@
-public import Raft
-public import RaftGroups
-internal import RaftHosting
-
 /// A process's replicas of many Raft groups: see ``withRaftHost(id:directory:listen:tls:hosts:options:configure:logger:machine:_:)``.
 ///
 /// Any host can create, move and delete any group. After an error or a crash, the same call completes the work, here or at

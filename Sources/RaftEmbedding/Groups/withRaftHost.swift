@@ -1,10 +1,3 @@
-public import Logging
-public import Raft
-public import RaftApplication
-public import RaftGroups
-public import RaftHosting
-public import RaftTransport
-
 /// The settings of a host, and what it serves besides other hosts and administrators.
 public struct HostOptions: Sendable {
     /// Zones, leaders and the budgets that all groups share.

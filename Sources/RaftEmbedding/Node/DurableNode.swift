@@ -1,9 +1,4 @@
-package import Logging
-package import Raft
-internal import RaftApplication
-package import RaftHosting
 internal import RaftStorage
-internal import RaftTransport
 
 /// A program's node on its ``NodeServer``.
 package final class DurableNode<Node: ServingNode>: Sendable {

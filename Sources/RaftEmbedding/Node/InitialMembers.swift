@@ -1,8 +1,4 @@
-public import Logging
-public import Raft
-public import RaftApplication
 internal import RaftStorage
-public import RaftTransport
 
 /// What a node does when its data directory is empty. A directory with data says itself who the members are.
 ///

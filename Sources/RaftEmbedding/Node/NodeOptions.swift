@@ -1,7 +1,3 @@
-public import Raft
-public import RaftHosting
-public import RaftTransport
-
 /// What a node serves besides its members and administrators. By default, nothing.
 public struct NodeOptions<Machine: StateMachine>: Sendable {
     /// Which commands and queries clients may send.

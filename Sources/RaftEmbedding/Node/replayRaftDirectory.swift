@@ -1,5 +1,3 @@
-public import Raft
-public import RaftApplication
 internal import RaftStorage
 
 /// What this program makes of a node's data: see `replayRaftDirectory(_:group:configure:machine:)`.

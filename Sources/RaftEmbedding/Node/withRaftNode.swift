@@ -1,8 +1,3 @@
-public import Logging
-public import Raft
-public import RaftApplication
-public import RaftTransport
-
 /// Runs one durable member of a cluster for as long as `body` takes.
 ///
 /// ```swift

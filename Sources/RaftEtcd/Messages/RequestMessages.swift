@@ -1,6 +1,7 @@
 internal import CEtcdProtos
 internal import CProtobufC
 internal import Raft
+internal import RaftKeyValueModel
 internal import RaftTransport
 
 // The requests for keys in Protos/etcd.proto.

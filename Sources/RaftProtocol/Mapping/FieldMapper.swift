@@ -23,7 +23,7 @@ package final class FieldMapper {
         return value
     }
 
-    func clamped<Value: BinaryInteger, Field: BinaryInteger>(_ value: Value, _ field: inout Field) -> Value {
+    package func clamped<Value: BinaryInteger, Field: BinaryInteger>(_ value: Value, _ field: inout Field) -> Value {
         if !isDecoding { field = Field(clamping: value) }
         return Value(clamping: field)
     }

@@ -1,5 +1,6 @@
 internal import DequeModule
 package import Raft
+package import RaftProtocol
 package import RaftTransport
 
 /// Records spans in memory, and keeps the newest ones: those of a node, or those of a client.

@@ -1,3 +1,5 @@
+internal import Raft
+
 /// Reads the fields of a protobuf message, without knowing what they mean.
 package struct WireReader {
     package struct Field {

@@ -1,3 +1,5 @@
+internal import Raft
+
 /// Reads the fields of a frequent protobuf message, with a fifth of protobuf-c's instructions. A missing field is 0 or empty.
 ///
 /// It accepts only fields 1 to 15, in the order of their numbers. The caller passes everything else, including damaged

@@ -1,4 +1,5 @@
 package import CRaftProtos
+package import RaftProtocol
 
 /// `raft.client.v1.AwaitCopiesRequest`. Its answer is empty.
 package struct AwaitCopiesRequest: Hashable, MappedMessage {
