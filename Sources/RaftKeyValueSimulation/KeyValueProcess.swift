@@ -3,6 +3,7 @@ internal import RaftClient
 internal import RaftKeyValue
 internal import RaftServer
 internal import RaftSimulation
+internal import RaftStorage
 internal import RaftTransport
 
 /// The key-value part of a node: the directory of its state machine, and the process that currently runs, if any.

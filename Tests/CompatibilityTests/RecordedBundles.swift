@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 @testable import IntegrationTests
-@testable import RaftCommand
+@testable import RaftAdminTool
 
 /// The folder of `raft bundle create`. The ledger has variables that each machine must get.
 enum RecordedBundles {

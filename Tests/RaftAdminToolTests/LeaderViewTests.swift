@@ -82,7 +82,7 @@ struct LeaderViewTests {
             #expect(PreferenceArgument(argument: preference.word)?.value == preference)
         }
         #expect(PreferenceArgument(argument: "always") == nil)
-        #expect(throws: (any Error).self) { try RaftCommand.parseAsRoot(["leader", "prefer", "2", "always"]) }
-        #expect(throws: (any Error).self) { try RaftCommand.parseAsRoot(["leader", "transfer", "0"]) }
+        #expect(throws: (any Error).self) { try Leader.parseAsRoot(["prefer", "2", "always"]) }
+        #expect(throws: (any Error).self) { try Leader.parseAsRoot(["transfer", "0"]) }
     }
 }

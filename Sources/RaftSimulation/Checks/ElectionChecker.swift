@@ -152,7 +152,7 @@ final class ElectionChecker {
 
     private func watch(_ node: NodeID, from now: Int64) -> Watch {
         let own = ownLimits[node]
-        return Watch(at: now, own.map(Limits.init) ?? limits, isWitness: own?.isWitness == true)
+        return Watch(at: now, own.map(Limits.init) ?? limits, isWitness: own?.environment.isWitness == true)
     }
 
     // MARK: Disks

@@ -4,6 +4,7 @@ import Raft
 import RaftClient
 import RaftEtcd
 import RaftKeyValue
+import RaftStorage
 import RaftTransport
 import TestSupport
 
@@ -47,7 +48,7 @@ struct EtcdLab {
                     .init(id: $0, address: "local:\($0)", preference: $0 == 1 ? .ordinary : others)
                 }))
         let limits = KeyValueFrontend.Limits(
-            ServerConfiguration(id: 1, cluster: "c", listen: "", data: "", certificate: "", key: "", ca: ""))
+            ProcessSettings(.server, Configuration(id: 1)))
         let watchLoop = MultiThreadedEventLoopGroup.singleton.next()
         front = KeyValueFrontend(node: node, published, limits, watchLoop: watchLoop, longReads: longReads) {
             [skippedTime] in loops.loop.now + skippedTime.withLock { $0 }

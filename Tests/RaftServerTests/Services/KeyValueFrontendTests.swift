@@ -2,6 +2,7 @@ import Raft
 import RaftClient
 import RaftKeyValue
 import RaftKeyValueModel
+import RaftStorage
 import RaftTransport
 import TestSupport
 import Testing
@@ -27,7 +28,7 @@ struct KeyValueFrontendTests {
     }
 
     private static let limits = KeyValueFrontend.Limits(
-        ServerConfiguration(id: 1, cluster: "c", listen: "", data: "", certificate: "", key: "", ca: ""))
+        ProcessSettings(.server, Configuration(id: 1)))
 
     /// The only member of a cluster, not started yet.
     private func lone(

@@ -154,7 +154,7 @@ struct ElectionCheckerTests {
     func witness() {
         var own = NodeTable<Configuration>()
         own[1] = limits
-        own[1]!.isWitness = true
+        own[1]!.environment.isWitness = true
         let checker = ElectionChecker(limits: limits, ownLimits: own)
         #expect(checker.stored(HardState(currentTerm: 3, votedFor: 2), on: 2) == nil)
         #expect(watch(checker, status(.follower, term: 3), through: 5000) == nil)
