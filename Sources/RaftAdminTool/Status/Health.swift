@@ -49,7 +49,6 @@ extension LocalSocket {
     ///
     /// - Throws: a ``Failure`` with code ``Failure/Code/unavailable`` if nothing answers in time.
     static func read(_ path: String, within time: Duration) throws(Failure) -> String {
-        var address = try address(path)
         let file = socket(AF_UNIX, RAFT_SOCK_STREAM, 0)
         guard file >= 0 else { throw .system("open a socket for", path) }
         defer { close(file) }
@@ -58,12 +57,7 @@ extension LocalSocket {
         for option in [SO_RCVTIMEO, SO_SNDTIMEO] {
             setsockopt(file, SOL_SOCKET, option, &limit, socklen_t(MemoryLayout<timeval>.size))
         }
-        let connected = withUnsafePointer(to: &address) { address in
-            address.withMemoryRebound(to: sockaddr.self, capacity: 1) {
-                connect(file, $0, socklen_t(MemoryLayout<sockaddr_un>.size))
-            }
-        }
-        guard connected == 0 else {
+        guard try connect(file, to: path) else {
             throw Failure(.unavailable, "no node answers at \(path): \(Failure.reason(errno))")
         }
         var line: [UInt8] = []

@@ -58,7 +58,7 @@ package struct DeclaredMutant: Sendable, Hashable {
             from: "eliben/raft, missing-persist tests", in: "Raft/Roles/Candidate/CandidateRules"),
         .init(
             "2.3", "term-before-disk", "A reply names a term that is not durable yet",
-            from: "eliben/raft, missing-persist tests", in: "Raft/State/NodeState+Replies"),
+            from: "eliben/raft, missing-persist tests", in: "Raft/State/NodeState"),
         .init(
             "3.1", "vote-forgotten-at-start", "A start keeps the term and forgets the vote", from: "canonical/raft 386",
             in: "Raft/State/NodeState"),
@@ -532,10 +532,10 @@ package struct DeclaredMutant: Sendable, Hashable {
     static let ofRepairs: [DeclaredMutant] = [
         .init(
             "70.1", "rejoins-as-learner", "A voter that rejoins stays a learner", from: "the rules for rejoining",
-            in: "Raft/Membership/MembershipChange+Repairs", profile: .repairs),
+            in: "Raft/Membership/MembershipChange", profile: .repairs),
         .init(
             "70.2", "rejoins-with-vote", "A new incarnation takes over the vote of the old one",
-            from: "the rules for rejoining", in: "Raft/Membership/MembershipChange+Repairs", profile: .repairs),
+            from: "the rules for rejoining", in: "Raft/Membership/MembershipChange", profile: .repairs),
         .init(
             "70.3", "old-data-deleted-early", "What was set aside is deleted before it is replaced",
             from: "the rules for rejoining", in: "RaftStorage/Directory/DamagedData", profile: .repairs),

@@ -39,8 +39,6 @@ public struct KeyRange: Hashable, Sendable {
 /// A *revision* is the log index of the command that made a change: one increasing number for the whole cluster. All
 /// changes of one command, such as a transaction, have the same revision.
 public struct KeyValue: Hashable, Sendable {
-    package static let maximumRevision: UInt64 = 1 << 52
-
     public var key, value: [UInt8]
     /// The revision at which the value was set.
     public var revision: UInt64
@@ -50,6 +48,8 @@ public struct KeyValue: Hashable, Sendable {
     public var version: UInt64
     /// The lease to which the key is attached; nil for none.
     public var lease: UInt64?
+
+    package static let maximumRevision: UInt64 = 1 << 52
 
     /// `created` defaults to `revision`. `version` counts how often the key has been set since it was created.
     public init(
