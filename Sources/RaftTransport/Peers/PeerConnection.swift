@@ -69,6 +69,11 @@ final class PeerConnection: @unchecked Sendable {
         }
     }
 
+    var carriesLinks: Bool {
+        guard case .open(let connection, _) = phase else { return false }
+        return connection.isOpen && !links.isEmpty
+    }
+
     func add(_ link: TLSPeerLink) {
         useCount += 1
         links[ObjectIdentifier(link)] = link

@@ -29,7 +29,8 @@ public final class TLSTransport: Transport, @unchecked Sendable {
         let eventLoop: any EventLoop
         /// Nil before ``start(_:)`` and after ``stop()``.
         var receiver: (any PeerReceiver)?
-        var peers: [NodeID: PeerConnection] = [:]
+        /// One for each address that is tried. An attempt at a second address must not end the one that it backs up.
+        var peers: [NodeID: [PeerConnection]] = [:]
 
         init(_ purpose: Purpose, _ eventLoop: any EventLoop) {
             self.purpose = purpose
@@ -37,7 +38,7 @@ public final class TLSTransport: Transport, @unchecked Sendable {
         }
 
         func remove(_ link: TLSPeerLink) {
-            eventLoop.execute { for connection in self.peers.values { connection.remove(link) } }
+            eventLoop.execute { for connection in self.peers[link.peer] ?? [] { connection.remove(link) } }
         }
 
         func stop() {
@@ -45,7 +46,7 @@ public final class TLSTransport: Transport, @unchecked Sendable {
                 self.receiver = nil
                 let ended = self.peers
                 self.peers = [:]
-                for (_, connection) in ended { connection.stop() }
+                for connection in ended.values.joined() { connection.stop() }
             }
         }
     }
@@ -127,7 +128,7 @@ public final class TLSTransport: Transport, @unchecked Sendable {
     public func prepareConnection(to peer: NodeID, at address: String) {
         connections.eventLoop.execute { [self] in
             // A link may have found the peer at another address.
-            if let known = connections.peers[peer], known.isUsable, known.address != address { return }
+            if connections.peers[peer]?.contains(where: { $0.isUsable && $0.address != address }) == true { return }
             connection(to: peer, at: address, connections)?.keepOpen()
         }
     }
@@ -144,14 +145,12 @@ public final class TLSTransport: Transport, @unchecked Sendable {
     /// ``stop()``.
     private func connection(to peer: NodeID, at address: String, _ connections: ConnectionSet) -> PeerConnection? {
         guard let receiver = connections.receiver else { return nil }
-        if let connection = connections.peers[peer], connection.isUsable, connection.address == address {
-            return connection
-        }
-        // Links to the peer's former address keep using the old connection as long as it lasts.
+        connections.peers[peer]?.removeAll { !$0.isUsable }
+        if let connection = connections.peers[peer]?.first(where: { $0.address == address }) { return connection }
         let connection = PeerConnection(
             to: peer, at: address, routes: routes, purpose: connections.purpose, on: connections.eventLoop, receiver,
             limits: limits)
-        connections.peers[peer] = connection
+        connections.peers[peer, default: []].append(connection)
         return connection
     }
 
@@ -190,7 +189,9 @@ public final class TLSTransport: Transport, @unchecked Sendable {
             request: PeerCodec.encode(.forward(forwarded)), deadline: .now() + timeout.timeAmount,
             completion: completion)
         connections.eventLoop.execute { [self] in
-            guard let connection = connection(to: peer, at: address, connections) else {
+            // The links may have found the peer at another address.
+            let proven = connections.peers[peer]?.last(where: \.carriesLinks)
+            guard let connection = proven ?? connection(to: peer, at: address, connections) else {
                 return completion(.failure(unreachable))
             }
             connection.call(passed)
