@@ -122,7 +122,8 @@ package.targets += [
 // MARK: Command lines
 
 package.targets += [
-    library("RaftCommandLine", ["RaftHosting", "RaftRouting", "RaftGroups", "ArgumentParser"]),  // Flags, signals, `dev`.
+    // Flags, signals, `dev`.
+    library("RaftCommandLine", ["RaftHosting", "RaftRouting", "RaftGroups", "ArgumentParser"]),
     library("RaftActors", ["RaftRuntime", "RaftCommandLine"]),  // The `main` of a service of actors.
 ]
 
@@ -164,7 +165,8 @@ package.targets += [
 
 package.targets += [
     .systemLibrary(name: "CSQLite", pkgConfig: "sqlite3", providers: [.apt(["libsqlite3-dev"]), .brew(["sqlite"])]),
-    library("ExamplesSupport", ["RaftServer"], path: "Examples/KeyValue/Support"),  // Starts a server for a client's example.
+    // Starts a server for a client's example.
+    library("ExamplesSupport", ["RaftServer"], path: "Examples/KeyValue/Support"),
 ]
 let examples = [
     runtimeExample("Actors/Counter", "RaftActors"),
@@ -224,7 +226,8 @@ package.targets += [
     tests("PaperTests", ["Raft"]),
     tests("ScenarioTests", ["RaftCampaigns"], exclude: ["mutants.txt"]),  // Runs Tests/Data/Scenarios.
     tests("CorpusTests", ["RaftCommand", "RaftSimulation", "NIOEmbedded"]),  // Runs Tests/Tools/Fuzzing/Corpus.
-    tests("IntegrationTests", ["RaftCommand", "RaftAdminCommand", "RaftSimulation"] + examples.map(\.name)),  // Real processes.
+    // Real processes.
+    tests("IntegrationTests", ["RaftCommand", "RaftAdminCommand", "RaftSimulation"] + examples.map(\.name)),
     tests(
         "ExamplesTests",
         ["RaftSimulation"]
@@ -249,7 +252,8 @@ if Context.environment["RAFT_COMPATIBILITY"] != nil {
         released("ActorQueue", ["RaftActors"], settings: []),
         released("ActorBank", ["RaftActors"], settings: []),
         released("BankBackups", ["RaftRuntime"], settings: []),
-        program("LongRuns", ["RaftCampaigns", "RaftKeyValueSimulation"], path: "Tests/Tools/LongRuns"),  // Runs optimized.
+        // Runs optimized.
+        program("LongRuns", ["RaftCampaigns", "RaftKeyValueSimulation"], path: "Tests/Tools/LongRuns"),
         // The service and the load of .ci/campaigns/actors.
         .executableTarget(
             name: "ActorCampaign", dependencies: ["RaftActors"], path: "Tests/Tools/ActorCampaign", packageAccess: false

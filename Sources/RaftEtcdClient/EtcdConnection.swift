@@ -11,7 +11,7 @@ package import RaftTransport
 /// A call that gets no answer in time closes the connection, so that the caller turns to another member.
 package final class EtcdConnection: Sendable {
     package let endpoint: EtcdEndpoint
-    private let channel: any Channel
+    private let channel: any NIOCore.Channel
     private let streams: NIOHTTP2Handler.StreamMultiplexer
     private let failure: Locked<String?>
     /// Identifies a user, if etcd has users.
@@ -24,7 +24,7 @@ package final class EtcdConnection: Sendable {
     private static let connectionWindow = 8 << 20
 
     private init(
-        _ endpoint: EtcdEndpoint, _ channel: any Channel, _ streams: NIOHTTP2Handler.StreamMultiplexer,
+        _ endpoint: EtcdEndpoint, _ channel: any NIOCore.Channel, _ streams: NIOHTTP2Handler.StreamMultiplexer,
         _ failure: Locked<String?>
     ) {
         self.endpoint = endpoint

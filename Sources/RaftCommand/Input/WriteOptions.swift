@@ -18,21 +18,21 @@ extension ClientOptions {
         options.forwardsWrites = write?.forwarding.forward ?? forwarding?.forward ?? false
         return try await withAdmin(
             as: role, options, isWrite: write != nil, saysWaiting: saysWaiting,
-            report: { await trace?.report($0, $1.endpoints) }
-        ) { admin, context in
-            let client = KeyValueClient(admin.router)
-            let result = try await body(client, context)
-            guard let copies = write?.copies else { return result }
-            do throws(RaftClientError) { try await client.untilDurable(inZones: copies) } catch {
-                let reason =
-                    error.code == .unavailable
-                    ? " after \(timeout.duration.formatted); `raft member list` shows each member's zone and lag"
-                    : ": \(error.message)"
-                throw Failure(
-                    .unknown, "the write is committed, but not known to be on disk in \(copies) zones\(reason)")
-            }
-            return result
-        }
+            report: { await trace?.report($0, $1.endpoints) },
+            { admin, context in
+                let client = KeyValueClient(admin.router)
+                let result = try await body(client, context)
+                guard let copies = write?.copies else { return result }
+                do throws(RaftClientError) { try await client.untilDurable(inZones: copies) } catch {
+                    let reason =
+                        error.code == .unavailable
+                        ? " after \(timeout.duration.formatted); `raft member list` shows each member's zone and lag"
+                        : ": \(error.message)"
+                    throw Failure(
+                        .unknown, "the write is committed, but not known to be on disk in \(copies) zones\(reason)")
+                }
+                return result
+            })
     }
 }
 

@@ -1,0 +1,1 @@
+../../../../../Sources/RaftCommand/Keys/LeaseIDArgument.swift
