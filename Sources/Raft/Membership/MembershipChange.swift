@@ -348,7 +348,7 @@ enum MembershipChange {
         return made([voters], configuration, members: members, retiring: old)
     }
 
-    /// Gives a standby the vote of a silent member, which becomes a standby.
+    /// Gives a standby the vote of a failing member, which becomes a standby.
     static func replacing(_ id: NodeID, by standby: NodeID, in configuration: ClusterConfiguration) -> Outcome {
         var members = configuration.members
         guard let at = members.firstIndex(where: { $0.id == id }) else { return .unchanged }
@@ -366,6 +366,11 @@ extension ClusterConfiguration {
     func isRetired(_ id: NodeID) -> Bool {
         guard !removed.isEmpty, let bound = member(id)?.incarnation else { return false }
         return removed.contains(Removed(id: id, incarnation: bound))
+    }
+
+    /// Whether a member has lost its vote in order to rejoin, and does not have it back yet.
+    package func awaitsVote(_ member: Member) -> Bool {
+        !member.isStandby && !isVoter(member.id) && (isRetired(member.id) || isReturning(member))
     }
 
     /// Whether a learner has been a member before, and waits for a vote.

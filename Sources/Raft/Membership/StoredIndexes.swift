@@ -35,7 +35,7 @@ extension NodeState {
             storedIndexes.note(stored, in: membership.current)
             guard stored.node == me, stored.incarnation == incarnation, stored.index > log.last.index else { continue }
             return RaftError(
-                .lostEntries,
+                .oldCopy,
                 "node \(leader) knows that node \(me) had stored entry \(stored.index), but its log ends at \(log.last): the data directory is an old copy, or its disk has lost writes. It must not vote. Start it on its newest directory, let it rejoin (--rejoin), or remove the member and add it again with an empty directory"
             )
         }

@@ -48,7 +48,7 @@ enum Housekeeping {
             return .become(.stopped(nil))
         case .unreachable(let member, let address, let reason):
             state.unreachable.note(member, at: address, reason)
-        case .foundElsewhere, .rejoining:
+        case .foundElsewhere, .rejoining, .rejoinQuestion:
             break  // The leader changes the configuration.
         case .reply(.readIndex, _), .read:
             return nil

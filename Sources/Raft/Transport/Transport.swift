@@ -123,6 +123,14 @@ extension PeerReceiver {
     public func connectionBroke(from peer: NodeID) {}
 }
 
+/// A node that members with damaged data ask before they set it aside. Such a member runs no node, so it asks when its
+/// leader calls.
+package protocol RejoinAuthority: PeerReceiver {
+    /// Whether this node leads, has committed an entry since it first got this token, and can take the member's vote away.
+    /// Called on any thread, again and again.
+    func takesBack(_ peer: NodeID, token: UInt64) -> Bool
+}
+
 /// Sends a reply to the sender of one request.
 public protocol ReplyPath: AnyObject, Sendable {
     /// Sends the reply. Can be called on any thread. Has no effect if the connection has closed.

@@ -69,6 +69,6 @@ struct MembershipRepairTests {
         }
         #expect(loss(1, own, last) == nil && loss(2, own, last.next) == nil)
         #expect(loss(1, Incarnation(rawValue: ~own.rawValue), last.next) == nil)
-        #expect(loss(1, own, last.next)?.corruption == .lostEntries)
+        #expect(loss(1, own, last.next)?.corruption == .oldCopy)
     }
 }

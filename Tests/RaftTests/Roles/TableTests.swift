@@ -11,7 +11,8 @@ struct TableTests {
         case propose, read, leaseRead, boundedRead, indexRead, localRead, readIndex, readIndexReply
         case forward, forwardReply
         case initialize, transfer, stop, stopWithoutCaller
-        case changeMembership, removed, connectionBroke, found, unreachable, foundElsewhere, campaign, rejoining
+        case changeMembership, removed, connectionBroke, found, unreachable, foundElsewhere, campaign, rejoining,
+            rejoinQuestion
         case append, heartbeat, vote, preVote, timeoutNow
         case appendReply, heartbeatReply, voteReply, preVoteReply
         case durable, writeFailed, logRoom, stateRoom, applied, digested, applyFailed, streamStarted, streamEnded,
@@ -39,6 +40,7 @@ struct TableTests {
             case .unreachable: [.unreachable]
             case .foundElsewhere: [.foundElsewhere]
             case .rejoining: [.rejoining]
+            case .rejoinQuestion: [.rejoinQuestion]
             case .campaign: [.campaign]
             case .stop: [.stop, .stopWithoutCaller]
             case .request(.append, _): [.append]
@@ -101,6 +103,7 @@ struct TableTests {
             case .connectionBroke: return .connectionBroke(from: 2)
             case .unreachable: return .unreachable(2, at: "node-2", reason: "test")
             case .foundElsewhere: return .foundElsewhere(2, at: "b:1")
+            case .rejoinQuestion: return .rejoinQuestion(9, token: 1)
             case .rejoining: return .rejoining(2, Incarnation(rawValue: 9))
             case .campaign: return .campaign
             case .found: return .found(Suspicion(leader: 2, term: 5, since: .seconds(100)))
@@ -239,6 +242,7 @@ struct TableTests {
         // Kept for the log and for callers; see UnreachableVotersTests.
         .unreachable: Array(repeating: drop, count: 5),
         .campaign: Array(repeating: drop, count: 5),  // It counts only in term 0.
+        .rejoinQuestion: Array(repeating: drop, count: 5),  // From a node that is no member.
         .rejoining: Array(repeating: drop, count: 5),  // The leader acts at its next heartbeat.
         .foundElsewhere: Array(repeating: drop, count: 5),  // The leader records it; see LeaderRules+QuorumTests.
         .stop: [

@@ -88,6 +88,8 @@ extension LeaderRules {
             break  // A leader relies on its quorum and on its replication streams instead.
         case .rejoining(let peer, let incarnation):
             noteRejoining(peer, incarnation, state)
+        case .rejoinQuestion(let peer, let token):
+            noteRejoinQuestion(peer, token: token, &state, &effects)
         case .foundElsewhere(let peer, let address):
             membershipWork.found[peer] = address
         case .stop(let call):

@@ -12,14 +12,19 @@ extension LeaderRules {
             progress[at].contact.noteSteady(isSteady, now: state.now)
             let holdsAll = peer.presence.storedIndex >= state.log.last.index
             let isSilent = state.now - peer.contact.answeredAt >= state.timing.electionTimeout.lowerBound
-            if !holdsAll, isSilent || isLate(peer, state) { progress[at].presence.stalledAt = state.now }
+            if !holdsAll, isSilent || isLate(peer, allowing: state.longestWrite, state) {
+                progress[at].presence.stalledAt = state.now
+            }
+            if !holdsAll, isLate(peer, allowing: state.usualLongestWrite, state) {
+                progress[at].presence.laggedAt = state.now
+            }
             if holdsAll || isSilent { progress[at].presence.restart(now: state.now) }
         }
     }
 
-    private func isLate(_ peer: Progress, _ state: borrowing NodeState) -> Bool {
+    private func isLate(_ peer: Progress, allowing longestWrite: Duration, _ state: borrowing NodeState) -> Bool {
         // It may have had nothing to store for one heartbeat interval of that time.
-        state.now - peer.presence.advancedAt > state.timing.heartbeatInterval + state.longestWrite / 4
+        state.now - peer.presence.advancedAt > state.timing.heartbeatInterval + longestWrite / 4
     }
 
     /// Whether the peer holds all but the latest entries. Under load a distant peer lacks everything that is on its way, so
@@ -40,6 +45,23 @@ extension LeaderRules {
                 configuration.isVoter(peer.peer) && peer.presence.stalledAt.map { now - $0 >= limit } ?? true
                     && (peer.presence.storedIndex >= last || now - peer.presence.advancedAt < limit / 2)
             }
+    }
+
+    /// Whether this leader's write is overdue for a healthy disk, while a quorum without it keeps up. The limit at which it
+    /// steps down grows with its own writes, so a disk that gets slow by steps never reaches that.
+    func isSlowerThanQuorum(_ state: borrowing NodeState) -> Bool {
+        guard state.oldestWriteAge > state.usualLongestWrite, let configuration = state.membership.current else {
+            return false
+        }
+        let fast = progress.filter { keepsUp($0, state) }.map(\.peer)
+        return VoterQuorum(configuration).isReached(where: fast.contains)
+    }
+
+    /// Whether a peer has stored everything promptly for as long as this leader's last writes have taken.
+    func keepsUp(_ peer: Progress, _ state: borrowing NodeState) -> Bool {
+        // A witness gets an entry only once this leader has stored it.
+        isInContact(peer.peer, state) && !peer.cannotStore
+            && (peer.isWitness || peer.presence.laggedAt.map { state.now - $0 >= state.longestWrite } ?? true)
     }
 
     /// Promotes one learner that is to be promoted automatically, if it has caught up and has been steady for long
@@ -131,7 +153,7 @@ extension LeaderRules {
             for at in progress.indices { status.peers[at].stall = stall(of: progress[at], copies, state) }
             status.failureTolerance = failureTolerance(configuration, copies, status.copies, state)
         }
-        status.repairs = membershipWork.repairs
+        (status.repairs, status.takenBack) = (membershipWork.repairs, membershipWork.takenBack)
         status.comparedIndex = max(states.comparedIndex, codedStates.comparedIndex)
         if !states.differing.isEmpty || !codedStates.differing.isEmpty || !status.differingMembers.isEmpty {
             status.differingMembers = Set(states.differing + codedStates.differing).sorted()

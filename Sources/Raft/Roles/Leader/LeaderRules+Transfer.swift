@@ -30,7 +30,8 @@ extension LeaderRules {
             case .neverLeads: ", because this node should never lead"
             case .isPreferred: ", which is preferred as leader"
             case .isFull: ", which has room for more entries"
-            case .lacksZones: ", which reaches enough zones for the copies of each write"
+            case .lacksCopies: ", which reaches enough members for the copies of each write"
+            case .isSlow: ", whose disk is faster"
             case .lacksSnapshot: ", because this node cannot make a snapshot for a member that needs one"
             case .differs: ", because the state of this node differs from that of most members"
             }
@@ -153,7 +154,7 @@ extension LeaderRules {
     }
 
     /// Transfers leadership to a more suitable member. A leader without room for more entries moves it to a member with
-    /// room; one whose state differs or that should never lead moves it to any other; an ordinary one moves it to a steady
+    /// room; one with a slow disk to a fast one; one whose state differs or that should never lead moves it to any other; an ordinary one moves it to a steady
     /// preferred member.
     /// It never moves between members of equal rank or to a member without room, so it cannot move back and forth.
     /// Called once per heartbeat.
@@ -174,6 +175,11 @@ extension LeaderRules {
             if !isWaiting { passIfPossible(.differs, includesNever: true, state, &effects) { $0.facts.isFull != true } }
             return
         }
+        if !isWaiting, isSlowerThanQuorum(state) {
+            let fast = progress.filter { keepsUp($0, state) }.map(\.peer)
+            passIfPossible(.isSlow, includesNever: true, state, &effects) { fast.contains($0.peer) }
+            if transfer != nil { return }
+        }
         // Not at once after an election: if no member can make one, leadership would never rest.
         if state.snapshots.failures.count > 1, !isWaiting, progress.contains(where: { isStranded($0, state) }),
             state.now - leadership.since >= state.timing.electionTimeout.upperBound * 5
@@ -193,6 +199,7 @@ extension LeaderRules {
             passIfPossible(.isPreferred, state, &effects) { peer in
                 configuration?.preference(of: peer.peer) == .preferred && peer.facts.isFull != true
                     && peer.contact.steadySince.map { now - $0 >= settings.steadyInterval } ?? false
+                    && peer.presence.laggedAt.map { now - $0 >= settings.steadyInterval } ?? true
             }
         }
     }
@@ -257,7 +264,8 @@ extension LeaderRules {
         state.settings.reached(.transferFailed)
         state.settings.reached(.transferTimedOut)
         switch failed.cause {
-        case .neverLeads, .isPreferred, .isFull, .lacksZones, .differs, .lacksSnapshot: leadership.failedAt = state.now
+        case .neverLeads, .isPreferred, .isFull, .lacksCopies, .isSlow, .differs, .lacksSnapshot:
+            leadership.failedAt = state.now
         case .asked, .stopping: break
         }
         let lag = position(of: failed.target).map { progress[$0].lag(behind: state.log.last.index) } ?? 0

@@ -54,7 +54,7 @@ struct LeaderRules: RoleRules {
         leadership.timers.since = state.now
         leadership.term = state.currentTerm
         for digest in state.digests.list { compare(digest, of: state.me, &effects) }
-        append([.init(kind: .blank, payload: [])], &state, &effects)
+        appendBlank(&state, &effects)
         effects.add(.setStreams(to: peers))
         nextHeartbeat = state.now + state.timing.heartbeatInterval
         nextSessionSweep = state.now + state.settings.sessionTimeout / 4
@@ -135,11 +135,11 @@ struct LeaderRules: RoleRules {
             effects.add(.fail([proposal.call], error))
         } else if membershipWork.stepDownDeadline != nil {
             effects.add(.fail([proposal.call], state.notLeader()))
-        } else if let shortage = state.logShortage {
+        } else if let shortage = state.logShortage, !state.admitsWhenFull(proposal) {
             state.settings.reached(.proposalRefusedWhenFull)
             let error = RaftError(
                 .outOfSpace,
-                "node \(state.me) leads but accepts no commands until its log has room again: \(shortage.message)")
+                "node \(state.me) leads but accepts no commands until its disk has room again: \(shortage.message)")
             effects.add(.fail([proposal.call], error))
         } else if case let limit = min(state.settings.maximumUncommittedBytes, state.allowedUncommittedBytes),
             proposals.byteCount + gatheredBytes + bytes > limit,
@@ -185,14 +185,9 @@ struct LeaderRules: RoleRules {
         }
     }
 
-    private struct OwnEntry {
-        var kind: EntryKind
-        var payload: [UInt8]
-    }
-
-    private mutating func append(_ entries: [OwnEntry], _ state: inout NodeState, _ effects: inout Effects) {
+    mutating func appendBlank(_ state: inout NodeState, _ effects: inout Effects) {
         var builder = EntryBatch.Builder(first: state.log.last.index.next, term: state.currentTerm)
-        for entry in entries { builder.append(entry.kind, entry.payload) }
+        builder.append(.blank, [])
         if let batch = builder.finish() {
             state.write(keeping: state.log.last, [batch], configurations: [], &effects)
         }
@@ -258,7 +253,7 @@ struct LeaderRules: RoleRules {
         adaptToPlaces(&state, &effects)
         // Much shorter timers must not run out before the next heartbeat, which was planned with the old ones.
         nextHeartbeat = min(nextHeartbeat, state.now + state.timing.electionTimeout.lowerBound / 2)
-        if seekZones(&state, &effects) {
+        if seekBetterLeader(&state, &effects) {
             state.standsBack = true
             return .become(state.passiveRole)
         }

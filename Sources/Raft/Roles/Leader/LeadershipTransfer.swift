@@ -11,8 +11,10 @@ struct LeadershipTransfer: Sendable {
         case isPreferred
         /// This node's log has no room for more entries, and the target's has.
         case isFull
-        /// This node reaches too few zones for the copies of each write, and the target reaches enough.
-        case lacksZones
+        /// Too few voters or zones store this node's entries, and the target reaches enough.
+        case lacksCopies
+        /// This node's disk is slow, and a quorum has fast ones.
+        case isSlow
         /// This node's state differs from that of most members.
         case differs
         /// This node cannot make the snapshot that a member needs.

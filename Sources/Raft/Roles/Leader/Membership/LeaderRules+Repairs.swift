@@ -1,4 +1,4 @@
-// Takes back members that have set their data aside, and replaces silent voters by standbys. Both are ordinary changes of
+// Takes back members with damaged data, and replaces failing voters by standbys. Both are ordinary changes of
 // the configuration, one at a time.
 
 extension LeaderRules {
@@ -10,11 +10,31 @@ extension LeaderRules {
         progress[at].facts.successor = incarnation
     }
 
+    /// Notes that a member with damaged data asks whether it may give that up. An entry that is committed after the question
+    /// proves that this leader does without it.
+    mutating func noteRejoinQuestion(
+        _ id: NodeID, token: UInt64, _ state: inout NodeState, _ effects: inout Effects
+    ) {
+        guard let at = position(of: id), progress[at].stream == nil, progress[at].facts.question?.token != token,
+            transfer == nil, membershipWork.stepDownDeadline == nil
+        else { return }
+        appendBlank(&state, &effects)
+        progress[at].facts.question = (token, proof: state.log.last.index)
+    }
+
     /// Begins at most one change, and notes why the others wait. Called once per heartbeat.
     mutating func repairMembers(_ state: inout NodeState, _ effects: inout Effects) {
         guard state.settings.environment.share == nil, let configuration = state.membership.current else { return }
         var notes: [String] = []
+        membershipWork.takenBack = []
         for member in configuration.members where member.id != state.me {
+            if let at = position(of: member.id), let question = progress[at].facts.question {
+                let obstacle = obstacle(toTakingBack: member.id, proof: question.proof, configuration, state)
+                if obstacle == nil { membershipWork.takenBack.append(question.token) }
+                notes.append(
+                    "node \(member.id) has damaged data, and \(obstacle.map { "keeps it, because \($0)" } ?? "may rejoin")"
+                )
+            }
             if wantsToRejoin(member, configuration) {
                 notes.append(
                     "node \(member.id) rejoins without its data: \(rejoin(member.id, configuration, &state, &effects))")
@@ -28,6 +48,14 @@ extension LeaderRules {
     }
 
     // MARK: Rejoining
+
+    private func obstacle(
+        toTakingBack id: NodeID, proof: LogIndex, _ configuration: ClusterConfiguration, _ state: borrowing NodeState
+    ) -> String? {
+        guard state.commitIndex >= proof else { return "nothing is committed without it" }
+        guard configuration.isVoter(id) else { return nil }
+        return checked(MembershipChange.rejoining(id, in: configuration), state).failure?.message
+    }
 
     private func wantsToRejoin(_ member: ClusterConfiguration.Member, _ configuration: ClusterConfiguration) -> Bool {
         if !configuration.isVoter(member.id) {
@@ -68,12 +96,14 @@ extension LeaderRules {
         let places = configuration.members.filter { configuration.isVoter($0.id) || configuration.isReturning($0) }
         var notes =
             configuration.policy.areStandbysPaused ? ["standbys are paused; `raft standby resume` ends that"] : []
-        for member in places where !isInContact(member.id, state) && !member.isStandby {
-            guard let at = position(of: member.id) else { continue }
-            let silence = state.now - progress[at].contact.answeredAt
+        for member in places where !member.isStandby {
+            guard let at = position(of: member.id), let (since, fault) = failure(at, configuration, state) else {
+                continue
+            }
             let matching = standbys.filter { $0.canReplace(member) }.map(\.id)
-            let outcome = replace(member, silentFor: silence, by: matching, configuration, &state, &effects)
-            notes.append("node \(member.id) has been silent for \(silence.components.seconds) s: \(outcome)")
+            let outcome = replace(
+                member, which: fault, for: state.now - since, by: matching, configuration, &state, &effects)
+            notes.append("node \(member.id) \(fault) for \((state.now - since).components.seconds) s: \(outcome)")
         }
         for standby in standbys {
             let reason =
@@ -84,16 +114,38 @@ extension LeaderRules {
         if let last = membershipWork.replacement, configuration.isVoter(last.standby),
             !configuration.isVoter(last.voter)
         {
-            notes.append("node \(last.standby) has replaced node \(last.voter), which was silent")
+            notes.append("node \(last.standby) has replaced node \(last.voter), which had failed")
         } else if configuration.isJoint {
             notes.append("the voters are changing from \(configuration.voterSets[0]) to \(configuration.voterSets[1])")
         }
         return notes
     }
 
-    /// Returns what happens about a silent member, or why nothing does.
+    /// Since when and how a voter, or a member that waits for its vote, is of no use; nil if it works or catches up. A short
+    /// return does not end that time, or a member that crashes again and again would never be replaced.
+    private mutating func failure(
+        _ at: Int, _ configuration: ClusterConfiguration, _ state: borrowing NodeState
+    ) -> (since: Instant, fault: String)? {
+        let peer = progress[at]
+        var (since, fault) = (state.now, "")
+        if !isInContact(peer.peer, state) {
+            (since, fault) = (peer.contact.answeredAt, "has been silent")
+        } else if peer.cannotStore || DataCopies(configuration, progress, state).isAbsent(peer.peer) {
+            fault = "has been unable to store entries"
+        } else if !configuration.isVoter(peer.peer), lackOfRoom(at: at, state) != nil {
+            fault = "has lacked the room for a vote"
+        } else {
+            let isSteady = peer.contact.steadySince.map { state.now - $0 >= state.settings.steadyInterval } ?? false
+            if isSteady { progress[at].presence.failingSince = nil }
+            return nil
+        }
+        progress[at].presence.failingSince = peer.presence.failingSince ?? since
+        return (peer.presence.failingSince ?? since, fault)
+    }
+
+    /// Returns what happens about a failing member, or why nothing does.
     private mutating func replace(
-        _ member: ClusterConfiguration.Member, silentFor silence: Duration, by standbys: [NodeID],
+        _ member: ClusterConfiguration.Member, which fault: String, for time: Duration, by standbys: [NodeID],
         _ configuration: ClusterConfiguration, _ state: inout NodeState, _ effects: inout Effects
     ) -> String {
         guard !standbys.isEmpty else { return "there is no standby \(member.kindAndZone)" }
@@ -101,11 +153,11 @@ extension LeaderRules {
         let delay = max(configuration.policy.standbyDelay, state.timing.electionTimeout.upperBound)
         var obstacle = "no standby for it is ready"
         for standby in standbys where unreadiness(of: standby, state) == nil {
-            guard silence >= delay else { return "standby \(standby) replaces it after \(delay.components.seconds) s" }
+            guard time >= delay else { return "standby \(standby) replaces it after \(delay.components.seconds) s" }
             switch checked(MembershipChange.replacing(member.id, by: standby, in: configuration), state) {
             case .success(let next):
                 effects.warn(
-                    "term \(state.currentTerm): standby \(standby) replaces node \(member.id), which \(self.silence(of: member.id, state))"
+                    "term \(state.currentTerm): standby \(standby) replaces node \(member.id), which \(isInContact(member.id, state) ? fault : silence(of: member.id, state))"
                 )
                 membershipWork.replacement = (member.id, standby)
                 enter(next, &state, &effects)

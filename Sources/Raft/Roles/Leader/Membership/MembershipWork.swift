@@ -60,6 +60,8 @@ struct MembershipWork: Sendable {
     var hasRequestedElection = false
     /// See ``NodeStatus/repairs``.
     var repairs: [String] = []
+    /// See ``NodeStatus/takenBack``.
+    var takenBack: [UInt64] = []
     /// The latest use of a standby in this term.
     var replacement: (voter: NodeID, standby: NodeID)?
 

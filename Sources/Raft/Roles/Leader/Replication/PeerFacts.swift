@@ -12,6 +12,8 @@ struct PeerFacts: Sendable {
     var isFull: Bool?
     /// The incarnation that has asked to rejoin in the peer's place, until another one answers.
     var successor: Incarnation?
+    /// The peer's question whether it may give up its damaged data, and the entry that was appended for it.
+    var question: (token: UInt64, proof: LogIndex)?
     /// See ``HeartbeatReply/neededState``.
     var neededState: LogIndex?
     /// See ``HeartbeatReply``.
@@ -23,5 +25,6 @@ struct PeerFacts: Sendable {
         if incarnation.rawValue != 0 { self.incarnation = incarnation }
         if successor != incarnation { successor = nil }
         self.versions = versions
+        question = nil
     }
 }

@@ -38,7 +38,8 @@ struct DataCopies {
     /// Whether the given members could elect a leader and commit entries without the others.
     func suffice(_ isGiven: (NodeID) -> Bool) -> Bool {
         VoterQuorum(configuration).isReached(where: isGiven)
-            && zones(among: isGiven).count >= configuration.policy.durableZones
+            && (configuration.policy.durableZones <= 1
+                || zones(among: isGiven).count >= configuration.policy.durableZones)
     }
 
     func held(by id: NodeID) -> LogIndex {

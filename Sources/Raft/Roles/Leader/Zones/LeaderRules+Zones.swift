@@ -1,5 +1,5 @@
-// Keeps writes possible while the policy asks for copies in several zones: refuses changes that would stop them, and
-// passes leadership to a member that reaches more zones.
+// Keeps writes possible: refuses changes that would leave too few zones for their copies, and passes leadership to a
+// member that reaches more of the members that store entries.
 
 extension LeaderRules {
     // MARK: Before a change
@@ -35,25 +35,27 @@ extension LeaderRules {
         )
     }
 
-    // MARK: A leader that cannot meet the policy
+    // MARK: A leader that cannot commit
 
-    /// Passes leadership on if too few zones store this leader's entries and another voter reaches enough. If nobody does,
-    /// it stays: a new leader could not even serve reads. Called once per heartbeat.
+    /// Passes leadership on if too few voters or zones store this leader's entries, and another voter reaches enough. If
+    /// nobody does, it stays: a new leader could not even serve reads. Called once per heartbeat.
     ///
     /// - Returns: Whether to step down, because only voters that this leader cannot reach could commit.
-    mutating func seekZones(_ state: inout NodeState, _ effects: inout Effects) -> Bool {
+    mutating func seekBetterLeader(_ state: inout NodeState, _ effects: inout Effects) -> Bool {
         survey.expire(now: state.now)
-        guard let configuration = state.membership.current, configuration.policy.durableZones > 1, transfer == nil,
-            !state.isStopping, membershipWork.stepDownDeadline == nil
+        guard let configuration = state.membership.current, transfer == nil, !state.isStopping,
+            membershipWork.stepDownDeadline == nil
         else { return false }
         let copies = DataCopies(configuration, progress, state)
-        guard copies.zones(among: { !copies.isAbsent($0) }).count < configuration.policy.durableZones else {
+        let isWaiting = state.commitIndex < state.log.last.index || configuration.policy.durableZones > 1
+        guard isWaiting, !copies.suffice({ !copies.isAbsent($0) }) else {
             survey.alternativeSince = nil
             return false
         }
         survey.keepOpen(now: state.now, for: state.timing.electionTimeout.upperBound)
         // No other leader could make these store anything.
-        let unable = progress.filter { $0.cannotStore && !copies.isSilent($0.peer) }.map(\.peer)
+        let unable = progress.filter { ($0.cannotStore || $0.facts.isBacklogged) && !copies.isSilent($0.peer) }.map(
+            \.peer)
         let reports = survey.reports.filter { !copies.isSilent($0.key) }.mapValues {
             $0.filter { !unable.contains($0) }
         }
@@ -85,11 +87,11 @@ extension LeaderRules {
         guard let successor else {
             let reasons = [silentVoters(state)].filter { !$0.isEmpty } + stalled.map { "node \($0) stores nothing" }
             effects.warn(
-                "term \(state.currentTerm): steps down because other voters reach more zones: \(reasons.joined(separator: ", "))"
+                "term \(state.currentTerm): steps down because other voters reach more members that store entries: \(reasons.joined(separator: ", "))"
             )
             return true
         }
-        pass(to: successor, .lacksZones, nil, state, &effects)
+        pass(to: successor, .lacksCopies, nil, state, &effects)
         return false
     }
 

@@ -10,6 +10,10 @@ struct Presence: Sendable {
     private(set) var advancedAt: Instant
     /// When it was last seen to be late with entries.
     var stalledAt: Instant?
+    /// The same by the measure of a healthy disk, however slow the leader's own is.
+    var laggedAt: Instant?
+    /// Since when it has been of no use as a voter, without being steady for long in between.
+    var failingSince: Instant?
 
     init(now: Instant) { advancedAt = now }
 

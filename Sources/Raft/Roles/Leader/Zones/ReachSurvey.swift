@@ -1,6 +1,6 @@
 /// A leader's question to its followers, in its heartbeats: which members do they reach? See ``ReachProbe``.
 ///
-/// It is asked only while the leader looks for a successor under a policy of copies in several zones.
+/// It is asked only while the leader cannot commit, or looks for a successor that reaches several zones.
 struct ReachSurvey: Sendable {
     private var period: ClosedRange<Instant>?
     /// The latest answer of each follower.
