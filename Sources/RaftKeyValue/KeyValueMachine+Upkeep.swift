@@ -1,5 +1,5 @@
 internal import CLMDB
-internal import Raft
+package import Raft
 package import RaftKeyValueModel
 internal import RaftPlatform
 
@@ -58,6 +58,12 @@ extension KeyValueMachine {
     package func limitWork(toBytes byteCount: Int) throws {
         sizes.workBytes = byteCount
         try opened().sizes = sizes
+    }
+
+    /// Reports why the space for committed commands is in use, now and at each change. Call it before the node starts.
+    package func watchReserve(_ report: @escaping @Sendable (RaftError?) -> Void) {
+        reserve.onChange = report
+        if let shortage = reserve.shortage { report(shortage) }
     }
 
     package func usage() throws -> StateUsage {

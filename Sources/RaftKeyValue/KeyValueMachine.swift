@@ -46,6 +46,7 @@ public final class KeyValueMachine: StateMachine {
     /// Called for the first damage that is found, on any thread.
     package var onDamage: (@Sendable (DamagedState) -> Void)? { didSet { watchAlarm() } }
     private let marker: CleanShutdownMarker
+    let reserve: SpaceReserve
     /// The number of entries in a run of the index of the past.
     let indexRunCount: Int
     private var environment: Environment?
@@ -117,6 +118,7 @@ public final class KeyValueMachine: StateMachine {
         self.background = background
         sizes = Environment.Sizes(initialMapBytes: initialMapBytes, maximumMapBytes: maximumMapBytes)
         marker = CleanShutdownMarker(directory: directory, mountID: mountID)
+        reserve = SpaceReserve(directory: directory)
         try Self.makeDirectory(directory)
         hasOlderState = StateFiles(directory: directory).hasOlderState
         // After an older version has run, a state of this one is out of date.
@@ -187,8 +189,7 @@ public final class KeyValueMachine: StateMachine {
     private func openEnvironment() throws {
         // This must be durable before LMDB reads or writes anything. From here on, the state is discarded after a power
         // cut, and a crash counts as a start without a clean shutdown.
-        try marker.writeOpen()
-        let environment = try makeEnvironment()
+        let environment = try marker.opening(makeEnvironment)
         // Damage that only the node's start would find could not be repaired by that start.
         _ = try environment.reader().sessionRecords()
         lastApplied = environment.head.applied
@@ -199,7 +200,7 @@ public final class KeyValueMachine: StateMachine {
     }
 
     private func makeEnvironment() throws -> Environment {
-        try Environment(marker: marker, sizes, changes, alarm, background: background)
+        try Environment(marker: marker, sizes, changes, alarm, reserve, background: background)
     }
 
     /// Closes the files, and opens them again after `body`.
@@ -213,6 +214,11 @@ public final class KeyValueMachine: StateMachine {
         hasOlderState = false
         // If this fails, the next start builds the state again.
         try? files.removeOlderState()
+    }
+
+    /// Keeps a start that has failed for lack of room from counting as a crash of the state in this directory.
+    package static func excuseStart(in directory: String) {
+        CleanShutdownMarker(directory: directory, mountID: nil).forgetCrashes(isRunning: false)
     }
 
     /// Removes a state and its directory, if they exist. The state must not be in use.

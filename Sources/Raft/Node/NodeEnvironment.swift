@@ -42,6 +42,8 @@ package struct NodeEnvironment: Sendable {
     package var forwardCheck: (any AnyObject & Sendable)?
     /// The budget at the start. With one, a snapshot that finds no room to be restored is tried again.
     package var stateBudget: StateBudget?
+    /// Whether an encoded command only removes data, so that it is accepted on a full disk.
+    package var freesSpace: (@Sendable (ArraySlice<UInt8>) -> Bool)?
 
     // MARK: Simulations
 

@@ -62,6 +62,8 @@ public struct NodeStatus: Sendable {
     /// On a leader: what it does about standbys and members that rejoin, or why it waits. Sentences for people, at most two
     /// heartbeat intervals old.
     public var repairs: [String] = []
+    /// On a leader: the tokens of the members that may give up their damaged data.
+    var takenBack: [UInt64] = []
     /// On a leader: the leadership transfer in progress, or nil. At most one heartbeat interval old.
     public var transfer: TransferStatus?
     /// On a leader: the members whose state differs from the majority's although they have applied the same entries. If
@@ -121,10 +123,18 @@ public struct NodeStatus: Sendable {
         return member.incarnation == incarnation && !member.isPromotedWhenReady && lastApplied >= configurationID.index
     }
 
+    /// Why this member does not have the role that it should have; nil if it does.
+    package var lackOfVote: String? {
+        guard let configuration, let member = configuration.member(id) else { return "it is not a member yet" }
+        if member.isPromotedWhenReady || configuration.isRetired(id) { return "it waits for its vote" }
+        guard member.incarnation ?? incarnation == incarnation else { return "an earlier incarnation has its place" }
+        return configuration.isJoint ? "the voters are changing" : nil
+    }
+
     /// Clears the fields that only a leader sets.
     mutating func endLeadership() {
         if !peers.isEmpty { peers = [] }
-        if !repairs.isEmpty { repairs = [] }
+        if !repairs.isEmpty { (repairs, takenBack) = ([], []) }
         leaseExpiry = nil
         failureTolerance = nil
         copies = nil

@@ -123,8 +123,10 @@ public struct RaftError: Error, Hashable, Sendable, CustomStringConvertible {
 
     /// The causes of ``Code/corrupt`` that decide whether a node rejoins.
     package enum Corruption: Sendable {
-        /// This node has lost entries: another member knows of them, or they are damaged beyond repair.
+        /// This node's entries are damaged beyond repair.
         case lostEntries
+        /// Another member knows of entries that this node had, although its files look intact.
+        case oldCopy
         /// The bytes are as they were written, perhaps by a later release.
         case unknownFormat
     }

@@ -41,6 +41,9 @@ extension RaftNode {
         handle.successors.set { [mailbox] peer in mailbox.post(.applyFailed(reason(peer))) }
     }
 
+    /// See ``RejoinAuthority``.
+    package func takesBack(_ peer: NodeID, token: UInt64) -> Bool { handle.takesBack(peer, token: token) }
+
     /// Begins an election at once, if the cluster has never had one.
     package func campaignFirst() { mailbox.post(.campaign) }
 

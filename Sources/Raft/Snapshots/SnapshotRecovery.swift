@@ -13,11 +13,13 @@ struct SnapshotRecovery: Sendable {
     /// The configurations of the snapshots and of the log, in order of index.
     private(set) var configurations: [(id: LogID, configuration: ClusterConfiguration)] = []
 
-    /// - Parameter isReadable: Reads a whole snapshot to check it. Called only for a snapshot that is about to replace
-    ///   the log.
+    /// - Parameters:
+    ///   - lost: The manifest of a snapshot that may be gone. It has the members, which is all that a whole state lacks.
+    ///   - isReadable: Reads a whole snapshot to check it. Called only for a snapshot that is about to replace the log.
     /// - Throws: ``RaftError/Code/corrupt`` if entries are missing between the snapshots and the log.
     init(
-        _ recovered: RecoveredLog, _ found: [SnapshotManifest], isReadable: (SnapshotManifest) -> Bool = { _ in true }
+        _ recovered: RecoveredLog, _ found: [SnapshotManifest], lost: SnapshotManifest? = nil,
+        isReadable: (SnapshotManifest) -> Bool = { _ in true }
     ) throws(RaftError) {
         log = recovered
         snapshots = []
@@ -46,6 +48,11 @@ struct SnapshotRecovery: Sendable {
             } else if terms.term(at: last.index) == last.term {
                 snapshots.append(manifest)
             }
+        }
+        if log.purged.index > 0, snapshots.isEmpty, let lost, lost.last.index >= log.purged.index,
+            terms.term(at: lost.last.index) == lost.last.term
+        {
+            (snapshots, unusable) = ([lost], [lost.id])
         }
         guard log.purged.index == 0 || !snapshots.isEmpty else {
             throw RaftError(

@@ -40,6 +40,8 @@ public struct RecoveredSnapshots: Sendable {
     public var manifests: [SnapshotManifest]
     /// A one-line message for each damaged snapshot that was set aside.
     public var damaged: [String]
+    /// A copy of the newest manifest that the store has held, if it keeps one.
+    package var lastManifest: SnapshotManifest?
     public init(manifests: [SnapshotManifest], damaged: [String]) {
         self.manifests = manifests
         self.damaged = damaged

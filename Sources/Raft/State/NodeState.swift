@@ -22,7 +22,7 @@ struct NodeState: ~Copyable, Sendable {
     private(set) var writes = OutstandingWrites()
     /// Why the log or the state machine has no room for more entries, or will soon have none. Nil while there is room.
     private(set) var logShortage: RaftError?
-    var room = StateRoom() { didSet { logShortage = room.ofLog ?? room.ofState } }
+    var room = StateRoom() { didSet { logShortage = room.ofLog ?? room.ofState ?? room.ofReserve } }
     private(set) var membership: MembershipHistory
 
     // MARK: Volatile state (Raft, Figure 2)
@@ -54,7 +54,7 @@ struct NodeState: ~Copyable, Sendable {
     var electionTimer = ElectionTimer()
     var pace = ElectionPace()
     var pauses = RecentPauses()
-    /// Whether this node has stepped down for voters that reach more zones. It is nearer to the next vote than they are, and
+    /// Whether this node has stepped down for voters that reach more members. It is nearer to the next vote than they are, and
     /// would win again and again.
     var standsBack = false
     /// How many further election rounds use a short timeout, because the leader is known to be gone.
@@ -302,9 +302,8 @@ struct NodeState: ~Copyable, Sendable {
 
     /// How long a write may take before this node neither leads nor campaigns. Derived timers may be shorter than a pause of
     /// a healthy disk, and heartbeats continue meanwhile.
-    var longestWrite: Duration {
-        pace.longestWrite(usually: max(timing.electionTimeout.lowerBound, settings.electionTimeout.lowerBound))
-    }
+    var longestWrite: Duration { pace.longestWrite(usually: usualLongestWrite) }
+    var usualLongestWrite: Duration { max(timing.electionTimeout.lowerBound, settings.electionTimeout.lowerBound) }
 
     /// Whether this node waits three times as long before it campaigns, so that others can win first. True if it should
     /// never lead, if its log has no room for the commands that a leader gets, if it has stepped down for others, or if it

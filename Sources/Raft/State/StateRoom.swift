@@ -19,11 +19,14 @@ struct StateRoom {
     enum Change: Sendable {
         /// Why the state machine waits for room; nil if it continues.
         case shortage(RaftError?)
+        /// Why the state machine lives on its reserve; nil once that is whole again.
+        case reserve(RaftError?)
         case budget(StateBudget)
     }
 
     var ofLog: RaftError?
     var ofState: RaftError?
+    var ofReserve: RaftError?
     /// Replaces ``NodeEnvironment/stateBudget``.
     var budget: StateBudget?
 }
@@ -40,9 +43,31 @@ extension NodeState {
         return log.bytes(after: lastApplied, through: commitIndex) > limit
     }
 
+    /// Whether a leader whose disk is full accepts a proposal all the same: one that gives space back, or that a client needs
+    /// to send such a command, while the log and the state machine still make progress.
+    func admitsWhenFull(_ proposal: Proposal) -> Bool {
+        guard let freesSpace = settings.environment.freesSpace, room.ofState == nil, oldestWriteAge <= usualLongestWrite
+        else { return false }
+        if let group = proposal.group {
+            var isAdmitted = true
+            group.forEachPayload { isAdmitted = isAdmitted && freesSpace(Array($0)[...]) }
+            return isAdmitted
+        }
+        return switch proposal.kind {
+        case .command: freesSpace(proposal.payload[...])
+        case .sessionCommand: freesSpace(proposal.payload.dropFirst(SessionRequest.headerSize))
+        case .session: true
+        case .blank, .configuration: false
+        }
+    }
+
     mutating func noteRoom(_ change: StateRoom.Change, _ effects: inout Effects) {
         switch change {
         case .budget(let budget): room.budget = budget
+        case .reserve(let shortage):
+            room.ofReserve = shortage
+            guard let shortage else { return effects.info("the state's disk has room again") }
+            effects.warn("\(shortage.message). Until there is room, this node accepts only commands that free space")
         case .shortage(let shortage):
             room.ofState = shortage
             guard let shortage else { return effects.info("the state machine has room again") }
@@ -52,5 +77,8 @@ extension NodeState {
 }
 
 extension RaftNode {
+    /// Says that the state machine has begun or ceased to use the space that it keeps for entries that are in the log.
+    package func noteReserve(_ shortage: RaftError?) { mailbox.post(.stateRoom(.reserve(shortage))) }
+
     package func setStateBudget(_ budget: StateBudget) { mailbox.post(.stateRoom(.budget(budget))) }
 }

@@ -361,6 +361,13 @@ final class NodeHandle: PeerReceiver, KnowsMembers, Sendable {
     }
 }
 
+extension NodeHandle: RejoinAuthority {
+    func takesBack(_ peer: NodeID, token: UInt64) -> Bool {
+        _ = mailbox.offer(.rejoinQuestion(peer, token: token), headroom: Self.peerHeadroom)
+        return published.withLock { $0.status.takenBack.contains(token) }
+    }
+}
+
 extension NodeHandle: SuccessionReceiver {
     var supersededGenerations: [UInt64] { published.withLock { $0.configuration }?.ancestors ?? [] }
 

@@ -170,7 +170,8 @@ actor Supervisor: Activated {
         }
         transport.remember(recovery.configurations.map(\.configuration))
         let start = ApplierStart(
-            logEnd: recovery.log.last, purged: recovery.log.purged, snapshots: recovery.snapshots,
+            logEnd: recovery.log.last, purged: recovery.log.purged,
+            snapshots: recovery.snapshots.filter { !recovery.unusable.contains($0.id) },
             configurations: recovery.configurations, clusterGenerationID: recovery.membership.clusterGenerationID)
         applier.open(start) { [self] applied in
             let recovery = noting(start, in: recovery)
@@ -497,7 +498,7 @@ actor Supervisor: Activated {
         for line in found?.damaged ?? [] { logger.error("a snapshot is damaged and was renamed: \(line)") }
         var passing: RaftError?
         let result = Result {
-            try SnapshotRecovery(log, found?.manifests ?? []) { manifest in
+            try SnapshotRecovery(log, found?.manifests ?? [], lost: found?.lastManifest) { manifest in
                 do throws(RaftError) {
                     _ = try snapshotStore?.verifiedReader(of: manifest)
                     return true
@@ -509,6 +510,7 @@ actor Supervisor: Activated {
         }
         if let passing { throw passing }
         let recovery = try result.get()
+        for id in recovery.unusable { logger.error("snapshot \(id) is lost; a state that is whole builds another one") }
         if !recovery.operations.isEmpty { try store.write(recovery.operations) }
         return recovery
     }
@@ -518,7 +520,7 @@ actor Supervisor: Activated {
         let findings = start.findings.withLock { $0 }
         for warning in findings.warnings { logger.warning("\(warning)") }
         var recovery = recovery
-        recovery.unusable = findings.unusable
+        recovery.unusable += findings.unusable
         return recovery
     }
 
@@ -579,7 +581,7 @@ actor Supervisor: Activated {
         case .request, .reply, .durable, .writeFailed, .logRoom, .stateRoom, .applied, .digested, .applyFailed,
             .streamStarted,
             .streamEnded, .appendRead, .removed, .connectionBroke, .found, .unreachable, .foundElsewhere, .tick,
-            .campaign, .rejoining,
+            .campaign, .rejoining, .rejoinQuestion,
             .overslept, .paused,
             .snapshotBuilt, .snapshotFailed, .snapshotUnreadable, .logUnreadable, .snapshotPiece,
             .snapshotInstalled:

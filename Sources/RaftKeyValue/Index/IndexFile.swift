@@ -47,6 +47,7 @@ final class IndexFile {
             throw alarm.raise("\(Self.name) is missing or empty")
         }
         wasSealed = try storedBytes > 0 && seals.load(index: path, byteCount: storedBytes)
+        if !isInspection { try Self.makeLockFile(path + "-lock") }
         var created: OpaquePointer?
         try check(mdb_env_create(&created), "create the environment")
         let environment = created!
@@ -98,6 +99,14 @@ final class IndexFile {
         pages = seals.pages
         try locateMap()
         for (database, name) in databases.names { try pages.require { raft_pages_name_table($0, database, name) } }
+    }
+
+    /// LMDB would map a sparse file, and on a full disk its first write there would kill the process.
+    private static func makeLockFile(_ path: String) throws(RaftError) {
+        let file = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
+        guard file >= 0 else { throw CleanShutdownMarker.failure("create", path) }
+        defer { close(file) }
+        try allocate(file, wholePages(0) / 4)
     }
 
     /// LMDB does not say where it has mapped the file, but a key points into a page, which begins with its number.

@@ -1,42 +1,77 @@
 internal import Raft
 internal import RaftPlatform
 
-/// A file that holds disk space for the commands that are already in the log when the disk becomes full.
+/// A file that holds disk space for the commands that are already in the log when the disk becomes full, and for starts.
 ///
-/// The log notices a full disk and refuses new commands, while a state that cannot write must wait.
+/// It shrinks in small steps, so that other programs get little of it. While it is not whole, the node refuses new commands.
 final class SpaceReserve {
     static let name = "reserve"
+    private static let stepBytes = 64 << 10
+    /// What commands leave for starts.
+    private static let startBytes = 4 * stepBytes
 
     private let path: String
     private let files: StateFiles
-    private let byteCount: Int
-    private var isHeld = false
+    private var byteCount = 0
+    /// Why the reserve is not whole; nil if it is.
+    private(set) var shortage: RaftError? {
+        didSet { if (shortage == nil) != (oldValue == nil) { onChange?(shortage) } }
+    }
+    var onChange: (@Sendable (RaftError?) -> Void)?
 
-    init(directory: String, byteCount: Int) {
+    init(directory: String) {
         path = directory + "/" + Self.name
         files = StateFiles(directory: directory)
-        self.byteCount = byteCount
+    }
+
+    private var heldBytes: Int {
+        var status = stat()
+        return stat(path, &status) == 0 ? Int(status.st_size) : 0
+    }
+
+    /// Sets the size, and takes the space if it can.
+    func hold(_ byteCount: Int) {
+        self.byteCount = byteCount + Self.startBytes
         refill()
     }
 
-    /// Takes the space, if the disk has plenty.
+    /// Takes what is missing, if that leaves half as much as the reserve free. Otherwise the disk counts as full.
     func refill() {
-        guard !isHeld else { return }
+        let missing = byteCount - heldBytes
+        guard missing > 0 else {
+            shortage = nil
+            return
+        }
         let file = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
         guard file >= 0 else { return }
         defer { close(file) }
-        var (disk, status) = (statvfs(), stat())
-        guard fstatvfs(file, &disk) == 0, fstat(file, &status) == 0 else { return }
-        let hasRoom = Double(disk.f_bavail) * Double(disk.f_frsize) >= Double(4 * byteCount)
-        isHeld = status.st_size >= byteCount || (hasRoom && raft_allocate(file, Int64(byteCount)) == 0)
+        var disk = statvfs()
+        guard fstatvfs(file, &disk) == 0 else { return }
+        // Some file systems tell no size.
+        let hasRoom =
+            disk.f_blocks == 0 || Double(disk.f_bavail) * Double(disk.f_frsize) >= Double(missing + byteCount / 2)
+        do throws(RaftError) {
+            guard hasRoom else { throw fullDisk }
+            try IndexFile.allocate(file, byteCount)
+            shortage = nil
+        } catch {
+            if error.code == .outOfSpace { shortage = fullDisk }
+        }
+    }
+
+    private var fullDisk: RaftError {
+        RaftError(.outOfSpace, "no space is left to keep \(byteCount) bytes in \(path) for the commands in the log")
     }
 
     /// - Returns: whether there was space to give up.
-    func release() -> Bool {
+    func release() -> Bool { release(downTo: Self.startBytes) }
+
+    private func release(downTo least: Int) -> Bool {
         // The state of an older version is a cache, too, of the verified snapshot and log that are being applied.
         if files.hasOlderState, (try? files.removeOlderState()) != nil { return true }
-        defer { isHeld = false }
-        return isHeld && truncate(path, 0) == 0
+        let held = heldBytes
+        shortage = fullDisk
+        return held > least && truncate(path, off_t(max(held - Self.stepBytes, least))) == 0
     }
 
     /// Makes a system call, and repeats it with the reserved space if the disk is full.
@@ -48,6 +83,15 @@ final class SpaceReserve {
             let code = errno
             guard code == EINTR || ((code == ENOSPC || code == EDQUOT) && release()) else {
                 throw CleanShutdownMarker.failure("\(action)", path(), code)
+            }
+        }
+    }
+
+    /// Runs a step of a start, and repeats it with any of the reserved space if the disk is full.
+    func starting<Result>(_ step: () throws -> Result) throws -> Result {
+        while true {
+            do { return try step() } catch let error as RaftError where error.code == .outOfSpace {
+                guard release(downTo: 0) else { throw error }
             }
         }
     }

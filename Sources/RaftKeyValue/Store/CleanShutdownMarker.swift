@@ -110,10 +110,22 @@ struct CleanShutdownMarker {
         try write("open \(mountID ?? "unknown") \(before + 1)")
     }
 
+    /// Runs a start that writes nothing to the state unless it succeeds. One that fails for lack of room leaves the marker as
+    /// it was, because the state is not the cause.
+    func opening<Result>(_ start: () throws -> Result) throws -> Result {
+        let before = try? Self.read(path, maximumBytes: Self.byteCount)
+        try writeOpen()
+        do { return try start() } catch let error as RaftError where error.code == .outOfSpace {
+            if let before { try? write(before) }
+            throw error
+        }
+    }
+
     /// Forgets earlier crashes. It needs no sync, and must not bring back a marker that another thread has removed.
-    func forgetCrashes() {
-        guard case (.open(let starts), let mount)? = read(), starts > 1 else { return }
-        let (file, bytes) = (open(path, O_WRONLY | O_CLOEXEC), Self.bytes("open \(mount) 1"))
+    func forgetCrashes(isRunning: Bool = true) {
+        let count = isRunning ? 1 : 0
+        guard case (.open(let starts), let mount)? = read(), starts > count else { return }
+        let (file, bytes) = (open(path, O_WRONLY | O_CLOEXEC), Self.bytes("open \(mount) \(count)"))
         guard file >= 0 else { return }
         _ = pwrite(file, bytes, bytes.count, 0)
         close(file)
@@ -132,8 +144,9 @@ struct CleanShutdownMarker {
         return bytes + [UInt8](repeating: UInt8(ascii: " "), count: max(0, byteCount - bytes.count))
     }
 
-    private func write(_ text: String) throws(RaftError) {
-        let bytes = Self.bytes(text)
+    private func write(_ text: String) throws(RaftError) { try write(Self.bytes(text)) }
+
+    private func write(_ bytes: [UInt8]) throws(RaftError) {
         let file = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
         guard file >= 0 else { throw Self.failure("open", path) }
         let isDurable = pwrite(file, bytes, bytes.count, 0) == bytes.count && raft_sync(file) == 0

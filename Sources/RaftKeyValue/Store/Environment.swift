@@ -16,6 +16,7 @@ final class Environment {
         var slackBytes: Int { 4 * initialMapBytes }
         /// The same while none are applied.
         var idleSlackBytes: Int { initialMapBytes / 4 }
+        var reserveBytes: Int { max(fileBytes, min((workBytes ?? 0) / 2, 32 << 20)) }
         var fileBytes: Int { min(max(initialMapBytes / 2, 4096), 64 << 20) }
     }
 
@@ -24,7 +25,7 @@ final class Environment {
     let files: RecordFiles
     private let source: Transaction.Source
     private let changes: ChangeBuffer
-    var sizes: Sizes
+    var sizes: Sizes { didSet { reserve.hold(sizes.reserveBytes) } }
     private let reserve: SpaceReserve
     private var cleaner = Cleaner()
     /// Whether the last write has taken effect, even if it has thrown an error.
@@ -38,15 +39,18 @@ final class Environment {
     ///   - changes: the buffer of all write transactions.
     init(
         marker: CleanShutdownMarker, _ sizes: Sizes, _ changes: ChangeBuffer, _ alarm: DamageAlarm,
-        background: (any Loop)?
+        _ reserve: SpaceReserve, background: (any Loop)?
     ) throws {
-        index = try IndexFile(marker: marker, initialMapBytes: sizes.initialMapBytes, alarm, background: background)
+        index = try reserve.starting {
+            try IndexFile(marker: marker, initialMapBytes: sizes.initialMapBytes, alarm, background: background)
+        }
         source = Transaction.Source(index.databases, index.pages)
         self.changes = changes
         self.sizes = sizes
         let transaction = Transaction(handle: try index.reader(), source: source)
         try head.load(transaction)
-        reserve = SpaceReserve(directory: marker.directory, byteCount: sizes.fileBytes)
+        self.reserve = reserve
+        reserve.hold(sizes.reserveBytes)
         files = try RecordFiles(
             directory: marker.directory, transaction, buffer: changes, fileBytes: sizes.fileBytes, reserve: reserve,
             background: background)

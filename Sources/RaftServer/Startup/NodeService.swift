@@ -59,10 +59,20 @@ public final class NodeService: Sendable {
         try LMDBLibrary.loaded.checkIsKnown()
         try ProgramMark(in: settings.directory).refuseServer()
         if let path = settings.keyValue.traces { try LineFile.check(path, of: "traces") }
+        let rejoiner = try Rejoiner(settings, logger: logger)
+        while true {
+            if let service = try await start(settings, rejoiner, logger) { return service }
+        }
+    }
+
+    /// - Returns: nil if the data is damaged, and another start may do better.
+    private static func start(_ settings: ProcessSettings, _ rejoiner: Rejoiner, _ logger: Logger)
+        async throws(RaftError) -> NodeService?
+    {
         let loops = EventLoops()
         let base: NodeServer
         do throws(RaftError) {
-            base = try await NodeServer.open(settings, clientLoops: loops.ownProtocol, logger: logger) {
+            base = try await NodeServer.open(settings, rejoiner, clientLoops: loops.ownProtocol, logger: logger) {
                 DiskBudget(of: $0).segmentBytes
             }
         } catch {
@@ -81,8 +91,9 @@ public final class NodeService: Sendable {
                 await loops.shutDown()
             }
             let failure = RaftError(error, or: .storage)
-            guard try base.rejoins(after: failure, hadStarted: false) else { throw failure }
-            return try await start(wanted, logger: logger)
+            if failure.code == .outOfSpace { KeyValueMachine.excuseStart(in: settings.directory + "/state") }
+            try await rejoiner.wait(after: failure)
+            return nil
         }
     }
 
@@ -142,6 +153,9 @@ public final class NodeService: Sendable {
         budget.fit(&settings)
         if !isWitness {
             try machine.limitWork(toBytes: budget.workBytes)
+            settings.environment.freesSpace = {
+                (try? StoreCommand(KeyValueCommand(decoding: $0)))?.freesSpace ?? false
+            }
             settings.environment.stateBudget = StateBudget(
                 capacity: UInt64(wanted.keyValue.quota ?? budget.quota), maximumBacklogBytes: budget.workBytes)
         }
@@ -149,6 +163,8 @@ public final class NodeService: Sendable {
         let (damage, relay) = (DamageResponse(logger: logger), StateEventRelay())
         machine.onDamage = { damage.note($0) }
         machine.observer = { relay.notify($0) }
+        let reserve = ReserveWatch()
+        if !isWitness { machine.watchReserve { reserve.note($0) } }
         let published = machine.published
         let placement = wanted.keyValue.followsWritesAfter.map {
             LeaderPlacement(period: $0, steadyInterval: settings.steadyInterval, logger: logger)
@@ -167,6 +183,7 @@ public final class NodeService: Sendable {
             of: node, published, isWitness ? nil : base.snapshot?.configuration.generationStart, logger: logger)
         damage.set(node)
         quotas.set(node)
+        reserve.set(node)
         let forwardToLeader: ForwardToLeader = { [weak transport = base.transport] call, leader, refusal in
             guard let transport, let address = leader.address else { return call.fail(refusal) }
             transport.forwardToLeader(call, to: leader.id, at: address, or: refusal)
@@ -236,7 +253,7 @@ public final class NodeService: Sendable {
             await loops.shutDown()
         }
         if let reason = node.status.stopReason {
-            do throws(RaftError) { _ = try base.rejoins(after: reason, hadStarted: true) } catch {
+            do throws(RaftError) { _ = try base.rejoiner.noteStop(reason) } catch {
                 return RaftError(.stopped, error.message)
             }
         }

@@ -34,11 +34,15 @@ struct SpaceRules {
     ///   - own: the quota of this member; nil for a witness.
     ///   - isChosen: whether an operator has set it. Otherwise it follows the disk, whose size may vary a little.
     ///   - voters: the voters that keep data.
+    ///   - returning: the members that rejoin. Their quotas stay, or the state could outgrow them meanwhile.
     static func announcement(
-        _ usage: StateUsage, own: MemberQuota?, isChosen: Bool, isLeader: Bool, voters: [NodeID]
+        _ usage: StateUsage, own: MemberQuota?, isChosen: Bool, isLeader: Bool, voters: [NodeID],
+        returning: [NodeID] = []
     ) -> MemberQuota? {
         // A leader of release 0.3.0 leaves the quota of a learner, so that takes it back itself.
-        let gone = usage.quotas.first { !voters.contains(NodeID($0.member)) && (isLeader || $0.member == own?.member) }
+        let gone = usage.quotas.first {
+            !(voters + returning).contains(NodeID($0.member)) && (isLeader || $0.member == own?.member)
+        }
         if let gone { return MemberQuota(member: gone.member, byteCount: 0) }
         guard let own, voters.contains(NodeID(own.member)) else { return nil }
         guard let known = usage.quotas.first(where: { $0.member == own.member }) else {

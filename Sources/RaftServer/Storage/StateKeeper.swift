@@ -164,7 +164,8 @@ final class StateKeeper: Sendable {
             status.lastApplied >= status.configurationID.index, let configuration = status.configuration,
             let quota = SpaceRules.announcement(
                 usage, own: own, isChosen: chosenQuota != nil, isLeader: status.role == .leader,
-                voters: configuration.members.filter { !$0.isWitness }.map(\.id).filter(configuration.isVoter))
+                voters: configuration.members.filter { !$0.isWitness }.map(\.id).filter(configuration.isVoter),
+                returning: configuration.members.filter(configuration.awaitsVote).map(\.id))
         else { return }
         let wasAnnouncing = state.withLock { state in
             defer { state.isAnnouncing = true }

@@ -139,11 +139,20 @@ public final class SegmentedLog: LogStore, @unchecked Sendable {
         try file.sync()
     }
 
-    /// Copies the remains of the interrupted write to a separate file before they are skipped.
+    /// Copies the remains of the interrupted write to a separate file before they are skipped, unless the disk is full.
+    /// They were never acknowledged, and stay in their segment until it is purged.
     private func keepBroken(_ torn: LogRecovery.TornTail) throws(RaftError) {
+        let path = "\(torn.segment.file.path).\(torn.offset).broken"
+        do { try copy(torn, to: path) } catch {
+            guard error.code == .outOfSpace else { throw error }
+            try? directory.fileSystem.remove(path)
+        }
+    }
+
+    private func copy(_ torn: LogRecovery.TornTail, to path: String) throws(RaftError) {
         let fileSystem = directory.fileSystem
         let source = torn.segment.file
-        let copy = try fileSystem.open("\(source.path).\(torn.offset).broken", .createEmpty)
+        let copy = try fileSystem.open(path, .createEmpty)
         defer { copy.close() }
         var offset = torn.offset
         while offset < torn.segment.size {

@@ -70,6 +70,15 @@ struct SpaceRulesTests {
         #expect(due([1: 1600], voters: [1]) == own)
     }
 
+    @Test("A member that rejoins keeps its quota, so that the same disk gets its vote back")
+    func returning() {
+        let state = usage(150 << 20, quotas: [3: 160 << 20])
+        #expect(
+            SpaceRules.announcement(state, own: nil, isChosen: false, isLeader: true, voters: [1, 2], returning: [3])
+                == nil)
+        #expect(SpaceRules.neededQuota(state, own: 1 << 30) <= 160 << 20)
+    }
+
     @Test("A new voter needs room above the state, but never more than the smallest voter has")
     func needed() {
         let needed = [0, 40, 140, 155, 170].map {
