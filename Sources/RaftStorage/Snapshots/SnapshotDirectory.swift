@@ -11,14 +11,19 @@ public final class SnapshotDirectory: SnapshotStore {
     private let manifests = Locked<[SnapshotManifest]>([])
     /// Whether the folder is known to be durable; nil if ``open()`` makes it.
     private let isMade: Locked<Bool>?
+    private let copy: ManifestCopy?
 
     private var fileSystem: any FileSystem { directory.fileSystem }
 
     /// - Parameter directory: is locked during every write, even if the directory object was closed earlier.
-    public init(directory: DataDirectory) {
+    public convenience init(directory: DataDirectory) { self.init(directory: directory, copiesManifest: false) }
+
+    /// - Parameter copiesManifest: whether to keep a ``ManifestCopy``.
+    package init(directory: DataDirectory, copiesManifest: Bool) {
         self.directory = directory
         path = directory.path + "/snapshots"
         isMade = nil
+        copy = copiesManifest ? ManifestCopy(directory: directory) : nil
     }
 
     /// For one of many groups. Its folder is made with its first snapshot, in a parent that is durable.
@@ -26,6 +31,7 @@ public final class SnapshotDirectory: SnapshotStore {
         self.directory = directory
         path = folder
         isMade = Locked(false)
+        copy = nil
     }
 
     private static func temporaryName(_ origin: SnapshotOrigin) -> String {
@@ -55,6 +61,10 @@ public final class SnapshotDirectory: SnapshotStore {
         try fileSystem.syncDirectory(path)
         found.manifests.sort { $0.last.index > $1.last.index }
         manifests.withLock { $0 = found.manifests }
+        found.lastManifest = copy?.read()
+        if let newest = found.manifests.first, newest.last.index >= found.lastManifest?.last.index ?? 0 {
+            copy?.write(newest)
+        }
         return found
     }
 
@@ -77,11 +87,12 @@ public final class SnapshotDirectory: SnapshotStore {
         try SnapshotFileWriter(
             temporary: Self.temporaryName(origin), in: path, fileSystem: fileSystem, lock: try directory.locked(),
             gathers: origin == .own ? SnapshotFileWriter.gatheredBytes : 0
-        ) { [manifests] manifest in
+        ) { [manifests, copy] manifest in
             manifests.withLock { manifests in
                 manifests.removeAll { $0.id == manifest.id }
                 let at = manifests.firstIndex { $0.last.index <= manifest.last.index } ?? manifests.endIndex
                 manifests.insert(manifest, at: at)
+                if at == 0 { copy?.write(manifest) }
             }
         }
     }
