@@ -60,6 +60,56 @@ struct RejoinTests {
         #expect(try await cluster.failure(3, data: "data-3", "--rejoin").errors.contains("has done so 3 times"))
     }
 
+    @Test("Members whose logs are all away keep their data, and go on when the logs are back")
+    func lateVolumes() async throws {
+        let (cluster, files) = (try await ServedCluster(3), FileManager.default)
+        for id in 1...3 { try await start(id, cluster) }
+        try await write("1", cluster)
+        for id in 1...3 { try await cluster.stop(id) }
+        for id in 1...3 {
+            try files.moveItem(atPath: cluster.file("data-\(id)/log"), toPath: cluster.file("volume-\(id)"))
+            try await start(id, cluster)
+        }
+        for id in 1...3 {
+            #expect(!files.fileExists(atPath: cluster.file("data-\(id)/damaged")))
+            try files.moveItem(atPath: cluster.file("volume-\(id)"), toPath: cluster.file("data-\(id)/log"))
+        }
+        try await eventually("the key is back") { try await cluster.run("get", "key").text == "1" }
+    }
+
+    @Test("A member may stop only while the others are a majority that keeps up")
+    func mayStop() async throws {
+        let cluster = try await ServedCluster(3)
+        for id in 1...3 { try await start(id, cluster) }
+        try await eventually("node 3 may stop") { try await cluster.run("member", "may-stop", "3").code == 0 }
+        try await cluster.stop(3)
+        try await eventually("node 3 may stay down") { try await cluster.run("member", "may-stop", "3").code == 0 }
+        let refusal = try await cluster.run("member", "may-stop", "2")
+        #expect(refusal.code == 1 && refusal.errors.contains("node 3 does not answer"))
+        #expect(try await cluster.run("member", "may-stop", "9").code == 3)
+    }
+
+    @Test("A sole member whose state is whole starts without its snapshot, and builds another")
+    func lostSnapshot() async throws {
+        let (cluster, files) = (try await ServedCluster(1), FileManager.default)
+        try await cluster.start(1, data: "data-1", "--bootstrap", "--members", cluster.members)
+        let value = String(repeating: "x", count: 1_000_000)
+        try await cluster.putUntilDone("key", "1")
+        for number in 1...24 { #expect(try await cluster.run("put", "large-\(number)", "-", input: value).code == 0) }
+        try await cluster.require("snapshot", "trigger", "--timeout", "60s")
+        let first = cluster.file("data-1/log/0000000000000001.segment")
+        try await eventually("the log is purged") { !files.fileExists(atPath: first) }
+        try await cluster.stop(1)
+        try files.removeItem(atPath: cluster.file("data-1/snapshots"))
+        try await cluster.start(1, data: "data-1")
+        #expect(try await cluster.require("get", "key") == "1")
+        try await eventually("there is a snapshot again") {
+            try files.contentsOfDirectory(atPath: cluster.file("data-1/snapshots")).contains {
+                $0.hasSuffix(".snapshot")
+            }
+        }
+    }
+
     @Test("A standby replaces a dead voter once it is resumed, and the status says why it waits")
     func standby() async throws {
         let cluster = try await ServedCluster(4)

@@ -261,16 +261,17 @@ struct RaftRuntimeTests {
         options.rejoins = true
         for run in 1...2 {
             if run == 2 { try FileManager.default.removeItem(atPath: lab.data(3) + "/vote") }
-            var nodes: [RaftNodeService<Counter>] = []
-            for (id, address) in zip([1, 2, 3] as [NodeID], addresses) {
-                nodes.append(
-                    try await RaftNodeService(
+            try await withThrowingTaskGroup(of: Void.self) { group in
+                var nodes: [RaftNodeService<Counter>] = []
+                // The third one opens only once the others have a leader.
+                for (id, address) in zip([1, 2, 3] as [NodeID], addresses) {
+                    let node = try await RaftNodeService(
                         id: id, directory: lab.data(id), machine: Counter(), listen: address, tls: lab.files(id),
                         members: members, options: options, configure: { $0.steadyInterval = .milliseconds(100) },
-                        logger: lab.logger))
-            }
-            try await withThrowingTaskGroup(of: Void.self) { group in
-                for node in nodes { group.addTask { try await node.run() } }
+                        logger: lab.logger)
+                    nodes.append(node)
+                    group.addTask { try await node.run() }
+                }
                 while !nodes.allSatisfy(\.node.status.hasRejoined) { try await Task.sleep(for: .milliseconds(20)) }
                 #expect(nodes[2].node.status.configuration?.voters == [1, 2, 3])
                 #expect(nodes[2].node.status.configuration?.removed.count == run - 1)

@@ -35,6 +35,7 @@ enum ServedNode: ServedProcess {
         if let warning = DataHandover.warning(serving: settings.directory) { logger.warning("\(warning)") }
         let signals = Signals([.terminate, .interrupt, .hangUp], endOfInput: plan.stopsAtEndOfInput)
         let running = Locked<(service: NodeService?, isStopping: Bool)>((nil, false))
+        let starting = Locked<Task<NodeService, any Error>?>(nil)
         let stopping = Task {
             for await signal in signals.events {
                 let service = running.withLock { running in
@@ -49,13 +50,20 @@ enum ServedNode: ServedProcess {
                 }
                 logger.notice("stopping: \(signal)")
                 signals.leaveIfRepeated()
+                // A start with damaged data waits for a leader.
+                starting.withLock { $0 }?.cancel()
                 Task { await service?.stop() }
             }
         }
         defer { stopping.cancel() }
         var rebuilds: [ContinuousClock.Instant] = []
         while true {
-            let service = try await Self.start(settings, logger)
+            let start = Task { try await Self.start(settings, logger) }
+            starting.withLock { $0 = start }
+            if running.withLock({ $0.isStopping }) { start.cancel() }
+            let service: NodeService
+            do { service = try await start.value } catch is CancellationError { return logger.notice("stopped") }
+            starting.withLock { $0 = nil }
             let isStopping = running.withLock { running in
                 running.service = service
                 return running.isStopping
@@ -101,6 +109,7 @@ enum ServedNode: ServedProcess {
         do {
             service = try await NodeService.start(settings, logger: logger)
         } catch {
+            if error.code == .cancelled { throw CancellationError() }
             throw Failure(error)
         }
         logger.notice(

@@ -66,7 +66,7 @@ package final class DurableNode<Node: ServingNode>: Sendable {
                     ReplayCheck(earlier: $0, build: Release.build ?? "", fingerprint: StateFingerprint.of) { _ in }
                 }, machine: machine)
         }
-        let server = try await NodeServer.open(settings, logger: logger)
+        let server = try await NodeServer.open(settings, Rejoiner(settings, logger: logger), logger: logger)
         // On a full disk the node must start all the same; `raft` can also tell by the data.
         if !settings.node.environment.isWitness { try? ProgramMark(in: settings.directory).leave("\(Served.self)") }
         if !Machine.makesSnapshots {
@@ -95,9 +95,15 @@ package final class DurableNode<Node: ServingNode>: Sendable {
     package func closeAfterFailure() async throws(RaftError) {
         await close()
         let status = node.raft.status
-        guard let reason = status.stopReason,
-            try server.rejoins(after: reason, hadStarted: status.incarnation.rawValue != 0)
-        else { return }
+        guard let reason = status.stopReason else { return }
+        if status.incarnation.rawValue != 0 {
+            guard try server.rejoiner.noteStop(reason) else { return }
+        } else {
+            // The start has used up the state machine, so the files cannot be tried again here.
+            guard server.shared.settings.rejoins, DamagedData.isDamage(reason),
+                try await server.rejoiner.wait(after: reason, upTo: .seconds(10))
+            else { return }
+        }
         throw RaftError(reason.code, "node \(status.id) rejoins at its next start, because: \(reason.message)")
     }
 

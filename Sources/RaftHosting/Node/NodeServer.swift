@@ -27,20 +27,19 @@ package final class NodeServer: Sendable {
 
     private let log: SegmentedLog
     private let snapshots: SnapshotDirectory
-    private let rejoiner: Rejoiner
+    package let rejoiner: Rejoiner
     let replayMark: ReplayMarkFile
     var logger: Logger { shared.logger }
     private var directory: DataDirectory { shared.directory }
 
-    /// Opens everything. If the settings allow it, a damaged directory is replaced by that of a new incarnation.
+    /// Opens everything. If the settings allow it, waits until a damaged directory opens, or may be replaced by that of a
+    /// new incarnation.
     ///
     /// - Parameter segmentBytes: returns the size of the log's segments, given the path of the open directory.
     package static func open(
-        _ settings: ProcessSettings, clientLoops: (any EventLoopGroup)? = nil, logger: Logger,
+        _ settings: ProcessSettings, _ rejoiner: Rejoiner, clientLoops: (any EventLoopGroup)? = nil, logger: Logger,
         segmentBytes: (String) -> Int = { _ in SegmentedLog.defaultSegmentBytes }
     ) async throws(RaftError) -> NodeServer {
-        let rejoiner = try Rejoiner(settings, logger: logger)
-        var mayRejoin = true
         while true {
             do throws(RaftError) {
                 return try await SharedServices.open(
@@ -49,17 +48,9 @@ package final class NodeServer: Sendable {
                     try NodeServer(shared, start, rejoiner, segmentBytes: segmentBytes(shared.directory.path))
                 }
             } catch {
-                guard mayRejoin, try rejoiner.begin(after: error, hadStarted: false) else { throw error }
-                mayRejoin = false
+                try await rejoiner.wait(after: error)
             }
         }
-    }
-
-    /// Returns whether the next start rejoins because of the error that ended the node. Call it after ``close(_:)``.
-    ///
-    /// - Throws: why the node does not rejoin although its data is damaged.
-    package func rejoins(after error: RaftError, hadStarted: Bool) throws(RaftError) -> Bool {
-        try rejoiner.begin(after: error, hadStarted: hadStarted)
     }
 
     private init(_ shared: SharedServices, _ start: NodeStart, _ rejoiner: Rejoiner, segmentBytes: Int)
@@ -84,7 +75,7 @@ package final class NodeServer: Sendable {
         }
         (self.shared, self.log, self.rejoiner) = (shared, log, rejoiner)
         (configuration, snapshot) = (completed, start.snapshot)
-        snapshots = SnapshotDirectory(directory: directory)
+        snapshots = SnapshotDirectory(directory: directory, copiesManifest: true)
         replayMark = ReplayMarkFile(in: directory.path, of: recovered.incarnation)
         transport = TLSTransport(
             server: shared.server, peerServer: shared.peerServer, routes: shared.routes, loop: shared.loop,
@@ -125,6 +116,7 @@ package final class NodeServer: Sendable {
     /// Offers the node to clients and operators. Call it just before the node starts. It keeps the node until ``close(_:)``.
     package func serve<Machine>(_ member: Member<Machine>, _ own: MachineServices) {
         let (node, isWitness) = (member.node, configuration.environment.isWitness)
+        rejoiner.open()
         let admin = AdminService(node: node, snapshots: member.snapshots, shared: shared, own: own)
         shared.onClose { [marks = ServingMarks(in: directory.path)] in
             let status = node.status

@@ -1,21 +1,27 @@
-internal import Logging
-internal import Raft
+package import Logging
+package import Raft
 internal import RaftPlatform
 internal import RaftStorage
 
 /// Decides when a node sets its data aside, and when that data is deleted.
 ///
 /// Only a start judges the files, because it reads all of them and repairs what it can. A running node that meets damage stops.
-final class Rejoiner: Sendable {
+/// The data stays until a leader agrees, because a passing fault, such as a late volume, may have hit all members at once.
+package final class Rejoiner: Sendable {
     static let interval = Duration.seconds(1)
 
     private struct State {
         var hasDiscarded = false
         var isClosed = false
         var lastFailure: RaftError?
+        /// Whether these starts have set data aside already.
+        var hasBegun = false
     }
 
+    private let settings: ProcessSettings
     private let data: DamagedData
+    /// Names this process's question to the leader.
+    private let token = UInt64.random(in: .min ... .max)
     /// Nil if the node does not rejoin. It still completes what an earlier start has begun.
     private let maximumCount: Int?
     private let logger: Logger
@@ -23,14 +29,14 @@ final class Rejoiner: Sendable {
     private var now: Int64 { Int64(time(nil)) }
     var isEnabled: Bool { maximumCount != nil }
 
-    init(_ settings: ProcessSettings, logger: Logger) throws(RaftError) {
+    package init(_ settings: ProcessSettings, logger: Logger) throws(RaftError) {
         maximumCount = settings.rejoins ? settings.maximumRejoinCount : nil
         if let count = maximumCount, count < 1 {
             throw RaftError(.invalidConfiguration, "maximumRejoinCount is \(count); it must be at least 1")
         }
         let node = settings.node
         data = DamagedData(in: settings.directory, cluster: node.cluster, node: node.id)
-        self.logger = logger
+        (self.settings, self.logger) = (settings, logger)
     }
 
     /// Called before the directory is opened.
@@ -41,17 +47,40 @@ final class Rejoiner: Sendable {
                 "rejoining as a new incarnation; the old data stays in \(kept) until this node has caught up")
         }
         start.note(isRejoining: try data.isRejoining())
+        try data.checkIsNotOutdated()
         guard isEnabled else { return }
         try data.check()
         try start.checkIsNotLost()
     }
 
-    /// Returns whether the next start sets the data aside because of this error. The directory must be closed.
-    func begin(after error: RaftError, hadStarted: Bool) throws(RaftError) -> Bool {
-        guard let maximumCount, hadStarted ? error.corruption == .lostEntries : DamagedData.isDamage(error) else {
-            return false
+    /// Returns whether the next start asks to rejoin because of the error that has stopped a running node.
+    package func noteStop(_ reason: RaftError) throws(RaftError) -> Bool {
+        guard let maximumCount, [.lostEntries, .oldCopy].contains(reason.corruption) else { return false }
+        try data.checkMayBegin(after: reason, maximumCount: maximumCount, now: now)
+        if reason.corruption == .oldCopy { try data.markOutdated(reason) }
+        return true
+    }
+
+    /// Waits a while for a leader to take this node back, after a start has failed. The directory must be closed.
+    ///
+    /// - Returns: whether one has; the next start then sets the data aside. Otherwise that tries the files again.
+    /// - Throws: the error, unless it is damage for which this node may rejoin.
+    @discardableResult
+    package func wait(after error: RaftError, upTo time: Duration = .seconds(3)) async throws(RaftError) -> Bool {
+        guard let maximumCount, DamagedData.isDamage(error), !state.withLock({ $0.hasBegun }) else { throw error }
+        try data.checkMayBegin(after: error, maximumCount: maximumCount, now: now)
+        if try !data.isNewDisk() {
+            let reason = "it keeps its data until a leader takes it back, and tries its files again: \(error.finding)"
+            if state.withLock({ exchange(&$0.lastFailure, with: error) }) != error {
+                logger.error("node \(settings.node.id) listens on \(settings.listen), but cannot start; \(reason)")
+            }
+            guard try await RejoinWait(settings, token: token, reason: reason).run(for: time, logger) else {
+                if Task.isCancelled { throw RaftError(.cancelled, "node \(settings.node.id) did not start: \(reason)") }
+                return false
+            }
         }
         try data.begin(after: error, maximumCount: maximumCount, now: now)
+        state.withLock { $0.hasBegun = true }
         logger.error("this node sets its data aside and rejoins by itself, because: \(error.finding)")
         return true
     }
@@ -87,6 +116,8 @@ final class Rejoiner: Sendable {
 
     /// Called if there will be no checks, so that nothing outdated stays on disk.
     func forgetMembers() { try? data.note(isSole: false) }
+
+    func open() { state.withLock { $0.isClosed = false } }
 
     /// Returns when no check uses the directory any more.
     func close() { state.withLock { $0.isClosed = true } }

@@ -13,7 +13,7 @@ package struct DamagedData: Sendable {
     /// Other names are the operator's, and stay. The identity is first: without it no release starts on the rest.
     private static let names = [
         "identity", "vote", "log", "snapshots", "peers", "skipped", "machine", "state", "served", "outvoted", newDisk,
-        "applying", "applied", "superseded",
+        "applying", "applied", "superseded", "outdated", ManifestCopy.name,
     ]
     /// The file by which an operator says that an empty directory is not an unmounted disk. It counts once.
     static let newDisk = "new-disk"
@@ -27,6 +27,7 @@ package struct DamagedData: Sendable {
     private var moving: String { path + "/moving" }
     private var moved: String { path + "/moved" }
     private var solePath: String { directory + "/sole" }
+    private var outdatedPath: String { directory + "/outdated" }
 
     package init(in directory: String, cluster: String, node: NodeID, fileSystem: any FileSystem = POSIXFileSystem()) {
         self.directory = withoutTrailingSlashes(directory)
@@ -80,7 +81,7 @@ package struct DamagedData: Sendable {
         let (names, identityPath) = (try list(directory), DataDirectory.identityPath(directory))
         guard !names.contains("recovered") else { return }
         guard names.contains("identity") else {
-            if Set(names).subtracting(["lock", "lost+found", "damaged"]) == [Self.newDisk] {
+            if try isNewDisk() {
                 throw RaftError(.corrupt, "\(directory)/\(Self.newDisk) says that its data is lost")
             }
             guard !names.contains("unfinished"),
@@ -99,6 +100,25 @@ package struct DamagedData: Sendable {
         _ = try PeerFile(directory: directory, fileSystem: fileSystem)
     }
 
+    /// Whether an operator has said that the data is lost, so that there is nothing to give up.
+    package func isNewDisk() throws(RaftError) -> Bool {
+        try Set(list(directory)).subtracting(["lock", "lost+found", "damaged"]) == [Self.newDisk]
+    }
+
+    /// Records that the directory lacks entries which it had, and why. Its files look intact, but it must not vote again.
+    package func markOutdated(_ reason: RaftError) throws(RaftError) {
+        let file = try fileSystem.open(outdatedPath, .createEmpty)
+        defer { file.close() }
+        try fileSystem.syncDirectory(directory)
+        try? file.write(Array(reason.finding.utf8), at: 0)
+    }
+
+    package func checkIsNotOutdated() throws(RaftError) {
+        guard try list(directory).contains("outdated") else { return }
+        let reason = String(decoding: (try? fileSystem.reread(outdatedPath, upTo: 4096)) ?? [], as: UTF8.self)
+        throw RaftError(.oldCopy, "\(outdatedPath) says that an earlier run has lost entries: \(reason)")
+    }
+
     /// Records whether the node is the only member. A damaged log could not say it.
     package func note(isSole: Bool) throws(RaftError) { try setMark(solePath, isSole) }
 
@@ -110,11 +130,9 @@ package struct DamagedData: Sendable {
 
     // MARK: Setting aside
 
-    /// Decides durably that the incarnation in the directory has ended. No node may run on it.
-    ///
     /// - Parameter now: in seconds since 1970.
     /// - Throws: `damage`, with the reason why the node does not rejoin.
-    package func begin(after damage: RaftError, maximumCount: Int, now: Int64) throws(RaftError) {
+    package func checkMayBegin(after damage: RaftError, maximumCount: Int, now: Int64) throws(RaftError) {
         func refuse(_ reason: String) -> RaftError {
             RaftError(damage.code, "node \(node) does not rejoin, because \(reason). \(damage.message)")
         }
@@ -126,6 +144,11 @@ package struct DamagedData: Sendable {
                 "it has done so \(count) time\(count == 1 ? "" : "s") within a day or without catching up; replace its disk, or raise the limit (--max-rejoins, maximumRejoinCount)"
             )
         }
+    }
+
+    /// Decides durably that the incarnation in the directory has ended. No node may run on it.
+    package func begin(after damage: RaftError, maximumCount: Int, now: Int64) throws(RaftError) {
+        try checkMayBegin(after: damage, maximumCount: maximumCount, now: now)
         try fileSystem.makeDirectories(directory)
         let lock = try DirectoryLock(directory, fileSystem)
         defer { lock.release() }
@@ -151,10 +174,7 @@ package struct DamagedData: Sendable {
         // An earlier process may have died before its last names were durable.
         for folder in [directory, path] { try fileSystem.syncDirectory(folder) }
         if try exists(moving) {
-            for name in Self.names where try exists("\(directory)/\(name)") {
-                try fileSystem.rename("\(directory)/\(name)", to: "\(moving)/\(name)")
-                for folder in [moving, directory] { try fileSystem.syncDirectory(folder) }
-            }
+            try moveAll()
             try rename(moving, to: moved)
         }
         if try !exists(DataDirectory.identityPath(directory)) {
@@ -164,6 +184,26 @@ package struct DamagedData: Sendable {
         let kept = "\(path)/\((earliest...).first { !taken.contains($0) } ?? earliest)"
         try rename(moved, to: kept)
         return kept
+    }
+
+    /// Moves every file, or none: a mount point, for example, cannot be renamed.
+    private func moveAll() throws(RaftError) {
+        do { try move(Self.names, from: directory, to: moving) } catch {
+            try move(Self.names.reversed(), from: moving, to: directory)
+            try fileSystem.remove(moving)
+            try fileSystem.syncDirectory(path)
+            throw RaftError(
+                .wrongDirectory,
+                "node \(node) does not rejoin, because its data cannot be set aside: \(error.message). Nothing was moved. If a part of \(directory) is a mount point, remove the member, and add it again with empty folders"
+            )
+        }
+    }
+
+    private func move(_ names: [String], from source: String, to target: String) throws(RaftError) {
+        for name in names where try exists("\(source)/\(name)") {
+            try fileSystem.rename("\(source)/\(name)", to: "\(target)/\(name)")
+            for folder in [target, source] { try fileSystem.syncDirectory(folder) }
+        }
     }
 
     private func create(_ incarnation: Incarnation, _ lock: DirectoryLock) throws(RaftError) {

@@ -140,13 +140,13 @@ final class PeerConnection: @unchecked Sendable {
             let hello = PeerCodec.encode(receiver.hello, superseded: SupersededList.of(receiver))
             connection.call(PeerService.hello(purpose), hello, timeout: timeout) {
                 [self] result in
-                greeted(result, connection)
+                greeted(result, connection, timeout: timeout)
                 moveBeforeExpiry(timeout: timeout)
             }
         }
     }
 
-    private func greeted(_ result: Result<[UInt8], RPCStatus>, _ connection: RPCConnection) {
+    private func greeted(_ result: Result<[UInt8], RPCStatus>, _ connection: RPCConnection, timeout: Duration) {
         guard case .dialling = phase else { return }
         let hello: Hello
         do throws(RPCStatus) {
@@ -155,6 +155,7 @@ final class PeerConnection: @unchecked Sendable {
             case .success(let answer): bytes = answer
             case .failure(let status):
                 SupersededList.deliver(status.details, from: connection.server, to: receiver)
+                RejoinQuestion.answer(status.details, on: connection, by: receiver, timeout: timeout)
                 throw RPCStatus(
                     status.code, "node \(peer) at \(address) refused this node: \(status.message)",
                     details: status.details)

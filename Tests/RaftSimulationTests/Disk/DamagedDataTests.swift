@@ -51,6 +51,17 @@ struct DamagedDataTests {
         Issue.record("it never finished")
     }
 
+    @Test("An old copy does not start again, until it is set aside")
+    func outdated() throws {
+        let member = try Member()
+        try member.data.markOutdated(RaftError(.oldCopy, "node 2 knows more"))
+        let error = #expect(throws: RaftError.self) { try member.data.checkIsNotOutdated() }
+        #expect(error.map(DamagedData.isDamage) == true && error?.message.contains("node 2 knows more") == true)
+        try member.begin()
+        try member.finish()
+        try member.data.checkIsNotOutdated()
+    }
+
     @Test("A flipped bit anywhere in the identity is damage")
     func identity() throws {
         let member = try Member()

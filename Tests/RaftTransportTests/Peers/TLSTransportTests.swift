@@ -293,6 +293,25 @@ struct TLSTransportTests {
         await two.stop()
     }
 
+    @Test("A link stays open while the peer's other address is tried")
+    func twoAddresses() async throws {
+        let (one, two) = (try Member(1, authority), try Member(2, authority))
+        let recorder = LinkRecorder()
+        let link = one.transport.connect(to: 2, at: two.address, observer: recorder)
+        let name = two.address.replacing("127.0.0.1", with: "localhost")
+        let other = one.transport.connect(to: 2, at: name, observer: LinkRecorder())
+        var events = recorder.events.makeAsyncIterator()
+        #expect(await events.next() == .opened)
+        for round in 1...20 as ClosedRange<UInt64> {
+            link.send(vote(1, round: round))
+            #expect(await events.next() == granted(round))
+        }
+        other.close()
+        link.close()
+        await one.stop()
+        await two.stop()
+    }
+
     @Test("No forwarded write is lost, however many are sent before the link has opened")
     func earlyForwards() async throws {
         let one = try Member(1, authority)

@@ -1,0 +1,56 @@
+internal import Raft
+
+/// How a member with damaged data asks its leader whether it may set that aside.
+///
+/// It may not know any address, so it asks whoever calls: it refuses each hello with the details `rejoin?` and a `u64` token. A
+/// leader that agrees calls `TakeBack` on the same connection. Earlier releases see an ordinary refusal.
+package enum RejoinQuestion {
+    private static let title = Array("rejoin?".utf8)
+    /// Request and answer are empty.
+    private static let takeBack = Method(id: 4, name: "raft.peer.v1.Peer/TakeBack", purpose: .peer, roles: [.peer])
+
+    /// Marks a connection that has carried the question.
+    private final class Asked: Sendable {}
+
+    /// Starts the listeners of a node that does not run.
+    package static func ask(
+        on server: RPCServer, _ peerServer: RPCServer?, _ routes: PeerRoutes, token: UInt64, reason: String,
+        agreed: @escaping @Sendable () -> Void
+    ) {
+        var details = title
+        details.put(token)
+        let refusal = RPCStatus(.unavailable, reason.cut(toBytes: 800), details: details)
+        var table = ServiceTable()
+        table.add(
+            PeerService.hello(.peer),
+            .connected { call, connection in
+                connection.attachment = Asked()
+                call.fail(refusal)
+            })
+        table.add(
+            takeBack,
+            .connected { call, connection in
+                guard connection.attachment is Asked else {
+                    return call.fail(RPCStatus(.failedPrecondition, "send a hello first"))
+                }
+                call.respond([])
+                agreed()
+            })
+        for listener in [routes.isSeparate ? nil : server, peerServer].compactMap(\.self) {
+            listener.serve(.peer, table)
+            listener.start()
+        }
+    }
+
+    /// Passes a question to the node, and its agreement back. Ignores other details of a refusal.
+    static func answer(
+        _ details: [UInt8], on connection: RPCConnection, by receiver: any PeerReceiver, timeout: Duration
+    ) {
+        var reader = ByteReader(details.dropFirst(title.count), of: "a question")
+        guard details.starts(with: title), let token = try? reader.take(UInt64.self), let peer = connection.server.node,
+            connection.server.cluster == receiver.hello.cluster,
+            (receiver as? any RejoinAuthority)?.takesBack(peer, token: token) == true
+        else { return }
+        connection.call(takeBack, [], timeout: timeout) { _ in withExtendedLifetime(connection) {} }
+    }
+}
