@@ -36,6 +36,12 @@ struct Chaos: AsyncParsableCommand {
                        writes, by default 400; --nodes, --keys, --runs, --least-rate
                        and --grace have no effect. The disks take up to 4 GiB of
                        memory, and need root or `unshare -rm`.
+            operator   Restart, upgrade, wipe, replace and fill one of three members
+                       after another, and mount volumes late, at times on all of them.
+                       Each step follows as soon as `raft health` passes. Nothing may
+                       be lost, and no member may need a repair. It also tests a
+                       service of actors: see --program and --check. The options and
+                       the disks are as for damage.
 
             In the first five modes the command also creates and sends snapshots, and transfers leadership. In some rounds clients write \
             in sessions, read by leases, or let nodes forward their writes.
@@ -89,6 +95,20 @@ struct Chaos: AsyncParsableCommand {
             "The library that records unsynced writes, for power and mixed. Default: the one built or installed with this program.",
             valueName: "file"))
     var shim: String?
+    @Option(
+        help: ArgumentHelp(
+            "For operator: the program of the members, such as a service of actors. Default: this one.",
+            valueName: "file"))
+    var program: String?
+    @Option(
+        help: ArgumentHelp(
+            "For operator: an earlier release of that program, from which to upgrade.", valueName: "file"))
+    var from: String?
+    @Option(
+        help: ArgumentHelp(
+            "For operator and a service of actors: a command that sends messages, and fails if an earlier one is lost. It runs again and again in the run's directory, with RAFT_CONTEXT.",
+            valueName: "command"))
+    var check: String?
     @Flag(help: "Also keep the directories of runs that passed.") var keep = false
 
     func validate() throws {
@@ -101,6 +121,10 @@ struct Chaos: AsyncParsableCommand {
         if let seconds, !(seconds > 0 && seconds <= 86_400) {
             throw ValidationError("--seconds \(seconds): above 0, to 86400")
         }
+        if mode != .operator, program ?? from ?? check != nil {
+            throw ValidationError("--program, --from and --check belong to the mode operator")
+        }
+        if check != nil, program == nil { throw ValidationError("--check needs the service's program: --program") }
         if mode == .members, !(3...5).contains(nodes) {
             throw ValidationError("--nodes \(nodes): must be 3 to 5 for the mode members")
         }
@@ -111,7 +135,7 @@ struct Chaos: AsyncParsableCommand {
             throw ValidationError("--election-timeout \(electionTimeout.duration.formatted): at least 50 ms")
         }
         if let rate, !(rate >= 1 && rate <= 1_000_000) { throw ValidationError("--rate \(rate): must be 1 to 1000000") }
-        if let rate, rate < leastRate, mode != .damage {
+        if let rate, rate < leastRate, ![.damage, .operator].contains(mode) {
             throw ValidationError("--rate \(rate) is below --least-rate \(leastRate): every run would be void")
         }
     }
@@ -127,10 +151,19 @@ struct Chaos: AsyncParsableCommand {
         let folder = "\(parent)/raft-chaos-\(ProcessInfo.processInfo.processIdentifier)"
         let firstSeed = seed ?? UInt64.random(in: 1...999_999)
         Console.error(
-            "\(mode.rawValue), seed \(firstSeed), \(mode == .damage ? 4 : nodes) nodes in \(folder)", prefix: "")
+            "\(mode.rawValue), seed \(firstSeed), \(mode == .damage ? 4 : mode == .operator ? 3 : nodes) nodes in \(folder)",
+            prefix: "")
 
         if mode == .members { return try await runMembers(firstSeed, folder, settings) }
-        if mode == .damage { return try await runDamage(firstSeed, folder, settings) }
+        if mode == .damage {
+            let run = try await DamageRun(plan(seed: firstSeed), directory: folder, settings)
+            return try await runOnce(in: folder, stop: run.stop, run.run)
+        }
+        if mode == .operator {
+            let subject = OperatorRun.Subject(program: program ?? executable, earlierProgram: from, check: check)
+            let run = try OperatorRun(plan(seed: firstSeed), subject, directory: folder, settings)
+            return try await runOnce(in: folder, stop: run.stop, run.run)
+        }
         var reports: [ChaosReport] = []
         var problem: (any Error)?
         do { try await runAll(firstSeed, folder, settings, &reports) } catch { problem = error }
@@ -162,12 +195,13 @@ struct Chaos: AsyncParsableCommand {
         if report.count == 0 { throw ExitCode(3) }
     }
 
-    private func runDamage(_ seed: UInt64, _ folder: String, _ settings: ChaosCluster.Settings) async throws {
-        let signals = Signals([.interrupt, .terminate])
-        let run = try await DamageRun(plan(seed: seed), directory: folder, settings)
-        let watch = watch(signals, stop: run.stop)
+    private func runOnce(
+        in folder: String, stop: @escaping @Sendable () -> Void,
+        _ run: (_ keepsData: Bool) async throws -> (verdict: ChaosReport.Verdict, text: String)
+    ) async throws {
+        let watch = watch(Signals([.interrupt, .terminate]), stop: stop)
         defer { watch.cancel() }
-        let (verdict, text) = try await run.run(keepsData: keep)
+        let (verdict, text) = try await run(keep)
         if verdict == .held, !keep {
             try? FileManager.default.removeItem(atPath: folder)
         } else {

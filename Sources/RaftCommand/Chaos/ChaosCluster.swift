@@ -21,6 +21,13 @@ final class ChaosCluster: Sendable {
         var usesNamespaces = false
         /// Further arguments of `raft serve`.
         var arguments: [String] = []
+
+        var timingArguments: [String] {
+            [
+                "--election-timeout", electionTimeout.formatted.filter { $0 != " " }, "--heartbeat",
+                (electionTimeout / 8).formatted.filter { $0 != " " },
+            ]
+        }
     }
 
     private struct Running {
@@ -99,10 +106,6 @@ final class ChaosCluster: Sendable {
 
     /// Starts a node, and returns immediately.
     func launch(_ id: Int) throws {
-        let timing = [
-            "--election-timeout", settings.electionTimeout.formatted.filter { $0 != " " }, "--heartbeat",
-            (settings.electionTimeout / 8).formatted.filter { $0 != " " },
-        ]
         let wrapper = namespaces.map { [$0.ip, "netns", "exec", $0.name(id)] } ?? []
         var variables: [String: String] = [:]
         if let shim = settings.shim {
@@ -113,7 +116,8 @@ final class ChaosCluster: Sendable {
             ]
         }
         let process = try layout.launch(
-            id, wrapper + [settings.executable], options: settings.arguments + timing, variables: variables)
+            id, wrapper + [settings.executable], options: settings.arguments + settings.timingArguments,
+            variables: variables)
         state.withLock { $0.running[id] = Running(process: process) }
     }
 

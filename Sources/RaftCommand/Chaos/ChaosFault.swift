@@ -8,6 +8,8 @@ enum ChaosMode: String, ExpressibleByArgument, CaseIterable {
     case members
     /// Damaged files and a lost machine, without an operator: see ``DamageRun``.
     case damage
+    /// Maintenance that trusts the health check: see ``OperatorRun``.
+    case `operator`
 
     /// One list for each stream of faults. The streams run concurrently.
     var streams: [[ChaosFault.Kind]] {
@@ -18,7 +20,7 @@ enum ChaosMode: String, ExpressibleByArgument, CaseIterable {
         case .pause: [[.pause]]
         case .partition: [[.partition]]
         case .mixed: [[.power, .kill, .kill], [.pause], [.partition]]
-        case .members, .damage: []
+        case .members, .damage, .operator: []
         }
     }
 

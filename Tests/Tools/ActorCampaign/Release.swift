@@ -8,8 +8,8 @@ protocol Release: ActorProgram {
 }
 
 extension Release {
-    static var commands: [any ParsableCommand.Type] { [Load<Self>.self] }
-    static func allows(_ call: ActorCall) -> Bool { call.callerName == "load" }
+    static var commands: [any ParsableCommand.Type] { [Load<Self>.self, Round<Self>.self] }
+    static func allows(_ call: ActorCall) -> Bool { ["load", "dev"].contains(call.callerName) }
 }
 
 /// An actor's state, and every reply. Tokens are random, so a sum tells which of them it contains.
