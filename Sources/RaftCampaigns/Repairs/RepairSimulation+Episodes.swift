@@ -26,6 +26,7 @@ extension RepairSimulation {
         guard DamagedData.isDamage(damage) else {
             throw world.failed("L18", "node \(node.id) does not rejoin: \(damage)")
         }
+        try awaitAgreement(for: node)
         try node.damagedData.begin(after: damage, maximumCount: 10, now: 0)
         for _ in 0..<pick([0, 1, 3]) {
             node.fileSystem.stop(afterChanges: Int(random.next() % 50))
@@ -40,6 +41,68 @@ extension RepairSimulation {
         try wait("I21", "node \(node.id) did not start") { node.role != .stopped }
         guard node.node?.status.last == .zero else {
             throw world.failed("I42", "node \(node.id) has begun a second cluster")
+        }
+    }
+
+    /// Returns whether a leader takes a stopped member back.
+    private func ask(for node: SimulatedNode, token: UInt64) throws -> Bool {
+        try pass(.milliseconds(100))
+        return world.nodes.contains { $0.role == .leader && $0.takesBack(node.id, token: token) }
+    }
+
+    /// I44: a member gives its data up only after an entry was committed without it.
+    private func awaitAgreement(for node: SimulatedNode) throws {
+        let (token, before) = (random.next(), world.checker.committed.count)
+        try wait("L18", "no leader takes node \(node.id) back") { try ask(for: node, token: token) }
+        guard world.checker.committed.count > before else {
+            throw world.failed("I44", "node \(node.id) may give its data up, but nothing was committed without it")
+        }
+    }
+
+    /// I44: a passing fault hits so many voters that the others cannot commit. None may give its data up.
+    func doubtTogether() throws {
+        leaderCrashCount = 0
+        let hit = voters.filter { $0 !== leader }.prefix((voters.count + 1) / 2)
+        for node in hit { stop(node) }
+        let (token, end) = (random.next(), now + Self.delay / 2)
+        while now < end {
+            for node in hit where try ask(for: node, token: token ^ node.id.rawValue) {
+                throw world.failed("I44", "node \(node.id) may give its data up, although the others are no majority")
+            }
+        }
+        for node in hit { start(node) }
+    }
+
+    /// L18: a voter that answers but stores nothing is replaced like a silent one.
+    func hang() throws {
+        guard let node = voters.first(where: { $0 !== leader && !$0.settings.environment.isWitness }) else { return }
+        leaderCrashCount = 0
+        world.say("the disk of node \(node.id) hangs")
+        outages[node.id] = (now, nil)
+        node.hangDisk(nanoseconds: 40_000_000_000)
+        let end = now + .seconds(40)
+        try wait("L18", "no standby replaces node \(node.id), whose disk hangs") {
+            members?.isVoter(node.id) == false || now >= end
+        }
+        guard now < end else {
+            throw world.failed("L18", "node \(node.id) has stored nothing for 40 s, and still votes")
+        }
+        try pass(end - now)
+    }
+
+    /// I46: a state that most voters contradict is replaced, and reaches no other member.
+    func spoilState() throws {
+        // One voter with data outvotes nobody.
+        guard voters.count(where: { !$0.settings.environment.isWitness }) > 2 else { return }
+        let node = pick(world.nodes.filter { !$0.settings.environment.isWitness })
+        leaderCrashCount = 0
+        world.say("the state of node \(node.id) goes wrong")
+        node.flaw?.withLock { $0 = 1 }
+        try wait("I46", "node \(node.id) keeps its wrong state") {
+            if let other = world.nodes.first(where: { $0 !== node && $0.isFlawed }) {
+                throw world.failed("I46", "the wrong state of node \(node.id) has reached node \(other.id)")
+            }
+            return !node.isFlawed
         }
     }
 
@@ -77,7 +140,7 @@ extension RepairSimulation {
         let newest = checker.lost[node.id]
         (checker.mirrors[node.id], checker.snapshots[node.id], node.isRotten) = (copy, snapshots, true)
         node.start()
-        try wait("I43", "node \(node.id) runs on an old copy") { node.stopReason?.corruption == .lostEntries }
+        try wait("I43", "node \(node.id) runs on an old copy") { node.stopReason?.corruption == .oldCopy }
         (checker.mirrors[node.id], world.network.profile) = (newest, network)
         if let reason = node.stopReason { try rejoin(node, after: reason) }
     }
@@ -136,4 +199,8 @@ extension RepairSimulation {
         removed.insert(node.id)
         try pass(Self.delay * 2)
     }
+}
+
+extension SimulatedNode {
+    fileprivate var isFlawed: Bool { flaw?.withLock { $0 != 0 } ?? false }
 }

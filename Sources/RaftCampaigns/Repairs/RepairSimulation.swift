@@ -1,7 +1,7 @@
 internal import Raft
 internal import RaftStorage
 
-/// Damages and silences one member after another, under load, and checks that the cluster repairs itself. All
+/// Damages, stalls and silences one member after another, under load, and checks that the cluster repairs itself. All
 /// checks of a ``Simulation`` apply, too. The same seed gives the same run.
 package final class RepairSimulation {
     static let delay = Duration.seconds(3)
@@ -29,8 +29,13 @@ package final class RepairSimulation {
         (profile.workload.clientCount, profile.workload.sessionClientCount, profile.workload.padding) = (2, 0, 0)
         profile.workload.pause = 50_000_000...600_000_000
         (profile.network.duplicatePerMille, profile.network.strayPerMille) = (pick([0, 100]), pick([0, 10]))
+        (profile.makesSnapshots, profile.configuration.replacesOutvotedState) = (true, true)
+        // So small that a member which applies nothing asks for a pause.
+        profile.configuration.environment.stateBudget = pick([nil, 100, 2000]).map {
+            StateBudget(capacity: 0, maximumBacklogBytes: $0)
+        }
         world = try Simulation(seed: seed, profile: profile, onLine: onLine)
-        for node in world.nodes { node.settings.maximumBackoff = .milliseconds(300) }
+        for node in world.nodes { (node.settings.maximumBackoff, node.flaw) = (.milliseconds(300), Locked(0)) }
         self.random = random
     }
 
@@ -46,7 +51,9 @@ package final class RepairSimulation {
         for _ in 0..<episodeCount {
             try settle()
             leaderCrashCount = pick([0, 0, 1, 3])
-            try pick([damage, damage, restoreOldCopy, silence, silence, dieWhileRejoining])()
+            try pick([
+                damage, damage, restoreOldCopy, silence, silence, dieWhileRejoining, doubtTogether, hang, spoilState,
+            ])()
         }
         try settle()
         if pick([true, false]) { try removeWhileRejoining() }
@@ -118,7 +125,7 @@ package final class RepairSimulation {
 
     // MARK: Checks
 
-    /// I40: a standby gets only the vote of a member of its kind and zone that was really down for the delay.
+    /// I40: a standby gets only the vote of a member of its kind and zone that has really failed for the delay.
     private func judge() throws {
         let before = world.checker.configurations[judged]
         judged = world.checker.committedMembers

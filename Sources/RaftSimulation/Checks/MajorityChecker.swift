@@ -13,6 +13,8 @@ final class MajorityChecker {
     private let hasOlderNodes: Bool
     private var majority: [NodeID] = []
     private var since: Int64 = 0
+    /// When a running node was last seen with a fault.
+    private var unsoundAt: Int64 = -1
     /// At the last check: the committed entries, the shortest log in the majority, the copies of committed entries on all
     /// nodes, and the pieces of snapshots.
     private var progress = (committed: 0, shortestLog: 0, copies: 0, pieces: 0)
@@ -64,15 +66,18 @@ final class MajorityChecker {
             since = now
             return nil
         }
-        // A leader outside the majority may depend on a member that answers but cannot store entries.
-        let mustCommit = !hasOlderNodes && nodes.allSatisfy { !$0.isUp || isSound($0.id) } && checker.canServe(majority)
+        let mustCommit = !hasOlderNodes && checker.canServe(majority)
+        // A leader outside the majority may depend on a member that answers but stores nothing, and needs time to notice.
+        if nodes.contains(where: { $0.isUp && !isSound($0.id) }) { unsoundAt = now }
+        let noticing =
+            leaders.isEmpty || unsoundAt < since ? 0 : Self.shortestStall + Self.reconnection + timeout.nanoseconds * 6
         if !mustCommit, !leaders.isEmpty { since = now }
         // A member with the preference `never` waits three times as long, and may be the only one that can win.
         let isPatient = configuration.members.contains { $0.preference == .never }
         let factor = (isPatient ? 3 : 1) * (checker.elections?.longestPace(among: majority) ?? 1)
         guard
             now - since > (timeout.nanoseconds * 10 + 1_000_000_000) * Int64(factor)
-                + (leaders.isEmpty ? 0 : Self.reconnection)
+                + (leaders.isEmpty ? 0 : Self.reconnection) + noticing
         else {
             return nil
         }
@@ -83,6 +88,8 @@ final class MajorityChecker {
                 + nodes.map { "\n  " + $0.line }.joined())
     }
 
+    /// How long a leader waits at least for a member that answers, in nanoseconds.
+    private static let shortestStall: Int64 = 10_000_000_000
     /// The longest pause of a leader before it connects to a member again, in nanoseconds.
     private static let reconnection = Configuration(id: 1).maximumBackoff.nanoseconds
 }

@@ -1,7 +1,8 @@
 internal import Raft
 
 /// Checks I16 before a wrong value can appear: a leader may serve a read only after a quorum has answered a round of
-/// heartbeats that began after the read had arrived (dissertation §6.4).
+/// heartbeats that began after the read had arrived (dissertation §6.4). For a read at another member, the rounds count from
+/// its question, and that member counts as having answered.
 ///
 /// The checker does not depend on how a leader counts. It knows only which rounds were sent, and which nodes have
 /// answered them.
@@ -20,6 +21,16 @@ struct ReadChecker {
         var answered: [NodeID: Int64]
     }
 
+    /// A member's request for a read index.
+    struct Question {
+        var asker: NodeID
+        var askedAt: Int64
+        var mayUseLease: Bool
+    }
+
+    private var questions: [UInt64: Question] = [:]
+    /// For each leader, the questions that it has answered in its last step.
+    var granted: [NodeID: [Question]] = [:]
     /// The newest rounds of each leader, in order.
     private var rounds: [NodeID: [Round]] = [:]
     /// For each leader and peer, the start time of the newest round that the peer has answered.
@@ -35,6 +46,17 @@ struct ReadChecker {
         rounds[leader, default: []].append(Round(term: heartbeat.term, number: heartbeat.round, began: now))
         // Rounds overlap if the voters are far away, and an answer may be seconds late.
         if rounds[leader]!.count > 1024 { rounds[leader]!.removeFirst(512) }
+    }
+
+    mutating func sent(_ request: ReadIndexRequest, now: Int64) {
+        guard questions[request.id] == nil else { return }
+        if questions.count >= 4096 { questions = questions.filter { now - $0.value.askedAt < 30_000_000_000 } }
+        questions[request.id] = Question(asker: request.asker, askedAt: now, mayUseLease: request.mayUseLease)
+    }
+
+    mutating func answers(_ reply: ReadIndexReply, of leader: NodeID) {
+        guard reply.index != nil, let question = questions[reply.id], !question.mayUseLease else { return }
+        granted[leader, default: []].append(question)
     }
 
     mutating func answers(_ reply: HeartbeatReply, _ peer: NodeID, to leader: NodeID) {
@@ -57,9 +79,11 @@ struct ReadChecker {
     /// - Parameters:
     ///   - time: The time when the read arrived.
     ///   - configurations: The configurations that the leader may be using. One quorum is enough.
-    func isConfirmed(by leader: NodeID, since time: Int64, _ configurations: [ClusterConfiguration]) -> Bool {
+    func isConfirmed(
+        by leader: NodeID, for asker: NodeID? = nil, since time: Int64, _ configurations: [ClusterConfiguration]
+    ) -> Bool {
         func isDecided(_ configuration: ClusterConfiguration, _ answered: [NodeID: Int64]) -> Bool {
-            configuration.isDecided { $0 == leader || answered[$0] ?? .min >= time }
+            configuration.isDecided { $0 == leader || $0 == asker || answered[$0] ?? .min >= time }
         }
         return configurations.contains { isDecided($0, answered[leader] ?? [:]) }
             || past[leader]?.contains { $0.ended >= time && isDecided($0.configuration, $0.answered) } == true

@@ -77,6 +77,10 @@ package final class SimulatedNode: @unchecked Sendable {
     /// The version of the last status that was checked, and whether the node was open then.
     private var statusVersion = UInt64.max
     private var isObserved = false
+    /// The last entry that this incarnation has been ready to serve, in any process.
+    private var shown = (incarnation: Incarnation(rawValue: 0), index: LogIndex.zero)
+    /// Set if the states are compared: how the state differs from the right one. It is 0 for none, and at every start.
+    package var flaw: Locked<UInt64>?
 
     struct Setting {
         var configuration: Configuration
@@ -376,7 +380,7 @@ package final class SimulatedNode: @unchecked Sendable {
         throw RaftError(.stateMachine, "a fault makes the simulated state machine fail")
     }
 
-    func hangDisk(nanoseconds: Int64) {
+    package func hangDisk(nanoseconds: Int64) {
         hungUntil = scheduler.nanoseconds + nanoseconds
         disk?.hang(nanoseconds: nanoseconds)
     }
@@ -471,6 +475,7 @@ package final class SimulatedNode: @unchecked Sendable {
         }
         cutIfChangeEnds(status)
         checkJoining(status)
+        checkFloor(status)
         lease = status.leaseExpiry.map { ($0, status.currentTerm) }
         checker.look(at: status, isWriting: isWriting, pausedUntil: pausedUntil)
         let isVoteless =
@@ -480,6 +485,21 @@ package final class SimulatedNode: @unchecked Sendable {
         return nil
     }
 
+    /// I45: a node that accepts local reads has applied all that it was ever ready to show. Damage may cost it entries.
+    private func checkFloor(_ status: NodeStatus) {
+        if shown.incarnation != status.incarnation || isRotten { shown = (status.incarnation, 0) }
+        guard let gate = storeNode?.gate, gate.isOpen else { return }
+        if gate.lastApplied < shown.index {
+            checker.fail(
+                "I45",
+                "node \(id) serves the state after entry \(gate.lastApplied), and has served entry \(shown.index)")
+        }
+        shown.index = gate.lastApplied
+    }
+
+    /// See ``RejoinAuthority``.
+    package func takesBack(_ peer: NodeID, token: UInt64) -> Bool { storeNode?.takesBack(peer, token: token) ?? false }
+
     // MARK: Machine
 
     /// Creates the node for a process that starts, with the state machine that belongs to it.
@@ -487,9 +507,10 @@ package final class SimulatedNode: @unchecked Sendable {
         if let guest { return try guest.makeNode(parts) }
         if settings.environment.isWitness { return try parts.makeNode(WitnessMachine(), parts.configuration) }
         let (checker, id) = (checker, id)
+        flaw?.withLock { $0 = 0 }
         return try parts.makeNode(
             SimulatedStore(
-                willApply: parts.willApply,
+                flaw: flaw, willApply: parts.willApply,
                 onApply: { checker.applied($0, at: $1, on: id, state: $2) },
                 onRestore: { checker.restored($0, after: $1, through: $2, on: id) }), parts.configuration)
     }

@@ -102,16 +102,20 @@ struct SimulatedStore: StateMachine {
     /// A hash over all changes so far and their results.
     private(set) var hash: UInt64 = 0xCBF2_9CE4_8422_2325
 
+    /// A wrong part of the state, which only its digest and its snapshots show; nil if states are not compared.
+    private let flaw: Locked<UInt64>?
+    var stateDigest: UInt64? { flaw?.withLock { hash ^ $0 } }
+
     static let makesSnapshots = true
     /// Reports a restored state, and the last command in it, to the checker.
     let onRestore: @Sendable (_ state: UInt64, LogIndex, LogID) -> Void
 
     init(
-        willApply: @escaping @Sendable () throws -> Void = {},
+        flaw: Locked<UInt64>? = nil, willApply: @escaping @Sendable () throws -> Void = {},
         onApply: @escaping @Sendable (UInt64, LogID, _ state: UInt64) -> Void,
         onRestore: @escaping @Sendable (_ state: UInt64, LogIndex, LogID) -> Void
     ) {
-        self.willApply = willApply
+        (self.flaw, self.willApply) = (flaw, willApply)
         self.onApply = onApply
         self.onRestore = onRestore
     }
@@ -134,10 +138,12 @@ struct SimulatedStore: StateMachine {
 
     // MARK: Snapshots
 
-    /// The snapshot is text: the index of the last command, the hash, and each key with its value, ordered by key.
+    /// The snapshot is text: the index of the last command, the hash, any flaw, and each key with its value, ordered by key.
     mutating func snapshot() -> StateSnapshot {
-        StateSnapshot { [last, hash, values] write in
-            try write(Array("\(last) \(hash)\n".utf8)[...])
+        let value = flaw?.withLock { $0 } ?? 0
+        let suffix = value == 0 ? "" : " \(value)"
+        return StateSnapshot { [last, hash, values] write in
+            try write(Array("\(last) \(hash)\(suffix)\n".utf8)[...])
             for (key, value) in values.sorted(by: { $0.key < $1.key }) {
                 try write(Array("\(key)\n\(value)\n".utf8)[...])
             }
@@ -149,9 +155,10 @@ struct SimulatedStore: StateMachine {
         let text = String(decoding: try contents.all(), as: UTF8.self)
         let lines = text.split(separator: "\n", omittingEmptySubsequences: false).dropLast()
         let numbers = (lines.first ?? "").split(separator: " ").compactMap { UInt64($0) }
-        guard numbers.count == 2, lines.count % 2 == 1 else { throw corrupt }
+        guard (2...3).contains(numbers.count), lines.count % 2 == 1 else { throw corrupt }
         last = LogIndex(numbers[0])
         hash = numbers[1]
+        flaw?.withLock { $0 = numbers.dropFirst(2).first ?? 0 }
         values = [:]
         for position in stride(from: 1, to: lines.count, by: 2) {
             values[String(lines[position])] = String(lines[position + 1])

@@ -54,6 +54,7 @@ struct ScenarioSettings {
         case preferredZone(String)
         case derivedTimers
         case heldVersion
+        case unboundIncarnations
         case runs([NodeID], [StartOption])
     }
 
@@ -83,6 +84,8 @@ struct ScenarioSettings {
     var preferences: [NodeID: LeadershipPreference] = [:]
     /// The nodes that belong to no cluster at first.
     var joining: [NodeID] = []
+    /// As in a real cluster. It costs an entry, which a scenario that begins with given logs may not want.
+    var bindsIncarnations = true
 
     init() {
         configuration.maximumBackoff = .milliseconds(200)
@@ -159,6 +162,7 @@ struct ScenarioSettings {
         case .copies(let count): policy.durableZones = count
         case .preferredZone(let zone): policy.preferredZone = zone
         case .derivedTimers: timers = []
+        case .unboundIncarnations: bindsIncarnations = false
         case .heldVersion: configuration.raisesClusterVersion = false
         case .runs(let ids, let given): for id in ids { options[id, default: []] += given }
         }

@@ -26,9 +26,7 @@ final class ScenarioWorld: @unchecked Sendable {
         var random = RandomSource(seed: settings.seed)
         scheduler = Scheduler(seed: random.next())
         network = SimulatedNetwork(scheduler: scheduler, profile: settings.network, seed: random.next())
-        // Incarnations are recorded in log entries. Scenarios count entries, so this is enabled only if nodes join:
-        // a new member gets no vote before its incarnation is known.
-        network.revealsIncarnations = !settings.joining.isEmpty
+        network.revealsIncarnations = settings.bindsIncarnations
         let ids = settings.ids
         members = try settings.members()
         checker = SafetyChecker(

@@ -9,6 +9,7 @@ extension StatementParser {
         if take("copies") { return .copies(try count()) }
         if takePhrase("preferred zone") { return .preferredZone(try zone()) }
         if takePhrase("timers are derived") { return .derivedTimers }
+        if takePhrase("incarnations are not bound") { return .unboundIncarnations }
         if takePhrase("version is held") { return .heldVersion }
         // Other statements begin with nodes, too.
         var attempt = self

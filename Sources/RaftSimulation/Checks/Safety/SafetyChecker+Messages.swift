@@ -10,6 +10,7 @@ extension SafetyChecker {
         guard let mirror = mirrors[node], !request.isRelayed else { return }
         let durable = mirror.hardState.currentTerm
         if case .heartbeat(let heartbeat) = request { reads.sent(heartbeat, now: now()) }
+        if case .readIndex(let question) = request { reads.sent(question, now: now()) }
         switch request {
         case .vote(let vote) where vote.phase == .vote:
             if candidates.updateValue(node, forKey: vote.term).map({ $0 != node }) == true {
@@ -74,12 +75,34 @@ extension SafetyChecker {
         case .heartbeat, .readIndex:
             if reply.term > durable { fail("I9", "node \(node) sent term \(reply.term) before storing it") }
             if case .heartbeat(let heartbeat) = reply { reads.answers(heartbeat, node, to: asker) }
+            if case .readIndex(let answer) = reply { check(answer, of: node) }
         case .snapshot(let snapshot):
             if snapshot.term > durable { fail("I9", "node \(node) sent term \(snapshot.term) before storing it") }
             guard case .installed(let through) = snapshot.outcome, through > 0 else { return }
             let held = max(LogIndex(UInt64(mirror.entries.count)), snapshotEnd(of: node))
             if held < through { fail("I9", "node \(node) claims entry \(through), but its disk ends at \(held)") }
         case .forward: break
+        }
+    }
+
+    /// I16: an earlier leader may have acknowledged any entry before this one's first.
+    private func check(_ answer: ReadIndexReply, of leader: NodeID) {
+        reads.answers(answer, of: leader)
+        guard let index = answer.index, case let position = Int(clamping: index.rawValue) - 1,
+            position < 0 || committed.indices.contains(position) && committed[position].id.term < answer.term
+        else { return }
+        fail("I16", "node \(leader) named entry \(index) for a read, which is older than its term \(answer.term)")
+    }
+
+    /// I16, for the reads of other members. It waits for the status, which has the configuration of the step.
+    func checkGrantedReads(_ status: NodeStatus) {
+        guard let questions = reads.granted.removeValue(forKey: status.id) else { return }
+        let configurations = [status.configuration, before[status.id]?.configuration].compactMap(\.self)
+        for question in questions
+        where !reads.isConfirmed(by: status.id, for: question.asker, since: question.askedAt, configurations) {
+            fail(
+                "I16",
+                "node \(status.id) confirmed a read of node \(question.asker) without a quorum after its question")
         }
     }
 }

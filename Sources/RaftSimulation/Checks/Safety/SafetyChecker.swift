@@ -356,6 +356,7 @@ package final class SafetyChecker: @unchecked Sendable {
         if !witnesses.isEmpty { checkWitness(status) }
         checkConfiguration(status, isWriting: isWriting)
         checkChange(status)
+        if !reads.granted.isEmpty { checkGrantedReads(status) }
         if let old = before[node] {
             if old.configurationID != status.configurationID, let configuration = old.configuration {
                 reads.changed(node, from: configuration, now: now())
