@@ -7,7 +7,8 @@ struct Member: ParsableCommand {
             waits for a change in progress, and returns once its own change is committed.
             """,
         subcommands: [
-            MemberList.self, MemberAdd.self, MemberPromote.self, MemberDemote.self, MemberRemove.self,
+            MemberList.self, MemberMayStop.self, MemberAdd.self, MemberPromote.self, MemberDemote.self,
+            MemberRemove.self,
             MemberReplace.self, MemberMove.self, MemberZone.self, MemberCopies.self, MemberLeases.self,
         ])
 }
