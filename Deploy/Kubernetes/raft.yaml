@@ -154,7 +154,7 @@ spec:
               containerPort: 7001
             - name: metrics
               containerPort: 7101
-          # Ready: the member serves linearizable reads. While there is no leader, it stays as it was.
+          # Ready: the member holds all its data and votes, so the disruption budget lets the next one stop.
           readinessProbe:
             exec:
               command:

@@ -1,12 +1,16 @@
 #!/bin/sh
 # Replaces the pods that do not run the newest settings of the StatefulSet, one at a time.
 #   restart.sh [NAMESPACE]
-# Each is evicted, not deleted, so the disruption budget refuses it while another member is not ready.
+# A pod that is ready is evicted, not deleted, so the disruption budget refuses it while another member is not ready.
 set -eu
 namespace=${1:-raft}
 get() { kubectl get -n "$namespace" "$1" -o "jsonpath={$2}" 2>/dev/null || true; }
 isReady() { [ "$(get "$1" '.status.conditions[?(@.type=="Ready")].status')" = True ]; }
 isNew() { [ "$(get "$1" .metadata.labels.controller-revision-hash)" = "$revision" ]; }
+await() {
+    echo "waiting for $1"
+    until isNew "$1" && isReady "$1"; do sleep 2; done
+}
 evict() {
     printf '{"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": "%s"}}' "$1" |
         kubectl create -f - --raw "/api/v1/namespaces/$namespace/pods/$1/eviction" >/dev/null
@@ -15,12 +19,12 @@ evict() {
 kubectl wait -n "$namespace" statefulset/raft --for="jsonpath={.status.observedGeneration}=$(get statefulset/raft .metadata.generation)"
 revision=$(get statefulset/raft .status.updateRevision)
 pods=$(kubectl get pods -n "$namespace" -l app.kubernetes.io/name=raft -o name)
-# Members that are down come first: the others must wait for them.
-for pod in $(for pod in $pods; do isReady "$pod" || echo "$pod"; done) $pods; do
-    if ! isNew "$pod"; then
-        until evict "${pod#pod/}"; do sleep 5; done
-    fi
-    echo "waiting for $pod"
-    until isNew "$pod" && isReady "$pod"; do sleep 2; done
+# Pods that are not ready come first, and all at once: none can get ready without a majority. The budget would refuse them.
+down=$(for pod in $pods; do isReady "$pod" || echo "$pod"; done)
+for pod in $down; do isNew "$pod" || kubectl delete -n "$namespace" "$pod" --wait=false; done
+for pod in $down; do await "$pod"; done
+for pod in $pods; do
+    until isNew "$pod" || evict "${pod#pod/}"; do sleep 5; done
+    await "$pod"
 done
 echo "every member runs the newest settings"

@@ -109,6 +109,19 @@ tests:
           - { labels: '{alertname="RaftWritesStopped",job="raft-flaps"}', value: 1 }
           - { labels: '{alertname="RaftWritesStopped",job="raft-closed"}', value: 1 }
 
+  - name: A vote or a replica that stays away, but not one that returns in time
+    interval: 1m
+    input_series:
+      - { series: 'raft_votes_missing{job="raft",instance="a"}', values: "1x20" }
+      - { series: 'raft_votes_missing{job="raft-healed",instance="a"}', values: "1x10 0x10" }
+      - { series: 'raft_replicas_missing{job="raft-hosts",instance="a"}', values: "32x20" }
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="RaftReplicasMissing",job="raft"}', value: 1 }
+          - { labels: '{alertname="RaftReplicasMissing",job="raft-hosts"}', value: 1 }
+
   - name: Two leaders that last, but not two that one collection sees during a change
     interval: 1m
     input_series:

@@ -52,6 +52,14 @@ groups:
           summary: "Groups on the host {{ $labels.instance }} make no progress"
           description: "`raft group list` names them; see docs/operations/hosts.md."
 
+      - alert: RaftReplicasMissing
+        expr: max by (job) (raft_votes_missing) > 0 or raft_replicas_missing > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "A member of {{ $labels.job }} lacks data or its vote"
+          description: "Stop no other member. `raft status` or `raft group list` says why it does not get on."
+
       - alert: RaftNoLeader
         expr: max by (job) (raft_role{role="leader"}) == 0 or max by (job) (up{job=~"raft.*"}) == 0
         for: 1m

@@ -92,6 +92,10 @@ public struct HostStatus: Hashable, Sendable {
     package var problem: String?
     /// The groups whose state machine does not get on with committed entries.
     package var stalledGroups: Set<String> = []
+    /// Why the host does not hold all its data and votes; nil if it does.
+    package var lack: String? = "it is starting"
+    /// In how many groups that is so.
+    package var missingCount = 0
     /// The source of each unfinished move to this host.
     package var moves: [String: NodeID] = [:]
 

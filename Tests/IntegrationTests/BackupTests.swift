@@ -81,7 +81,7 @@ struct BackupTests {
         try await cluster.putUntilDone("a", "2")
     }
 
-    @Test("A node is alive as soon as it runs, ready when it has a leader, and stays ready without one")
+    @Test("A node is alive as soon as it runs, ready when it has a leader, and serves on without one")
     func health() async throws {
         let cluster = try await ServedCluster(2)
         func health(_ arguments: String...) async throws -> Int32 {
@@ -101,7 +101,8 @@ struct BackupTests {
         try await eventually("node 1 has no leader any more") {
             try await cluster.require("status").contains("no leader")
         }
-        #expect(try await health() == 0)
+        #expect(try await health() == 4)
+        #expect(try await health("--serving") == 0)
         try await cluster.stop(1)
         #expect(try await health("--live") == 4)
     }

@@ -100,6 +100,31 @@ struct PlacementTests {
         for name in names { #expect(try lab.write(name, at: 2) == 2) }
     }
 
+    @Test("Hosts that are emptied in turn, each as soon as the last is ready, lose nothing", arguments: [false, true])
+    func emptiedInTurn(restartsMidway: Bool) throws {
+        try lab.start(1, 2, 3)
+        try awaitLeaders()
+        for name in names { try lab.write(name, at: 1) }
+        for id in [3, 2, 1] as [NodeID] {
+            let host = lab.world.host(id)
+            host.loseDisk()
+            host.start()
+            var restarts = restartsMidway
+            for _ in 1...20_000 where host.host.map({ $0.status.lack != nil }) ?? true {
+                try lab.world.run(for: .milliseconds(10))
+                guard restarts, host.groups.count == 2 else { continue }
+                restarts = false
+                try lab.kill(id)
+                host.start()
+            }
+            for name in names {
+                let status = try lab.node(name, on: id).status
+                #expect(status.configuration?.isVoter(id) == true && status.configuration?.isJoint == false)
+            }
+        }
+        for name in names { #expect(try lab.write(name, at: 2) == 2) }
+    }
+
     @Test("A founder that lists only itself and has lost its disk rejoins the service that has grown from it")
     func grownFromOne() throws {
         lab.world.host(1).strangers = [2, 3, 4, 5]

@@ -240,7 +240,11 @@ package struct ClusterStatus: Hashable {
     var notes: [String] {
         var notes = leaderNote.map { [$0] } ?? []
         if let leading, let count = leading.failureTolerance {
-            notes.append(Self.note(ofTolerance: count, zones: leading.policy.durableZones))
+            let isFull = count < 0 && nodes.contains { $0.status?.logShortage != nil }
+            notes.append(
+                isFull
+                    ? "too few voters can store entries"
+                    : Self.note(ofTolerance: count, zones: leading.policy.durableZones))
         }
         if let warning = leading?.copies?.warning { notes.append(warning) }
         if !differing.isEmpty {

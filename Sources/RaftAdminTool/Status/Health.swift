@@ -4,18 +4,21 @@ struct Health: ParsableCommand {
     static let configuration = CommandConfiguration(
         abstract: "Ask the node on this machine whether it is ready; needs no certificate.",
         discussion: """
-            Asks at the socket that `raft serve --health` names. A node is ready once it can serve linearizable reads. It is \
-            not ready while it is starting, behind the leader, or removed. While it hears no leader, a node that was ready \
-            stays ready. To avoid a node that is cut off, a load balancer should ask /readyz instead.
+            Asks at the socket that --health names. A node or a host is ready once it holds all its data and votes, so that the \
+            next member may be stopped. It is not ready while it starts, catches up, waits for its vote, hears no leader, or \
+            has a full disk.
 
             Exit codes:
-              0 ready; with --live: the node answers
+              0 ready; with --serving: it serves; with --live: it answers
               2 wrong usage
               4 not ready, or no answer within five seconds
             """)
 
     @Argument(help: ArgumentHelp("The socket. Default: $RAFT_HEALTH, else /run/raft/health.", valueName: "file"))
     var socket: String?
+
+    @Flag(help: "Only check that it can serve clients, as a load balancer should.")
+    var serving = false
 
     @Flag(help: "Only check that the node answers, whether it is ready or not.")
     var live = false
@@ -33,8 +36,10 @@ struct Health: ParsableCommand {
         let end = ContinuousClock.now + (timeout?.duration ?? .zero)
         while true {
             do throws(Failure) {
-                let answer = try LocalSocket.read(path, within: timeout == nil ? .seconds(5) : end - .now)
-                guard live || answer == "ready" else { throw Failure(.unavailable, answer) }
+                let lines = try LocalSocket.read(path, within: timeout == nil ? .seconds(5) : end - .now)
+                // The only line of an earlier release says whether it serves.
+                let answer = lines[serving ? lines.count - 1 : 0]
+                guard live || ["ready", "serving"].contains(answer) else { throw Failure(.unavailable, answer) }
                 return try Console.out(answer + "\n")
             } catch {
                 guard error.code == .unavailable, end - .now > .milliseconds(200) else { throw error }
@@ -45,10 +50,10 @@ struct Health: ParsableCommand {
 }
 
 extension LocalSocket {
-    /// Returns the first line.
+    /// Returns the lines until the other side closes; at least one.
     ///
     /// - Throws: a ``Failure`` with code ``Failure/Code/unavailable`` if nothing answers in time.
-    static func read(_ path: String, within time: Duration) throws(Failure) -> String {
+    package static func read(_ path: String, within time: Duration) throws(Failure) -> [String] {
         let file = socket(AF_UNIX, RAFT_SOCK_STREAM, 0)
         guard file >= 0 else { throw .system("open a socket for", path) }
         defer { close(file) }
@@ -60,12 +65,16 @@ extension LocalSocket {
         guard try connect(file, to: path) else {
             throw Failure(.unavailable, "no node answers at \(path): \(Failure.reason(errno))")
         }
-        var line: [UInt8] = []
+        var (lines, line): ([String], [UInt8]) = ([], [])
         var byte: UInt8 = 0
         while RaftPlatform.read(file, &byte, 1) == 1 {
-            if byte == UInt8(ascii: "\n") { return String(decoding: line, as: UTF8.self) }
-            line.append(byte)
+            guard byte == UInt8(ascii: "\n") else {
+                line.append(byte)
+                continue
+            }
+            lines.append(String(decoding: exchange(&line, with: []), as: UTF8.self))
         }
+        if !lines.isEmpty { return lines }
         throw Failure(.unavailable, "the node did not answer at \(path) within \(time.formatted)")
     }
 }

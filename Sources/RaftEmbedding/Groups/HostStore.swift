@@ -19,7 +19,7 @@ struct HostStore<Node: ServingNode>: ServedStore {
             "groups_leaderless": status.leaderlessCount, "groups_stopped": status.stoppedCount,
             "hosts_unreachable": status.unreachableHosts.count, "host_is_draining": status.isDraining ? 1 : 0,
             "groups_stalled": status.stalledGroups.count, "groups_moving": status.moves.count,
-            "host_is_stalled": status.problem == nil ? 0 : 1,
+            "replicas_missing": status.missingCount, "host_is_stalled": status.problem == nil ? 0 : 1,
             "host_memory_bytes": status.memoryBytes, "log_live_bytes": status.liveLogBytes,
         ]
         return replicas.gauges.merging(own.mapValues(Double.init)) { $1 }
@@ -27,6 +27,6 @@ struct HostStore<Node: ServingNode>: ServedStore {
 
     func observeHealth(_ done: @escaping @Sendable (HealthObservation) -> Void) {
         let status = host.status
-        done(.host(problem: status.problem, stalledGroups: status.stalledGroups))
+        done(.host(problem: status.problem, stalledGroups: status.stalledGroups, lack: status.lack))
     }
 }

@@ -19,8 +19,10 @@ extension GroupHost {
         var (counted, leading, troubled): (HostStatus, [Replica], [Replica]) = (HostStatus(), [], [])
         let (now, patience) = (loop.now, patience)
         var (arrived, joined): ([Replica], [Replica]) = ([], [])
+        var lacking: [(replica: Replica, reason: String)] = []
         for replica in replicas.values {
             let summary = replica.node?.withStatus { ReplicaSummary($0) } ?? ReplicaSummary()
+            if let reason = lack(of: replica, summary) { lacking.append((replica, reason)) }
             if summary.isResting { counted.restingCount += 1 }
             if summary.role == .stopped {
                 counted.stoppedCount += 1
@@ -55,6 +57,7 @@ extension GroupHost {
         counted.addresses = connections.sortedPeers.map(\.address)
         (counted.liveLogBytes, counted.memoryBytes) = (log.liveBytes, budget.usedByteCount)
         counted.problem = problem
+        (counted.missingCount, counted.lack) = takeInventory(lacking)
         published.withLock { $0 = counted }
         (connections.beat.leaderCount, connections.beat.isDraining) = (
             leading.count, isDrained || isStopping || connections.beat.isStalled
@@ -80,6 +83,8 @@ extension GroupHost {
         var role = NodeRole.stopped
         var (isResting, hasLeader, isRemoved, hasEnded, isInOrder) = (false, false, false, false, false)
         var (isRecovered, hasBacklog, applied) = (false, false, LogIndex.zero)
+        var lackOfVote: String?
+        var isFull = false
 
         init() {}
         init(_ status: NodeStatus) {
@@ -88,6 +93,7 @@ extension GroupHost {
             applied = status.lastApplied
             hasBacklog = role != .stopped && applied < min(status.commitIndex, status.durableIndex)
             hasLeader = status.leader != nil
+            (lackOfVote, isFull) = (status.lackOfVote, status.logShortage != nil)
             hasEnded = status.configuration?.hasEnded == true && status.configurationID.index <= status.commitIndex
             // A learner has no timer that would tell it that its leader is gone.
             isInOrder =

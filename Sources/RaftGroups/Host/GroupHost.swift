@@ -51,6 +51,8 @@ package final class GroupHost<Machine: StateMachine>: HostConnectionsOwner, @unc
         var isUrgent = false
         var peers: ReplicaPeers?
         var isGenerationNoted = false
+        /// Whether it is known to have caught up, since it started or last had no leader.
+        var isCaughtUp = false
         /// The unfinished move that it is the target of.
         var move: Move?
         /// ``HostConnections/openedCount`` when it last told the other hosts of its recovery.
@@ -112,6 +114,7 @@ package final class GroupHost<Machine: StateMachine>: HostConnectionsOwner, @unc
     var isStarted = false
     var isDrained = false
     var placement = Placement()
+    var inventory = Inventory()
     var sessionsSweptAt = Instant.zero
     private(set) var isStopping = false
     private let grid: GridLoop
@@ -401,6 +404,7 @@ package final class GroupHost<Machine: StateMachine>: HostConnectionsOwner, @unc
             return .failure(LinkEnd("a group \(name) was deleted on host \(id)", isSame ? .groupDeleted : .ordinary))
         }
         guard let replica = replicas[name] else {
+            inventory.noteCall(about: name)
             return .failure(LinkEnd("host \(id) has no replica of group \(name.cut(toBytes: 200))"))
         }
         guard !replica.transport.isStopped else {

@@ -6,13 +6,12 @@ internal import RaftPlatform
 /// Answers `raft health` on this machine, at a Unix socket. Whoever may write to the socket may ask; no certificate is
 /// needed.
 ///
-/// Each connection gets one line and is closed: `ready`, or `not ready: ` and the reason. It runs on the node's event loop,
-/// so an answer also shows that this loop is not stuck.
+/// Each connection gets two lines and is closed: `ready`, or `not ready: ` and the reason; then the same for `serving`. It
+/// runs on the node's event loop, so an answer also shows that this loop is not stuck.
 final class HealthServer: Sendable {
-    /// Checks whether the node is ready. The result is nil if it is, or else the reason.
-    typealias Check = @Sendable (_ done: @escaping @Sendable (String?) -> Void) -> Void
+    typealias Check = @Sendable (_ done: @escaping @Sendable (Readiness) -> Void) -> Void
 
-    fileprivate typealias CurrentCheck = LockedFunction<@Sendable (String?) -> Void>
+    fileprivate typealias CurrentCheck = LockedFunction<@Sendable (Readiness) -> Void>
 
     private let path: String
     private let channel: any Channel
@@ -63,10 +62,13 @@ private final class HealthHandler: ChannelInboundHandler {
 
     func channelActive(context: ChannelHandlerContext) {
         let channel = context.channel
-        let answer = { @Sendable (reason: String?) in
-            let line = reason.map { "not ready: \($0)\n" } ?? "ready\n"
+        let answer = { @Sendable (readiness: Readiness) in
+            let line = [("ready", readiness.ready), ("serving", readiness.serving)].map { word, reason in
+                reason.map { "not \(word): \($0.split(whereSeparator: \.isNewline).joined(separator: " "))\n" }
+                    ?? "\(word)\n"
+            }.joined()
             channel.writeAndFlush(ByteBuffer(string: line)).whenComplete { _ in channel.close(promise: nil) }
         }
-        if !check(answer) { answer("the node is starting") }
+        if !check(answer) { answer(Readiness(unavailable: "the node is starting")) }
     }
 }

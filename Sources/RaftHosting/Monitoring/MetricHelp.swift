@@ -20,6 +20,8 @@ enum MetricHelp {
         "raft_damage_repaired": "How often such damage was repaired.",
         "raft_state_bytes": "The size of the keys, values and leases, as it counts for the quota.",
         "raft_unavailable": "1 while the node serves no clients, because it catches up or replaces its state.",
+        "raft_votes_missing": "The members that rejoin, and do not have their vote back yet.",
+        "raft_replicas_missing": "On a host: the groups in which it lacks its data or its vote.",
         "raft_quota_bytes": "The size at which puts and new leases are refused.",
         "raft_permissions_enabled": "1 while permissions apply, 0 while every client may use every key.",
         "raft_user_bytes": "The size of the keys that a user may write, and of its leases.",

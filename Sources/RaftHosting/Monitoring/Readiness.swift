@@ -5,29 +5,42 @@ package enum HealthObservation: Sendable {
     /// The process serves nothing, for this reason.
     case unavailable(String)
     /// The result of a linearizable read at a single node, and its status afterwards.
-    case node(readFailure: RaftError?, leader: LeaderHint?, isRemoved: Bool)
-    /// Why a host as a whole makes no progress, and its groups that apply nothing.
-    case host(problem: String?, stalledGroups: Set<String>)
+    case node(readFailure: RaftError?, NodeStatus)
+    /// Why a host as a whole makes no progress, its groups that apply nothing, and why it lacks a replica or a vote.
+    case host(problem: String?, stalledGroups: Set<String>, lack: String?)
 }
 
-/// Decides whether a process is ready to serve. Pure.
-///
-/// A member that is not ready gets no clients, and no other member may be stopped meanwhile. So a member is taken out only
-/// while it knows a leader: then a majority works without it. While there is no leader, every member that was ready since
-/// its start stays ready, because no other one could do more. That does not hold for a node that was removed: it hears no
-/// leader while the others work.
-struct ReadinessRules {
-    private var wasReady = false
+/// The answers to the two questions about a process. Each is the reason for a no, and nil for a yes.
+struct Readiness: Equatable, Sendable {
+    /// Can it serve clients? For load balancers.
+    var serving: String?
+    /// Does it also hold all its data, and vote? For whoever stops the next member.
+    var ready: String?
+}
 
-    /// Returns why the process is not ready; nil if it is.
-    mutating func refusal(_ observation: HealthObservation) -> String? {
+extension Readiness {
+    init(unavailable reason: String) { self.init(serving: reason, ready: reason) }
+}
+
+/// Answers both questions for the server, an embedded node and a host. Pure.
+///
+/// A node stops serving only while it knows a leader: then a majority works without it. While there is no leader, every
+/// node that has served since its start goes on, because no other one could do more. That does not hold for a node that was
+/// removed: it hears no leader while the others work.
+struct ReadinessRules {
+    private var hasServed = false
+
+    mutating func judge(_ observation: HealthObservation) -> Readiness {
         switch observation {
-        case .unavailable(let reason): reason
-        case .node(let failure, let leader, let isRemoved):
-            refusal(readFailure: failure, leader: leader, isRemoved: isRemoved)
-        // Whether a group has a leader says little about one host's health.
-        case .host(let problem, let stalled):
-            problem ?? stalled.min().map { "the state machine of group \($0) applies nothing" }
+        case .unavailable(let reason): return Readiness(unavailable: reason)
+        case .node(let failure, let status):
+            let serving = refusal(readFailure: failure, leader: status.leader, isRemoved: status.isRemoved)
+            let shortage = status.logShortage.map { "its disk is full: \($0.message)" }
+            return Readiness(serving: serving, ready: serving ?? failure?.message ?? status.lackOfVote ?? shortage)
+        // A host sends the callers of a group that it lacks to another one.
+        case .host(let problem, let stalled, let lack):
+            let serving = problem ?? stalled.min().map { "the state machine of group \($0) applies nothing" }
+            return Readiness(serving: serving, ready: serving ?? lack)
         }
     }
 
@@ -35,18 +48,18 @@ struct ReadinessRules {
     ///   - failure: why a linearizable read failed on this member; nil if it succeeded, so that the member has applied
     ///     everything that was acknowledged.
     ///   - leader: the leader in the member's status.
-    /// - Returns: why the member is not ready; nil if it is.
+    /// - Returns: why the member cannot serve; nil if it can.
     mutating func refusal(readFailure failure: RaftError?, leader: LeaderHint?, isRemoved: Bool = false) -> String? {
         guard !isRemoved else {
-            wasReady = false
+            hasServed = false
             return "this node was removed from the cluster; stop it, or add it again with an empty data directory"
         }
         guard let failure else {
-            wasReady = true
+            hasServed = true
             return nil
         }
         // A leader that steps down fails its reads first, and still names itself in its status.
         let hasLeader = leader != nil && (failure.code != .notLeader || failure.leader != nil)
-        return wasReady && !hasLeader ? nil : failure.message
+        return hasServed && !hasLeader ? nil : failure.message
     }
 }

@@ -20,14 +20,13 @@ struct NodeStore<Machine: StateMachine>: ServedStore {
     var nodeStatus: NodeStatus? { node.status }
     var access: (any AccessSource)? { own.access }
     var gauges: [String: Double] {
-        own.gauges().merging(["unavailable": node.unavailableReason == nil ? 0 : 1]) { own, _ in own }
+        let missing = node.withStatus { $0.configuration.map { $0.members.count(where: $0.awaitsVote) } ?? 0 }
+        let common = ["unavailable": node.unavailableReason == nil ? 0 : 1, "votes_missing": Double(missing)]
+        return own.gauges().merging(common) { own, _ in own }
     }
 
     func observeHealth(_ done: @escaping @Sendable (HealthObservation) -> Void) {
-        @Sendable func report(_ failure: RaftError?) {
-            let status = node.status
-            done(.node(readFailure: failure, leader: status.leader, isRemoved: status.isRemoved))
-        }
+        @Sendable func report(_ failure: RaftError?) { done(.node(readFailure: failure, node.status)) }
         // A witness has no state to read. It does its work as soon as it follows a leader.
         guard !node.settings.environment.isWitness else {
             let status = node.status

@@ -125,7 +125,7 @@ package final class SharedServices: Sendable {
         listeners.metrics?.open { [self] in page(of: $0, store) }
         let readiness = Locked(ReadinessRules())
         listeners.health?.open { answer in
-            store.observeHealth { observation in answer(readiness.withLock { $0.refusal(observation) }) }
+            store.observeHealth { observation in answer(readiness.withLock { $0.judge(observation) }) }
         }
     }
 

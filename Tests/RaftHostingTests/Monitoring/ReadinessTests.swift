@@ -1,6 +1,6 @@
-import Raft
 import Testing
 
+@testable import Raft
 @testable import RaftHosting
 
 @Suite("Whether a member is ready")
@@ -9,7 +9,7 @@ struct ReadinessTests {
     private let late = RaftError(.deadlineExceeded, "too late")
     private let leaderless = RaftError(.notLeader, "no leader is known")
 
-    @Test("A member is ready once it serves linearizable reads, and not while it is behind a leader")
+    @Test("A member serves once it answers linearizable reads, and not while it is behind a leader")
     func behind() {
         var rules = ReadinessRules()
         #expect(rules.refusal(readFailure: late, leader: leader) == "too late")
@@ -17,7 +17,7 @@ struct ReadinessTests {
         #expect(rules.refusal(readFailure: late, leader: leader) == "too late")
     }
 
-    @Test("Without a leader, a member stays ready if it was since its start, because no other one could do more")
+    @Test("Without a leader, a member serves on if it has since its start, because no other one could do more")
     func withoutLeader() {
         var rules = ReadinessRules()
         #expect(rules.refusal(readFailure: leaderless, leader: nil) == "no leader is known")
@@ -34,15 +34,39 @@ struct ReadinessTests {
         }
     }
 
-    @Test("A host is ready unless it or one of its state machines makes no progress")
+    @Test("A host serves unless it makes no progress, and is ready only with all its replicas")
     func host() {
         var rules = ReadinessRules()
-        #expect(rules.refusal(.host(problem: nil, stalledGroups: [])) == nil)
-        #expect(rules.refusal(.host(problem: "its disk hangs", stalledGroups: ["a"])) == "its disk hangs")
-        #expect(rules.refusal(.host(problem: nil, stalledGroups: ["b", "a"]))?.contains("group a ") == true)
+        #expect(rules.judge(.host(problem: nil, stalledGroups: [], lack: nil)) == Readiness())
+        #expect(rules.judge(.host(problem: nil, stalledGroups: [], lack: "empty")) == Readiness(ready: "empty"))
+        #expect(
+            rules.judge(.host(problem: "hangs", stalledGroups: ["a"], lack: nil)) == Readiness(unavailable: "hangs"))
+        #expect(
+            rules.judge(.host(problem: nil, stalledGroups: ["b", "a"], lack: nil)).serving?.contains("group a ") == true
+        )
     }
 
-    @Test("A leader that has just lost its majority stays ready, although its status still names it as the leader")
+    @Test("A node that serves is not ready without its vote, a leader or room")
+    func notReady() throws {
+        func status(voters: [NodeID], promoting: Bool = false) throws -> NodeStatus {
+            var members = [1, 2, 3].map { ClusterConfiguration.Member(id: $0, address: "n:\($0)") }
+            members[2].isPromotedWhenReady = promoting
+            var status = NodeStatus(notStarted: 3, cluster: "c")
+            status.configuration = try ClusterConfiguration(voterSets: [voters], members: members)
+            return status
+        }
+        var rules = ReadinessRules()
+        var voter = try status(voters: [1, 2, 3])
+        #expect(rules.judge(.node(readFailure: nil, voter)) == Readiness())
+        #expect(rules.judge(.node(readFailure: nil, try status(voters: [1, 2]))) == Readiness(), "a learner for good")
+        let returning = try status(voters: [1, 2], promoting: true)
+        #expect(rules.judge(.node(readFailure: nil, returning)) == Readiness(ready: "it waits for its vote"))
+        #expect(rules.judge(.node(readFailure: leaderless, voter)) == Readiness(ready: "no leader is known"))
+        voter.logShortage = RaftError(.outOfSpace, "no room")
+        #expect(rules.judge(.node(readFailure: nil, voter)) == Readiness(ready: "its disk is full: no room"))
+    }
+
+    @Test("A leader that has just lost its majority serves on, although its status still names it as the leader")
     func steppingDown() {
         var rules = ReadinessRules()
         #expect(rules.refusal(readFailure: nil, leader: leader) == nil)

@@ -1,0 +1,120 @@
+internal import Raft
+
+// Finds out whether this host holds all its data and votes, so that the next one may be stopped. An emptied host cannot
+// tell that from its own disk: only the leaders know which groups name it.
+
+/// What a host has found out about the groups of which it has no replica.
+struct Inventory {
+    /// The names that it has to ask about, or that their leaders expect here, with the reason.
+    fileprivate var open: [String: String] = [:]
+    fileprivate var isBegun = false
+    fileprivate var questionCount = 0
+    /// Where the next scan goes on, so that all names get their turn.
+    fileprivate var position = 0
+
+    private static let maximumCount = 100_000
+
+    /// A member of a group calls the hosts that its configuration names.
+    mutating func noteCall(about name: String) {
+        guard open[name] == nil, open.count < Self.maximumCount, FoundingRules.fault(ofName: name) == nil else {
+            return
+        }
+        open[name] = "it has no replica"
+    }
+}
+
+extension GroupHost {
+    private static var maximumQuestionCount: Int { 256 }
+
+    /// Why a replica does not count; nil if it does.
+    func lack(of replica: Replica, _ summary: ReplicaSummary) -> String? {
+        guard summary.role != .stopped, summary.hasLeader else {
+            replica.isCaughtUp = false
+            return summary.role == .stopped ? "its replica does not run" : "it knows no leader"
+        }
+        if summary.hasEnded { return nil }
+        if replica.move != nil { return "its replica is being filled" }
+        if let reason = summary.lackOfVote { return reason }
+        if summary.isFull { return "its disk is full" }
+        // A group rests only when all members that answer have everything.
+        if summary.isResting { replica.isCaughtUp = true }
+        return replica.isCaughtUp ? nil : Self.catchingUp
+    }
+
+    private static var catchingUp: String { "its replica is catching up" }
+
+    /// Asks about what is in doubt, and returns in how many groups this host lacks something, and why it is not ready.
+    func takeInventory(_ lacking: [(replica: Replica, reason: String)]) -> (count: Int, reason: String?) {
+        if !inventory.isBegun {
+            inventory.isBegun = true
+            for name in settings.layout?.names ?? [] { inventory.noteCall(about: name) }
+        }
+        for name in inventory.open.keys where replicas[name] != nil { inventory.open[name] = nil }
+        let all = (lacking.map { (name: $0.replica.name, reason: $0.reason) } + inventory.open.map { ($0, $1) })
+            .sorted { $0.name < $1.name }
+        for _ in all.indices where inventory.questionCount < Self.maximumQuestionCount {
+            inventory.position = (inventory.position + 1) % all.count
+            let (name, reason) = all[inventory.position]
+            guard let replica = replicas[name] else {
+                ask(about: name)
+                continue
+            }
+            if reason == Self.catchingUp { read(replica) }
+        }
+        if let first = all.first {
+            let total = all.count > 1 ? "; \(all.count) groups lack this host" : ""
+            return (all.count, "in group \(first.name), \(first.reason)\(total)")
+        }
+        // Without a layout, only their calls tell this host of the groups that it has lost.
+        let wait = template.maximumBackoff * 2 + template.electionTimeout.upperBound
+        let isHeard = settings.layout != nil || connections.peers.isEmpty || hasLasted(connections.beatCount, wait)
+        return (0, isHeard && isStarted ? nil : "it is starting")
+    }
+
+    /// A linearizable read succeeds once the replica has applied all that was acknowledged.
+    private func read(_ replica: Replica) {
+        guard let node = replica.node else { return }
+        inventory.questionCount += 1
+        @Sendable func end(hasRead: Bool) {
+            loop.post(
+                Block { [self] in
+                    inventory.questionCount -= 1
+                    if hasRead { replica.isCaughtUp = true }
+                })
+        }
+        node.look(.linearizable, timeout: template.electionTimeout.upperBound) { _ in
+            end(hasRead: true)
+        } failure: { _ in
+            end(hasRead: false)
+        }
+    }
+
+    private func ask(about name: String) {
+        inventory.questionCount += 1
+        askAll(.inquire, name) { [self] reports, _ in
+            inventory.questionCount -= 1
+            guard inventory.open[name] != nil else { return }
+            let isPlaced = settings.movesActorGroups && !isDrained
+            inventory.open[name] = InventoryRules.claim(
+                on: id, reports, isRequired: settings.layout?.index(of: name) != nil,
+                wantedCount: isPlaced ? settings.layout?.replicaCount ?? 0 : 0)
+        }
+    }
+}
+
+/// Pure.
+enum InventoryRules {
+    /// Why a group needs a host that has no replica of it; nil if it does not.
+    ///
+    /// - Parameters:
+    ///   - isRequired: whether the group must exist.
+    ///   - wantedCount: the host is due to get a replica while the group has fewer voters than this.
+    static func claim(on host: NodeID, _ reports: Reports, isRequired: Bool, wantedCount: Int) -> String? {
+        guard let leader = EndingRules.leader(in: reports), let configuration = leader.report.configuration else {
+            let isNamed = EndingRules.living(in: reports).contains { $0.report.configuration?.isVoter(host) == true }
+            return isRequired || isNamed ? "it has no replica, and finds no leader" : nil
+        }
+        if configuration.hasEnded { return nil }
+        return configuration.isVoter(host) || configuration.voters.count < wantedCount ? "it has no replica" : nil
+    }
+}
