@@ -216,6 +216,11 @@ public final class KeyValueMachine: StateMachine {
         try? files.removeOlderState()
     }
 
+    /// Frees a part of the space that the state in this directory holds back. The state must not be in use.
+    package static func shrinkReserve(in directory: String, by byteCount: Int) {
+        SpaceReserve(directory: directory).shrink(by: byteCount)
+    }
+
     /// Keeps a start that has failed for lack of room from counting as a crash of the state in this directory.
     package static func excuseStart(in directory: String) {
         CleanShutdownMarker(directory: directory, mountID: nil).forgetCrashes(isRunning: false)

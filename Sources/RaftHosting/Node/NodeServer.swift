@@ -82,6 +82,9 @@ package final class NodeServer: Sendable {
             bulk: shared.resources.loops.bulk, limits: settings.limits)
     }
 
+    /// See ``SegmentedLog/needsSegment``. Ask before the node is made.
+    package var needsSegment: Bool { log.needsSegment }
+
     /// Creates the only node.
     package func makeNode<Machine: StateMachine>(
         _ machine: sending Machine, _ configuration: Configuration,

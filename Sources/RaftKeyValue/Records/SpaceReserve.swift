@@ -63,6 +63,12 @@ final class SpaceReserve {
         RaftError(.outOfSpace, "no space is left to keep \(byteCount) bytes in \(path) for the commands in the log")
     }
 
+    /// Gives up space before the state is opened.
+    func shrink(by count: Int) {
+        let held = heldBytes
+        if held > Self.startBytes { _ = truncate(path, off_t(max(held - count - Self.stepBytes, Self.startBytes))) }
+    }
+
     /// - Returns: whether there was space to give up.
     func release() -> Bool { release(downTo: Self.startBytes) }
 

@@ -79,6 +79,10 @@ public final class NodeService: Sendable {
             await loops.shutDown()
             throw error
         }
+        if base.needsSegment {
+            let byteCount = DiskBudget(of: settings.directory).segmentBytes
+            KeyValueMachine.shrinkReserve(in: settings.directory + "/state", by: byteCount)
+        }
         var traces: TraceFile?
         do {
             if let path = settings.keyValue.traces {

@@ -103,6 +103,7 @@ package final class SharedLog: Activated, @unchecked Sendable {
         self.events = events
         do {
             let recovered = try log.open()
+            if log.needsSegment { reserve.release() }
             try LogBeginning.check(recovered, in: directory.logPath)
             (firstNeeded, openedAt) = (recovered.purged.index.next, recovered.last.index)
             var (next, replayed) = (recovered.purged.index.next, SharedReplay())
@@ -134,7 +135,7 @@ package final class SharedLog: Activated, @unchecked Sendable {
             try removeUnusedSnapshots()
         } catch {
             log.close()
-            // For the next start: after a torn write it needs a new segment.
+            // For the next start.
             if (error as? RaftError)?.code == .outOfSpace { reserve.release() }
             throw RaftError(error, or: .storage).advising(host: directory.identity.node)
         }

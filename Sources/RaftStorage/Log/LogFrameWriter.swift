@@ -30,6 +30,8 @@ struct LogFrameWriter {
     /// Whether the disk had no room for the next segment. Nothing else has failed, so the interrupted call may be
     /// repeated.
     private(set) var isBlocked = false
+    /// Whether the remains of an interrupted write follow `offset`, because there was no room for the next segment.
+    private(set) var isTorn = false
 
     init(
         segment: Segment, offset: Int, sequence: UInt64, chain: UInt32, shape: LogShape, incarnation: Incarnation,
@@ -46,6 +48,7 @@ struct LogFrameWriter {
     }
 
     mutating func truncate(through last: LogID, publishing index: Locked<ExtentIndex>) throws(RaftError) {
+        if isTorn { try abandonSegment() }
         guard shape.holds(last) else {
             throw RaftError(
                 .invariantViolated,
@@ -61,6 +64,7 @@ struct LogFrameWriter {
 
     /// Discards the whole log, in a frame of its own. The log continues after `last`.
     mutating func reset(to last: LogID, publishing index: Locked<ExtentIndex>) throws(RaftError) {
+        if isTorn { try abandonSegment() }
         try flush(into: index)
         shape = LogShape(purged: last)
         keep = last
@@ -73,6 +77,7 @@ struct LogFrameWriter {
 
     /// - Parameter rest: the entries to append. Nil on return; if the disk ran out of space, the entries that are left.
     mutating func append(_ rest: inout EntryBatch?, publishing index: Locked<ExtentIndex>) throws(RaftError) {
+        if isTorn { try abandonSegment() }
         if let first = rest?.first, first.index != shape.last.index.next || first.term < shape.last.term {
             throw RaftError(
                 .invariantViolated, "entries from \(first) do not follow the log, which ends with \(shape.last)")
@@ -177,6 +182,15 @@ struct LogFrameWriter {
         try advance(toHold: FrameHeader.frameSize(payload: 0))
         _ = try write(shape.last)
         frame.removeAll()
+        isTorn = false
+    }
+
+    /// Leaves a segment that ends with an interrupted write. On a full disk, the next write of entries does that.
+    mutating func leaveTornSegment() throws(RaftError) {
+        isTorn = true
+        do { try abandonSegment() } catch {
+            guard error.code == .outOfSpace, isBlocked else { throw error }
+        }
     }
 
     /// Where the next frame will be written.

@@ -112,7 +112,7 @@ public final class SegmentedLog: LogStore, @unchecked Sendable {
         try fileSystem.syncDirectory(path)
         if let torn = recovery.torn {
             try keepBroken(torn)
-            try writer.abandonSegment()
+            try writer.leaveTornSegment()
         } else {
             writer.prepareNext()
         }
@@ -191,6 +191,9 @@ public final class SegmentedLog: LogStore, @unchecked Sendable {
     }
 
     public var shortage: RaftError? { writer?.shortage }
+
+    /// Whether a crash has cut off a write, and no entry can follow before there is room for another segment.
+    package var needsSegment: Bool { writer?.isTorn == true }
 
     /// The number of the segment that holds the last frame.
     var newestSegment: UInt64 { writer?.lastFrameSegment ?? 0 }
@@ -324,7 +327,7 @@ extension SegmentedLog {
 
     /// The segment files, and how far they are written; nil unless the log works.
     var layout: (segments: ClosedRange<UInt64>, end: LogPosition)? {
-        guard failure == nil, let writer else { return nil }
+        guard failure == nil, let writer, !writer.isTorn else { return nil }
         return (lowest...writer.newestFile, writer.position)
     }
 

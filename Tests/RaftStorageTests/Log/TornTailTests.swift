@@ -27,6 +27,29 @@ struct TornTailTests {
         return (disk, model, start..<(start + frameSize(last.byteCount)))
     }
 
+    @Test("A log with a torn end opens on a full disk, takes votes, and takes entries once there is room")
+    func fullDisk() throws {
+        let (disk, before, frame) = try written()
+        var (model, bytes) = (before, try #require(disk.contents(of: secondSegment)))
+        let cut = (frame.upperBound - 1) / 512 * 512..<frame.upperBound
+        bytes.replaceSubrange(cut, with: repeatElement(0, count: cut.count))
+        disk.setContents(of: secondSegment, to: bytes)
+        disk.limitCapacity(disk.byteCount)
+        let store = try OpenLog(disk, segmentBytes: segmentBytes)
+        try model.expectHeld(by: store)
+        let operations: [LogOperation] = [
+            .hardState(HardState(currentTerm: 3)), .append(entries(3, term: 3, sizes: [40])),
+        ]
+        try store.log.write([operations[0]])
+        _ = error(.outOfSpace) { try store.log.write([operations[1]]) }
+        #expect(disk.contents(of: secondSegment) == bytes)
+        disk.limitCapacity(nil)
+        try store.log.write([])
+        store.close()
+        for operation in operations { model.perform(operation) }
+        try model.expectHeld(by: OpenLog(disk, segmentBytes: segmentBytes))
+    }
+
     /// Starts, expects that the last frame is removed and everything before it kept, writes, and starts again.
     private func expectCut(_ disk: SimulatedFileSystem, _ model: Model, isCopyKept: Bool = true, _ note: Comment) throws
     {
