@@ -20,6 +20,9 @@ extension SimulationProfile {
 }
 
 extension Simulation {
+    /// Otherwise the old members go on, as after a drill, and test that the new cluster takes nothing from them.
+    private var supersedes: Bool { seed % 2 == 1 }
+
     /// Returns false if there is nothing to recover from, or if the recovery is refused. All nodes are down then.
     func endWithRecovery() throws(Violation) -> Bool {
         repair()
@@ -84,7 +87,7 @@ extension Simulation {
         let old = checker
         let held = others.compactMap { old.mirrors[$0.id]?.ids.last }.max() ?? .zero
         let lost = nodes.map(\.id).filter { $0 != node.id }
-        try node.recover(comparing: others) { plan in
+        try node.recover(comparing: others, supersedes: supersedes) { plan in
             // I7: the recovery loses no entry that one of the available directories holds.
             guard held <= plan.survivor.last else {
                 throw Violation(
@@ -157,5 +160,24 @@ extension Simulation {
         // All earlier calls have returned after this time.
         try run(for: .seconds(4))
         try checkHistory()
+        try checkSuccession(by: survivor, core: core, old: old)
+    }
+
+    /// I47: only the members of a superseded generation stop for a successor, and those that call it do.
+    private func checkSuccession(by survivor: SimulatedNode, core: [SimulatedNode], old: [SimulatedNode])
+        throws(Violation)
+    {
+        if let node = (supersedes ? core : nodes).first(where: { $0.successor != nil }) {
+            throw failed("I47", "node \(node.id) has stopped, although nobody has superseded its generation")
+        }
+        let ancestors = survivor.node?.status.configuration?.ancestors ?? []
+        try wait(until: scheduler.now + timeout * 50, "I47", "a superseded node goes on campaigning or leading") {
+            !old.contains { node in
+                guard let running = node.storeNode, case let status = running.status, let members = status.configuration
+                else { return false }
+                return [.candidate, .leader].contains(status.role) && members.isVoter(survivor.id)
+                    && !members.isWitness(survivor.id) && running.clusterGenerationID.map(ancestors.contains) == true
+            }
+        }
     }
 }

@@ -127,8 +127,8 @@ struct LanguageTests {
 
     @Test("A condition that does not hold is reported with the actual state", arguments: untruths)
     func untrue(lines: String, reason: String) {
-        let failure = failure(lines)
-        #expect(failure?.line == 3 + lines.split(separator: "\n").count)
+        let failure = failure(lines, settings: "nodes 3\nincarnations are not bound")
+        #expect(failure?.line == 4 + lines.split(separator: "\n").count)
         #expect(failure?.reason.contains(reason) == true, "\(String(describing: failure))")
         #expect(failure?.nodes.count == 3)
     }

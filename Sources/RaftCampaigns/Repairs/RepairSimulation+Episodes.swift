@@ -80,14 +80,15 @@ extension RepairSimulation {
         world.say("the disk of node \(node.id) hangs")
         outages[node.id] = (now, nil)
         node.hangDisk(nanoseconds: 40_000_000_000)
-        let end = now + .seconds(40)
+        let (end, purged) = (now + .seconds(40), node.node?.status.purged)
         try wait("L18", "no standby replaces node \(node.id), whose disk hangs") {
             members?.isVoter(node.id) == false || now >= end
         }
-        guard now < end else {
+        // Only its log hangs. A member that still installs snapshots does store, and counts as catching up.
+        guard now < end || node.node?.status.purged != purged else {
             throw world.failed("L18", "node \(node.id) has stored nothing for 40 s, and still votes")
         }
-        try pass(end - now)
+        try pass(max(end - now, .zero))
     }
 
     /// I46: a state that most voters contradict is replaced, and reaches no other member.

@@ -29,13 +29,16 @@ package final class RepairSimulation {
         (profile.workload.clientCount, profile.workload.sessionClientCount, profile.workload.padding) = (2, 0, 0)
         profile.workload.pause = 50_000_000...600_000_000
         (profile.network.duplicatePerMille, profile.network.strayPerMille) = (pick([0, 100]), pick([0, 10]))
-        (profile.makesSnapshots, profile.configuration.replacesOutvotedState) = (true, true)
+        profile.makesSnapshots = true
         // So small that a member which applies nothing asks for a pause.
-        profile.configuration.environment.stateBudget = pick([nil, 100, 2000]).map {
+        let budget = pick([nil, 100, 2000]).map {
             StateBudget(capacity: 0, maximumBacklogBytes: $0)
         }
         world = try Simulation(seed: seed, profile: profile, onLine: onLine)
-        for node in world.nodes { (node.settings.maximumBackoff, node.flaw) = (.milliseconds(300), Locked(0)) }
+        for node in world.nodes {
+            (node.settings.maximumBackoff, node.flaw) = (.milliseconds(300), Locked(0))
+            (node.settings.replacesOutvotedState, node.settings.environment.stateBudget) = (true, budget)
+        }
         self.random = random
     }
 

@@ -32,6 +32,8 @@ package final class SimulatedNode: @unchecked Sendable {
     private var directory: DataDirectory?
     private(set) var peers: (any PeerMemory)?
     private(set) var isRecovered = false
+    /// The node for whose generation this one has stopped.
+    private(set) var successor: NodeID?
     private(set) var disk: SimulatedLoop?
     /// All loops of the current process. The first one is the node's own.
     private(set) var loops: [SimulatedLoop] = []
@@ -183,6 +185,10 @@ package final class SimulatedNode: @unchecked Sendable {
             stopReason = nil
             votelessSince = nil
             pausedUntil = 0
+            storeNode?.stopsForSuccessor { [unowned self] successor in
+                (isExcused, isHealed, self.successor) = (true, false, successor)
+                return RaftError(.wrongDirectory, "node \(successor) has superseded this generation")
+            }
             node.start { [self] (result: Result<Void, RaftError>) in
                 guard lifetime.isAlive else { return }
                 switch result {
@@ -345,13 +351,15 @@ package final class SimulatedNode: @unchecked Sendable {
     ///
     /// - Parameter others: Other nodes whose data is available.
     func recover(
-        comparing others: [SimulatedNode] = [], by checker: (RecoveryPlan) throws -> SafetyChecker
+        comparing others: [SimulatedNode] = [], supersedes: Bool = false,
+        by checker: (RecoveryPlan) throws -> SafetyChecker
     ) throws {
         var random = randomness(4)
         let copies = try others.map { try copyData(of: $0) }
         // The gap is small, because the checker has a record for every index.
         let recovery = try OfflineRecovery(
-            data: path, comparing: copies, gap: 10_000, fileSystem: fileSystem, using: &random)
+            data: path, comparing: copies, gap: 10_000,
+            succession: supersedes ? Succession(supersedesSource: true) : nil, fileSystem: fileSystem, using: &random)
         defer { recovery.close() }
         let next = try checker(recovery.plan)
         try recovery.apply(into: path + "-recovered", settings: settings) {

@@ -225,7 +225,15 @@ package final class SimulatedNetwork: @unchecked Sendable {
             link.hello = hello
             switch peer.receiver.admit(hello) {
             case .accepted: break
-            case .refused(let reason): return sever(link, reason)
+            case .refused(let reason):
+                // As with TLS, the hello and its refusal name the generations that each end has superseded.
+                if let caller = own.receiver as? any SuccessionReceiver,
+                    let callee = peer.receiver as? any SuccessionReceiver
+                {
+                    callee.meet(link.from.node, superseding: caller.supersededGenerations)
+                    caller.meet(link.to, superseding: callee.supersededGenerations)
+                }
+                return sever(link, reason)
             case .removed(let reason): return sever(link, reason, isRemoval: true)
             }
             switch own.receiver.admit(peer.receiver.hello) {

@@ -45,11 +45,12 @@ public final class OfflineRecovery: Sendable {
 
     /// - Parameter gap: how many indices the new log skips after the end of the old one.
     package convenience init(
-        data: String, comparing others: [String] = [], gap: UInt64, fileSystem: any FileSystem,
-        using generator: inout some RandomNumberGenerator
+        data: String, comparing others: [String] = [], gap: UInt64, succession: Succession? = nil,
+        fileSystem: any FileSystem, using generator: inout some RandomNumberGenerator
     ) throws(RaftError) {
         try self.init(
-            .open(data, comparing: others, fileSystem: fileSystem), address: nil, gap: gap, nil, using: &generator)
+            .open(data, comparing: others, fileSystem: fileSystem), address: nil, gap: gap, succession,
+            using: &generator)
     }
 
     private init(

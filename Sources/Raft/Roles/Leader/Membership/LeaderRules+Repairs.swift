@@ -106,6 +106,8 @@ extension LeaderRules {
             notes.append("node \(member.id) \(fault) for \((state.now - since).components.seconds) s: \(outcome)")
         }
         for standby in standbys {
+            // It may be a voter that was replaced. Once it votes again, its time counts from the start.
+            if let at = position(of: standby.id) { progress[at].presence.failingSince = nil }
             let reason =
                 places.contains(where: standby.canReplace)
                 ? unreadiness(of: standby.id, state) : "there is no voter \(standby.kindAndZone)"
