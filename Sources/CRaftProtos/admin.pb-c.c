@@ -1762,6 +1762,51 @@ void   raft__admin__v1__change_groups_request__free_unpacked
   assert(message->base.descriptor == &raft__admin__v1__change_groups_request__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
+void   raft__admin__v1__back_up_response__init
+                     (Raft__Admin__V1__BackUpResponse         *message)
+{
+  static const Raft__Admin__V1__BackUpResponse init_value = RAFT__ADMIN__V1__BACK_UP_RESPONSE__INIT;
+  *message = init_value;
+}
+size_t raft__admin__v1__back_up_response__get_packed_size
+                     (const Raft__Admin__V1__BackUpResponse *message)
+{
+  assert(message->base.descriptor == &raft__admin__v1__back_up_response__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t raft__admin__v1__back_up_response__pack
+                     (const Raft__Admin__V1__BackUpResponse *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &raft__admin__v1__back_up_response__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t raft__admin__v1__back_up_response__pack_to_buffer
+                     (const Raft__Admin__V1__BackUpResponse *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &raft__admin__v1__back_up_response__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Raft__Admin__V1__BackUpResponse *
+       raft__admin__v1__back_up_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Raft__Admin__V1__BackUpResponse *)
+     protobuf_c_message_unpack (&raft__admin__v1__back_up_response__descriptor,
+                                allocator, len, data);
+}
+void   raft__admin__v1__back_up_response__free_unpacked
+                     (Raft__Admin__V1__BackUpResponse *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &raft__admin__v1__back_up_response__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
 void   raft__admin__v1__application_status__init
                      (Raft__Admin__V1__ApplicationStatus         *message)
 {
@@ -5292,7 +5337,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__list_groups_request__descripto
   (ProtobufCMessageInit) raft__admin__v1__list_groups_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__replica__field_descriptors[11] =
+static const ProtobufCFieldDescriptor raft__admin__v1__replica__field_descriptors[13] =
 {
   {
     "group",
@@ -5426,11 +5471,37 @@ static const ProtobufCFieldDescriptor raft__admin__v1__replica__field_descriptor
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "is_lacking",
+    12,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__Replica, is_lacking),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "durable_zones",
+    13,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__Replica, durable_zones),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__admin__v1__replica__field_indices_by_name[] = {
   4,   /* field[4] = applied */
+  12,   /* field[12] = durable_zones */
   8,   /* field[8] = generation */
   0,   /* field[0] = group */
+  11,   /* field[11] = is_lacking */
   6,   /* field[6] = is_resting */
   3,   /* field[3] = leader */
   9,   /* field[9] = learners */
@@ -5443,7 +5514,7 @@ static const unsigned raft__admin__v1__replica__field_indices_by_name[] = {
 static const ProtobufCIntRange raft__admin__v1__replica__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 11 }
+  { 0, 13 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__replica__descriptor =
 {
@@ -5453,14 +5524,14 @@ const ProtobufCMessageDescriptor raft__admin__v1__replica__descriptor =
   "Raft__Admin__V1__Replica",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__Replica),
-  11,
+  13,
   raft__admin__v1__replica__field_descriptors,
   raft__admin__v1__replica__field_indices_by_name,
   1,  raft__admin__v1__replica__number_ranges,
   (ProtobufCMessageInit) raft__admin__v1__replica__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__list_groups_response__field_descriptors[8] =
+static const ProtobufCFieldDescriptor raft__admin__v1__list_groups_response__field_descriptors[11] =
 {
   {
     "host",
@@ -5547,6 +5618,42 @@ static const ProtobufCFieldDescriptor raft__admin__v1__list_groups_response__fie
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "zone",
+    8,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__ListGroupsResponse, zone),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "places_groups",
+    9,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__ListGroupsResponse, places_groups),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "is_retired",
+    10,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__ListGroupsResponse, is_retired),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "backups",
     155,
     PROTOBUF_C_LABEL_NONE,
@@ -5561,19 +5668,22 @@ static const ProtobufCFieldDescriptor raft__admin__v1__list_groups_response__fie
 };
 static const unsigned raft__admin__v1__list_groups_response__field_indices_by_name[] = {
   4,   /* field[4] = addresses */
-  7,   /* field[7] = backups */
+  10,   /* field[10] = backups */
   3,   /* field[3] = has_more */
   0,   /* field[0] = host */
   1,   /* field[1] = is_draining */
+  9,   /* field[9] = is_retired */
+  8,   /* field[8] = places_groups */
   5,   /* field[5] = problem */
   2,   /* field[2] = replicas */
   6,   /* field[6] = set_aside */
+  7,   /* field[7] = zone */
 };
 static const ProtobufCIntRange raft__admin__v1__list_groups_response__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 155, 7 },
-  { 0, 8 }
+  { 155, 10 },
+  { 0, 11 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__list_groups_response__descriptor =
 {
@@ -5583,7 +5693,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__list_groups_response__descript
   "Raft__Admin__V1__ListGroupsResponse",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__ListGroupsResponse),
-  8,
+  11,
   raft__admin__v1__list_groups_response__field_descriptors,
   raft__admin__v1__list_groups_response__field_indices_by_name,
   2,  raft__admin__v1__list_groups_response__number_ranges,
@@ -5652,6 +5762,44 @@ const ProtobufCMessageDescriptor raft__admin__v1__change_groups_request__descrip
   raft__admin__v1__change_groups_request__field_indices_by_name,
   1,  raft__admin__v1__change_groups_request__number_ranges,
   (ProtobufCMessageInit) raft__admin__v1__change_groups_request__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor raft__admin__v1__back_up_response__field_descriptors[1] =
+{
+  {
+    "path",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__BackUpResponse, path),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned raft__admin__v1__back_up_response__field_indices_by_name[] = {
+  0,   /* field[0] = path */
+};
+static const ProtobufCIntRange raft__admin__v1__back_up_response__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 1 }
+};
+const ProtobufCMessageDescriptor raft__admin__v1__back_up_response__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "raft.admin.v1.BackUpResponse",
+  "BackUpResponse",
+  "Raft__Admin__V1__BackUpResponse",
+  "raft.admin.v1",
+  sizeof(Raft__Admin__V1__BackUpResponse),
+  1,
+  raft__admin__v1__back_up_response__field_descriptors,
+  raft__admin__v1__back_up_response__field_indices_by_name,
+  1,  raft__admin__v1__back_up_response__number_ranges,
+  (ProtobufCMessageInit) raft__admin__v1__back_up_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
 static const ProtobufCFieldDescriptor raft__admin__v1__application_status__field_descriptors[6] =

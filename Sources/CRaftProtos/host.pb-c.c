@@ -514,7 +514,7 @@ const ProtobufCMessageDescriptor raft__host__v1__message__descriptor =
   (ProtobufCMessageInit) raft__host__v1__message__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__host__v1__beat__field_descriptors[15] =
+static const ProtobufCFieldDescriptor raft__host__v1__beat__field_descriptors[17] =
 {
   {
     "address",
@@ -673,6 +673,30 @@ static const ProtobufCFieldDescriptor raft__host__v1__beat__field_descriptors[15
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "is_retired",
+    16,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__Beat, is_retired),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "deleted_count",
+    17,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__Beat, deleted_count),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "generation",
     155,
     PROTOBUF_C_LABEL_NONE,
@@ -699,18 +723,20 @@ static const ProtobufCFieldDescriptor raft__host__v1__beat__field_descriptors[15
 };
 static const unsigned raft__host__v1__beat__field_indices_by_name[] = {
   0,   /* field[0] = address */
+  14,   /* field[14] = deleted_count */
   6,   /* field[6] = disk */
-  13,   /* field[13] = generation */
+  15,   /* field[15] = generation */
   12,   /* field[12] = group_count */
   11,   /* field[11] = has_stalled_group */
   3,   /* field[3] = is_draining */
+  13,   /* field[13] = is_retired */
   4,   /* field[4] = is_stalled */
   2,   /* field[2] = leader_count */
   8,   /* field[8] = opened_at */
   10,   /* field[10] = outdated_run */
   9,   /* field[9] = position */
   7,   /* field[7] = run */
-  14,   /* field[14] = superseded */
+  16,   /* field[16] = superseded */
   5,   /* field[5] = unreachable */
   1,   /* field[1] = zone */
 };
@@ -718,8 +744,8 @@ static const ProtobufCIntRange raft__host__v1__beat__number_ranges[3 + 1] =
 {
   { 1, 0 },
   { 15, 12 },
-  { 155, 13 },
-  { 0, 15 }
+  { 155, 15 },
+  { 0, 17 }
 };
 const ProtobufCMessageDescriptor raft__host__v1__beat__descriptor =
 {
@@ -729,7 +755,7 @@ const ProtobufCMessageDescriptor raft__host__v1__beat__descriptor =
   "Raft__Host__V1__Beat",
   "raft.host.v1",
   sizeof(Raft__Host__V1__Beat),
-  15,
+  17,
   raft__host__v1__beat__field_descriptors,
   raft__host__v1__beat__field_indices_by_name,
   3,  raft__host__v1__beat__number_ranges,
@@ -787,7 +813,7 @@ const ProtobufCMessageDescriptor raft__host__v1__close__descriptor =
   (ProtobufCMessageInit) raft__host__v1__close__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__host__v1__question__field_descriptors[9] =
+static const ProtobufCFieldDescriptor raft__host__v1__question__field_descriptors[12] =
 {
   {
     "group",
@@ -897,14 +923,53 @@ static const ProtobufCFieldDescriptor raft__host__v1__question__field_descriptor
     0 | PROTOBUF_C_FIELD_FLAG_PACKED,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "kept",
+    10,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_UINT64,
+    offsetof(Raft__Host__V1__Question, n_kept),
+    offsetof(Raft__Host__V1__Question, kept),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_PACKED,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "deleted_from",
+    11,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__Question, deleted_from),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "retires",
+    12,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__Question, retires),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__host__v1__question__field_indices_by_name[] = {
   6,   /* field[6] = ballot */
+  10,   /* field[10] = deleted_from */
   2,   /* field[2] = founding */
   7,   /* field[7] = generations */
   0,   /* field[0] = group */
+  9,   /* field[9] = kept */
   1,   /* field[1] = kind */
   3,   /* field[3] = replaced */
+  11,   /* field[11] = retires */
   4,   /* field[4] = source */
   5,   /* field[5] = target */
   8,   /* field[8] = voters */
@@ -912,7 +977,7 @@ static const unsigned raft__host__v1__question__field_indices_by_name[] = {
 static const ProtobufCIntRange raft__host__v1__question__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 9 }
+  { 0, 12 }
 };
 const ProtobufCMessageDescriptor raft__host__v1__question__descriptor =
 {
@@ -922,14 +987,14 @@ const ProtobufCMessageDescriptor raft__host__v1__question__descriptor =
   "Raft__Host__V1__Question",
   "raft.host.v1",
   sizeof(Raft__Host__V1__Question),
-  9,
+  12,
   raft__host__v1__question__field_descriptors,
   raft__host__v1__question__field_indices_by_name,
   1,  raft__host__v1__question__number_ranges,
   (ProtobufCMessageInit) raft__host__v1__question__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__host__v1__answer__field_descriptors[15] =
+static const ProtobufCFieldDescriptor raft__host__v1__answer__field_descriptors[20] =
 {
   {
     "code",
@@ -1111,14 +1176,76 @@ static const ProtobufCFieldDescriptor raft__host__v1__answer__field_descriptors[
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "is_damaged",
+    16,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__Answer, is_damaged),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "stalled",
+    17,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_UINT64,
+    offsetof(Raft__Host__V1__Answer, n_stalled),
+    offsetof(Raft__Host__V1__Answer, stalled),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_PACKED,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "progress",
+    18,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__Answer, progress),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "was_deleted",
+    19,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__Answer, was_deleted),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "deleted_names",
+    20,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__Answer, deleted_names),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__host__v1__answer__field_indices_by_name[] = {
   0,   /* field[0] = code */
   5,   /* field[5] = configuration */
+  19,   /* field[19] = deleted_names */
   13,   /* field[13] = ended */
   4,   /* field[4] = founding */
   8,   /* field[8] = generation */
   3,   /* field[3] = incarnation */
+  15,   /* field[15] = is_damaged */
   7,   /* field[7] = is_done */
   12,   /* field[12] = is_starting */
   2,   /* field[2] = knowledge */
@@ -1127,12 +1254,15 @@ static const unsigned raft__host__v1__answer__field_indices_by_name[] = {
   6,   /* field[6] = leader */
   14,   /* field[14] = memory */
   1,   /* field[1] = message */
+  17,   /* field[17] = progress */
+  16,   /* field[16] = stalled */
   11,   /* field[11] = stop_reason */
+  18,   /* field[18] = was_deleted */
 };
 static const ProtobufCIntRange raft__host__v1__answer__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 15 }
+  { 0, 20 }
 };
 const ProtobufCMessageDescriptor raft__host__v1__answer__descriptor =
 {
@@ -1142,7 +1272,7 @@ const ProtobufCMessageDescriptor raft__host__v1__answer__descriptor =
   "Raft__Host__V1__Answer",
   "raft.host.v1",
   sizeof(Raft__Host__V1__Answer),
-  15,
+  20,
   raft__host__v1__answer__field_descriptors,
   raft__host__v1__answer__field_indices_by_name,
   1,  raft__host__v1__answer__number_ranges,

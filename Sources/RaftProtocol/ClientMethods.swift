@@ -65,6 +65,8 @@ package enum ClientMethods {
         id: 21, name: "raft.admin.v1.Host/ListGroups", purpose: .admin, roles: [.admin], also: [.observer, .backup])
     package static let changeGroups = Method(
         id: 22, name: "raft.admin.v1.Host/ChangeGroups", purpose: .admin, roles: [.admin])
+    package static let backUp = Method(
+        id: 30, name: "raft.admin.v1.Host/BackUp", purpose: .admin, roles: [.admin], also: [.backup])
 
     package static let listAgenda = Method(
         id: 28, name: "raft.admin.v1.Node/ListAgenda", purpose: .admin, roles: [.admin])

@@ -29,7 +29,9 @@ struct HostCodecTests {
         (report.isStarting, report.ended, report.met) = (true, [.max, 1], [hello.incarnation])
         (report.claim.promised, report.claim.accepted, report.claim.founding) = (5, 4, founding)
         (report.generation, report.last, report.stopReason) = (6, LogID(term: 7, index: 8), "why")
-        report.isRecovering = true
+        (report.isRecovering, report.isDamaged, report.wasDeleted) = (true, true, true)
+        (report.stalled, report.progress, report.deletedNames) = ([2, 300], 7, ["a", "b"])
+        (beat.isRetired, beat.deletedCount) = (true, 3)
         var heartbeat = HeartbeatRequest(
             term: 3, leader: 1, stream: StreamID(rawValue: 4), round: 5, commit: 6, leaderCommit: 7)
         heartbeat.rests = true
@@ -44,6 +46,8 @@ struct HostCodecTests {
             .join(replacing: report.incarnation),
             .move(from: 1, to: 2), .end, .bury([]), .bury([.max, 2]), .supersede([3]), .claim(ballot: 4, nil),
             .claim(ballot: .max, founding), .join(replacing: nil, for: Move(of: 7, from: 1, beside: [1, 2])), .catchUp,
+            .place(.move(from: 1, to: 4), voters: [1, 2]), .place(.keep([1]), voters: [1, 2]), .listDeleted(from: 0),
+            .retire,
         ]
         let snapshot = try manifest()
         let peerRequests: [PeerRequest] = [

@@ -54,6 +54,7 @@ typedef struct Raft__Admin__V1__ListGroupsRequest Raft__Admin__V1__ListGroupsReq
 typedef struct Raft__Admin__V1__Replica Raft__Admin__V1__Replica;
 typedef struct Raft__Admin__V1__ListGroupsResponse Raft__Admin__V1__ListGroupsResponse;
 typedef struct Raft__Admin__V1__ChangeGroupsRequest Raft__Admin__V1__ChangeGroupsRequest;
+typedef struct Raft__Admin__V1__BackUpResponse Raft__Admin__V1__BackUpResponse;
 typedef struct Raft__Admin__V1__ApplicationStatus Raft__Admin__V1__ApplicationStatus;
 typedef struct Raft__Admin__V1__ListAgendaRequest Raft__Admin__V1__ListAgendaRequest;
 typedef struct Raft__Admin__V1__AgendaItem Raft__Admin__V1__AgendaItem;
@@ -1009,10 +1010,18 @@ struct  Raft__Admin__V1__Replica
    * The source of an unfinished move to this host, or 0.
    */
   uint64_t moving_from;
+  /*
+   * It does not hold all its data and its vote yet.
+   */
+  protobuf_c_boolean is_lacking;
+  /*
+   * In how many zones each write needs a copy.
+   */
+  uint64_t durable_zones;
 };
 #define RAFT__ADMIN__V1__REPLICA__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__replica__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0, 0,NULL, 0, (char *)protobuf_c_empty_string, 0, 0,NULL, 0 }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0, 0,NULL, 0, (char *)protobuf_c_empty_string, 0, 0,NULL, 0, 0, 0 }
 
 
 struct  Raft__Admin__V1__ListGroupsResponse
@@ -1044,10 +1053,16 @@ struct  Raft__Admin__V1__ListGroupsResponse
    * Only on a host that makes regular backups.
    */
   Raft__Admin__V1__Backups *backups;
+  char *zone;
+  /*
+   * Whether its groups move by themselves.
+   */
+  protobuf_c_boolean places_groups;
+  protobuf_c_boolean is_retired;
 };
 #define RAFT__ADMIN__V1__LIST_GROUPS_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__list_groups_response__descriptor) \
-    , 0, 0, 0,NULL, 0, 0,NULL, (char *)protobuf_c_empty_string, 0,NULL, NULL }
+    , 0, 0, 0,NULL, 0, 0,NULL, (char *)protobuf_c_empty_string, 0,NULL, NULL, (char *)protobuf_c_empty_string, 0, 0 }
 
 
 struct  Raft__Admin__V1__ChangeGroupsRequest
@@ -1055,12 +1070,12 @@ struct  Raft__Admin__V1__ChangeGroupsRequest
   ProtobufCMessage base;
   /*
    * 1 create, 2 move, 3 delete, 4 delete by force, 5 drain this host, 6 end its drain, 7 recover on this host,
-   * 8 discard its replica, 9 forget another host.
+   * 8 discard its replica, 9 forget another host, 10 retire a host.
    */
   uint32_t kind;
   char *group;
   /*
-   * For create: the founders. For move: the source and the target. For forget: that host.
+   * For create: the founders. For move: the source and the target. For forget and retire: that host.
    */
   size_t n_hosts;
   uint64_t *hosts;
@@ -1068,6 +1083,19 @@ struct  Raft__Admin__V1__ChangeGroupsRequest
 #define RAFT__ADMIN__V1__CHANGE_GROUPS_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__change_groups_request__descriptor) \
     , 0, (char *)protobuf_c_empty_string, 0,NULL }
+
+
+struct  Raft__Admin__V1__BackUpResponse
+{
+  ProtobufCMessage base;
+  /*
+   * The new file, on that host.
+   */
+  char *path;
+};
+#define RAFT__ADMIN__V1__BACK_UP_RESPONSE__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__back_up_response__descriptor) \
+    , (char *)protobuf_c_empty_string }
 
 
 struct  Raft__Admin__V1__ApplicationStatus
@@ -1903,6 +1931,25 @@ Raft__Admin__V1__ChangeGroupsRequest *
 void   raft__admin__v1__change_groups_request__free_unpacked
                      (Raft__Admin__V1__ChangeGroupsRequest *message,
                       ProtobufCAllocator *allocator);
+/* Raft__Admin__V1__BackUpResponse methods */
+void   raft__admin__v1__back_up_response__init
+                     (Raft__Admin__V1__BackUpResponse         *message);
+size_t raft__admin__v1__back_up_response__get_packed_size
+                     (const Raft__Admin__V1__BackUpResponse   *message);
+size_t raft__admin__v1__back_up_response__pack
+                     (const Raft__Admin__V1__BackUpResponse   *message,
+                      uint8_t             *out);
+size_t raft__admin__v1__back_up_response__pack_to_buffer
+                     (const Raft__Admin__V1__BackUpResponse   *message,
+                      ProtobufCBuffer     *buffer);
+Raft__Admin__V1__BackUpResponse *
+       raft__admin__v1__back_up_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   raft__admin__v1__back_up_response__free_unpacked
+                     (Raft__Admin__V1__BackUpResponse *message,
+                      ProtobufCAllocator *allocator);
 /* Raft__Admin__V1__ApplicationStatus methods */
 void   raft__admin__v1__application_status__init
                      (Raft__Admin__V1__ApplicationStatus         *message);
@@ -2117,6 +2164,9 @@ typedef void (*Raft__Admin__V1__ListGroupsResponse_Closure)
 typedef void (*Raft__Admin__V1__ChangeGroupsRequest_Closure)
                  (const Raft__Admin__V1__ChangeGroupsRequest *message,
                   void *closure_data);
+typedef void (*Raft__Admin__V1__BackUpResponse_Closure)
+                 (const Raft__Admin__V1__BackUpResponse *message,
+                  void *closure_data);
 typedef void (*Raft__Admin__V1__ApplicationStatus_Closure)
                  (const Raft__Admin__V1__ApplicationStatus *message,
                   void *closure_data);
@@ -2178,6 +2228,7 @@ extern const ProtobufCMessageDescriptor raft__admin__v1__list_groups_request__de
 extern const ProtobufCMessageDescriptor raft__admin__v1__replica__descriptor;
 extern const ProtobufCMessageDescriptor raft__admin__v1__list_groups_response__descriptor;
 extern const ProtobufCMessageDescriptor raft__admin__v1__change_groups_request__descriptor;
+extern const ProtobufCMessageDescriptor raft__admin__v1__back_up_response__descriptor;
 extern const ProtobufCMessageDescriptor raft__admin__v1__application_status__descriptor;
 extern const ProtobufCMessageDescriptor raft__admin__v1__list_agenda_request__descriptor;
 extern const ProtobufCMessageDescriptor raft__admin__v1__agenda_item__descriptor;

@@ -138,10 +138,18 @@ struct  Raft__Host__V1__Beat
    */
   size_t n_superseded;
   uint64_t *superseded;
+  /*
+   * The fields below came with 0.5.0. It is to give up all its replicas.
+   */
+  protobuf_c_boolean is_retired;
+  /*
+   * How many names of deleted groups it knows.
+   */
+  uint64_t deleted_count;
 };
 #define RAFT__HOST__V1__BEAT__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__host__v1__beat__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0, 0,NULL, 0, 0, 0, 0, 0, 0, 0, 0, 0,NULL }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0, 0,NULL, 0, 0, 0, 0, 0, 0, 0, 0, 0,NULL, 0, 0 }
 
 
 struct  Raft__Host__V1__Close
@@ -190,14 +198,27 @@ struct  Raft__Host__V1__Question
   size_t n_generations;
   uint64_t *generations;
   /*
-   * For join: the other voters.
+   * For join: the other voters. For move and `kept`: the voters for which the planner has chosen this step.
    */
   size_t n_voters;
   uint64_t *voters;
+  /*
+   * The fields below came with 0.5.0. For inquire: the leader removes all voters but these.
+   */
+  size_t n_kept;
+  uint64_t *kept;
+  /*
+   * For inquire: list the names of deleted groups, from this position on. The first is 1.
+   */
+  uint64_t deleted_from;
+  /*
+   * For inquire: an operator has retired the host.
+   */
+  protobuf_c_boolean retires;
 };
 #define RAFT__HOST__V1__QUESTION__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__host__v1__question__descriptor) \
-    , (char *)protobuf_c_empty_string, 0, {0,NULL}, 0, 0, 0, 0, 0,NULL, 0,NULL }
+    , (char *)protobuf_c_empty_string, 0, {0,NULL}, 0, 0, 0, 0, 0,NULL, 0,NULL, 0,NULL, 0, 0 }
 
 
 struct  Raft__Host__V1__Answer
@@ -240,10 +261,28 @@ struct  Raft__Host__V1__Answer
   size_t n_ended;
   uint64_t *ended;
   Raft__Host__V1__Memory *memory;
+  /*
+   * The fields below came with 0.5.0. The replica has stopped because of its files.
+   */
+  protobuf_c_boolean is_damaged;
+  /*
+   * Of a leader: the members that do not catch up, and a number that changes while a snapshot gets on towards a learner.
+   */
+  size_t n_stalled;
+  uint64_t *stalled;
+  uint64_t progress;
+  /*
+   * Another host has said that a group of this name was deleted.
+   */
+  protobuf_c_boolean was_deleted;
+  /*
+   * For `deleted_from`: names, with a space between them.
+   */
+  char *deleted_names;
 };
 #define RAFT__HOST__V1__ANSWER__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__host__v1__answer__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, {0,NULL}, {0,NULL}, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0, 0,NULL, NULL }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, {0,NULL}, {0,NULL}, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0, 0,NULL, NULL, 0, 0,NULL, 0, 0, (char *)protobuf_c_empty_string }
 
 
 struct  Raft__Host__V1__Memory

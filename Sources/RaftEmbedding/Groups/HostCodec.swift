@@ -87,6 +87,7 @@ enum HostCodec {
         }
         body.outdated_run = beat.outdatedRun
         body.has_stalled_group = beat.hasStalledGroup ? 1 : 0
+        (body.is_retired, body.deleted_count) = (beat.isRetired ? 1 : 0, UInt64(clamping: beat.deletedCount))
         body.generation = beat.generation.id
         (body.superseded, body.n_superseded) = list(beat.generation.superseded, in: arena)
         return body
@@ -126,6 +127,18 @@ enum HostCodec {
             }
         case .move(let source, let target):
             (body.kind, body.source, body.target) = (6, source.rawValue, target.rawValue)
+        // 0.4.0 takes the first for an ordinary move, and the other two for inquiries.
+        case .place(let change, let voters):
+            (body.voters, body.n_voters) = list(voters.map(\.rawValue), in: arena)
+            switch change {
+            case .move(let source, let target):
+                (body.kind, body.source, body.target) = (6, source.rawValue, target.rawValue)
+            case .keep(let kept):
+                body.kind = 1
+                (body.kept, body.n_kept) = list(kept.map(\.rawValue), in: arena)
+            }
+        case .listDeleted(let position): (body.kind, body.deleted_from) = (1, UInt64(clamping: position) + 1)
+        case .retire: (body.kind, body.retires) = (1, 1)
         case .end: body.kind = 7
         case .bury(let lineage):
             body.kind = 8
@@ -153,6 +166,10 @@ enum HostCodec {
             (body.last_term, body.last_index) = (report.last.term.rawValue, report.last.index.rawValue)
             body.stop_reason = arena.string((report.stopReason ?? "").cut(toBytes: maximumTextBytes))
             (body.ended, body.n_ended) = list(report.ended, in: arena)
+            (body.is_damaged, body.was_deleted) = (report.isDamaged ? 1 : 0, report.wasDeleted ? 1 : 0)
+            (body.stalled, body.n_stalled) = list(report.stalled.map(\.rawValue), in: arena)
+            body.progress = report.progress
+            body.deleted_names = arena.string(report.deletedNames.joined(separator: " "))
             var memory = Raft__Host__V1__Memory()
             raft__host__v1__memory__init(&memory)
             (memory.promised, memory.accepted) = (report.claim.promised, report.claim.accepted)
@@ -208,6 +225,7 @@ enum HostCodec {
                 (beat.isStalled, beat.outdatedRun) = (field.is_stalled != 0, field.outdated_run)
                 beat.hasStalledGroup = field.has_stalled_group != 0
                 beat.groupCount = Int(field.group_count)
+                (beat.isRetired, beat.deletedCount) = (field.is_retired != 0, Int(clamping: field.deleted_count))
                 beat.unreachable = numbers(field.unreachable, field.n_unreachable).map { NodeID($0) }
                 beat.generation = HostGeneration(
                     id: field.generation, superseded: numbers(field.superseded, field.n_superseded))
@@ -238,20 +256,26 @@ enum HostCodec {
 
     private static func request(_ question: Raft__Host__V1__Question) throws(RPCStatus) -> GroupRequest {
         let generations = numbers(question.generations, question.n_generations)
+        let voters = numbers(question.voters, question.n_voters).map { NodeID($0) }
         switch question.kind {
+        case 1 where question.retires != 0: return .retire
+        case 1 where question.deleted_from != 0: return .listDeleted(from: Int(clamping: question.deleted_from - 1))
+        case 1 where question.n_kept > 0:
+            return .place(.keep(numbers(question.kept, question.n_kept).map { NodeID($0) }), voters: voters)
         case 1 where question.ballot != 0: return .claim(ballot: question.ballot, try configuration(question.founding))
         case 1: return generations.isEmpty ? .inquire : .supersede(generations)
         case 2: return .confirm
         case 3: if let founding = try configuration(question.founding) { return .found(founding) }
         case 4: return .campaign
         case 5:
-            let move = Move(
-                of: generations.first ?? 0, from: NodeID(question.source),
-                beside: numbers(question.voters, question.n_voters).map { NodeID($0) })
+            let move = Move(of: generations.first ?? 0, from: NodeID(question.source), beside: voters)
             return .join(
                 replacing: question.replaced == 0 ? nil : Incarnation(rawValue: question.replaced),
                 for: question.source == 0 ? nil : move)
-        case 6: return .move(from: NodeID(question.source), to: NodeID(question.target))
+        case 6:
+            let (source, target) = (NodeID(question.source), NodeID(question.target))
+            return voters.isEmpty
+                ? .move(from: source, to: target) : .place(.move(from: source, to: target), voters: voters)
         case 7: return .end
         case 8: return .bury(generations)
         case 9: return .catchUp
@@ -280,6 +304,10 @@ enum HostCodec {
             report.isRecovering = memory.is_recovering != 0
             report.met = numbers(memory.met, memory.n_met).map { Incarnation(rawValue: $0) }
         }
+        (report.isDamaged, report.wasDeleted) = (answer.is_damaged != 0, answer.was_deleted != 0)
+        report.stalled = numbers(answer.stalled, answer.n_stalled).map { NodeID($0) }
+        report.progress = answer.progress
+        report.deletedNames = ProtobufCodec.string(answer.deleted_names).split(separator: " ").map(String.init)
         report.isStarting = answer.is_starting != 0
         report.generation = answer.generation == 0 ? nil : answer.generation
         report.last = LogID(term: Term(answer.last_term), index: LogIndex(answer.last_index))

@@ -48,6 +48,13 @@ package struct HostBeat: Hashable, Sendable {
     /// The size of its ``GroupLayout``; 0 without one.
     package var groupCount = 0
     package var generation = HostGeneration()
+    /// Whether an operator has told it to give up all its replicas.
+    package var isRetired = false
+    /// How many names of deleted groups it knows; see ``GroupRequest/listDeleted(from:)``.
+    package var deletedCount = 0
+
+    /// Whether it is a ``DamagedHost``, which has no directory.
+    var waitsToRejoin: Bool { isStalled && disk == nil }
 
     package init(address: String, zone: String?) {
         self.address = address
@@ -112,10 +119,25 @@ package enum GroupRequest: Hashable, Sendable {
     case join(replacing: Incarnation?, for: Move? = nil)
     /// Makes the leader take the next step of a move.
     case move(from: NodeID, to: NodeID)
+    /// Makes the leader take a step for the planner, if the group still has these voters.
+    case place(PlacementChange, voters: [NodeID])
+    /// Asks for some names of deleted groups, from this position in the list that the host has kept since its start.
+    case listDeleted(from: Int)
+    /// Tells the host that an operator has retired it.
+    case retire
     /// Makes the leader commit the end of the group.
     case end
     /// Ends the replica of a deleted group with this ``GroupReport/lineage``.
     case bury([UInt64])
+}
+
+/// What the planner asks of a leader.
+package enum PlacementChange: Hashable, Sendable {
+    /// The next step of a move. With the same host twice, that host gets a replica. From a learner to a voter, the learner
+    /// is removed.
+    case move(from: NodeID, to: NodeID)
+    /// Removes all other voters.
+    case keep([NodeID])
 }
 
 /// A move, as its target remembers it.
@@ -160,6 +182,16 @@ package struct GroupReport: Hashable, Sendable {
     package var last = LogID.zero
     /// Why the replica has stopped; nil if it runs.
     package var stopReason: String?
+    /// Whether it has stopped because its files are damaged, or are an old copy.
+    package var isDamaged = false
+    /// Of a leader: the members that answer, but do not catch up.
+    package var stalled: [NodeID] = []
+    /// Of a leader: changes as long as a snapshot gets on towards a learner.
+    package var progress: UInt64 = 0
+    /// Whether another host has told this one that a group of this name was deleted.
+    package var wasDeleted = false
+    /// The answer to ``GroupRequest/listDeleted(from:)``.
+    package var deletedNames: [String] = []
     /// Whether the replica has yet to start, and so cannot say what it holds.
     package var isStarting = false
     /// Whether the host is asking the others about a recovery of its own.

@@ -62,6 +62,9 @@ package struct GroupList: Hashable, MappedMessage {
         package var generation: UInt64 = 0
         /// The source of an unfinished move to this host.
         package var movingFrom: NodeID?
+        /// Whether it does not hold all its data and its vote yet.
+        package var isLacking = false
+        package var durableZones: UInt64 = 0
 
         package init(of group: String) { self.group = group }
     }
@@ -77,6 +80,10 @@ package struct GroupList: Hashable, MappedMessage {
     package var setAside: [String] = []
     /// Nil if the host makes no regular backups.
     package var backups: MemberStatus.Backups?
+    package var zone: String?
+    /// Whether its groups move by themselves.
+    package var placesGroups = false
+    package var isRetired = false
 
     package init(host: NodeID) { self.host = host }
 
@@ -92,6 +99,19 @@ package struct GroupList: Hashable, MappedMessage {
         field(&problem, &message.problem)
         field.list(&setAside, &message.set_aside, &message.n_set_aside)
         field.message(&backups, &message.backups)
+        field(&zone, &message.zone)
+        field(&placesGroups, &message.places_groups)
+        field(&isRetired, &message.is_retired)
+    }
+}
+
+package struct BackUpResponse: Hashable, MappedMessage {
+    package var path: String
+    package init(path: String) { self.path = path }
+
+    package static let format = MessageFormat(raft__admin__v1__back_up_response__init, Self(path: ""), budget: 16_384)
+    package mutating func map(_ message: inout Raft__Admin__V1__BackUpResponse, _ field: FieldMapper) {
+        field(&path, &message.path)
     }
 }
 
@@ -104,6 +124,7 @@ package enum GroupChange: Hashable, Sendable {
     case recover(String)
     case discard(String)
     case forget(NodeID)
+    case retire(NodeID)
 
     package func encoded() -> [UInt8] {
         let (kind, group, hosts): (UInt64, String, [NodeID]) =
@@ -115,6 +136,7 @@ package enum GroupChange: Hashable, Sendable {
             case .recover(let group): (7, group, [])
             case .discard(let group): (8, group, [])
             case .forget(let host): (9, "", [host])
+            case .retire(let host): (10, "", [host])
             }
         var writer = WireWriter()
         writer.put(1, kind)
@@ -138,6 +160,7 @@ package enum GroupChange: Hashable, Sendable {
             case 7: return .recover(group)
             case 8: return .discard(group)
             case 9 where hosts.count == 1: return .forget(hosts[0])
+            case 10 where hosts.count == 1: return .retire(hosts[0])
             default: throw RPCStatus(refusing: "an unknown change of groups; the client may be of a newer release")
             }
         }
@@ -158,5 +181,7 @@ extension GroupList.Replica: MappedMessage {
         field(&problem, &message.problem)
         field(&generation, &message.generation)
         field(&movingFrom, &message.moving_from)
+        field(&isLacking, &message.is_lacking)
+        field(&durableZones, &message.durable_zones)
     }
 }
