@@ -29,15 +29,33 @@ public final class NIOLoop: Loop, @unchecked Sendable {
         eventLoop.execute { self.drain() }
     }
 
-    /// Runs the posted units and those that they post in turn, up to a limit, so that sockets are not starved.
+    /// Runs the posted units and those that they post in turn, up to limits of rounds and of time, so that sockets and
+    /// timers are not starved.
     private func drain() {
+        var end: Instant?
         for _ in 0..<64 where !local.isEmpty {
             swap(&local, &running)
-            for unit in running { unit.activate() }
+            for position in running.indices {
+                running[position].activate()
+                // A single node never has so many, and so never reads the clock.
+                guard position % 32 == 31 else { continue }
+                let time = now
+                end = end ?? time + Self.longestTurn
+                if let end, time >= end { return yield(after: position) }
+            }
             running.removeAll(keepingCapacity: true)
         }
         isScheduled = !local.isEmpty
         if isScheduled { eventLoop.execute { self.drain() } }
+    }
+
+    private static let longestTurn = Duration.milliseconds(20)
+
+    /// The event loop looks at its sockets only when no task is due.
+    private func yield(after position: Int) {
+        local.insert(contentsOf: running[(position + 1)...], at: 0)
+        running.removeAll(keepingCapacity: true)
+        eventLoop.scheduleTask(in: .microseconds(100)) { self.drain() }.futureResult.whenFailure { _ in self.drain() }
     }
 
     public func after(_ delay: Duration, _ unit: any Activated) {

@@ -46,6 +46,12 @@ extension ClusterTiming {
             heartbeatInterval: (least / 8).rounded, electionTimeout: least...(least / 4 * 7 + furthest))
     }
 
+    func lengthened(toPercentage percentage: Int) -> ClusterTiming {
+        let (least, most) = (electionTimeout.lowerBound, electionTimeout.upperBound)
+        return ClusterTiming(
+            heartbeatInterval: heartbeatInterval, electionTimeout: least * percentage / 100...most * percentage / 100)
+    }
+
     /// Whether timers that were derived before should be replaced by these. Longer ones are needed at once; shorter ones
     /// are only worth an entry in the log if they save much.
     func isWorthReplacing(_ old: ClusterTiming, mayShorten: Bool) -> Bool {

@@ -26,10 +26,14 @@ package final class MemoryBudget: @unchecked Sendable {
     package var usedByteCount: Int { tails.used + uncommitted.used }
 }
 
-/// The hosts to which no group should hand its leadership, whatever it prefers: they are drained, or in trouble.
-package final class AvoidedHosts: @unchecked Sendable {
+/// What a host has found out about the others, for all its nodes.
+package final class HostConditions: @unchecked Sendable {
     // @unchecked: the nodes of a host share one loop, and only that uses it.
-    package var ids: Set<NodeID> = []
+
+    /// The hosts to which no group should hand its leadership, whatever it prefers: they are drained, or in trouble.
+    package var avoided: Set<NodeID> = []
+    /// See ``HostTimers/percentage``.
+    package var timeoutPercentage = 100
 
     package init() {}
 }
@@ -43,6 +47,16 @@ struct Unawaited: Equatable {
     var acknowledgements = false
 }
 
+/// Where a node on a host stands in the election of its group. The host limits how many take place at once.
+package enum Candidacy: Equatable, Sendable {
+    /// Its election timer has expired, and it waits for its turn.
+    case waiting
+    /// The same, and a caller or another voter needs it to campaign.
+    case needed
+    /// It campaigns, or has won and not committed an entry yet.
+    case running
+}
+
 /// What differs for a node that is one of many groups on a host.
 package final class HostShare: @unchecked Sendable {
     // @unchecked: only the node's loop uses what changes.
@@ -53,7 +67,7 @@ package final class HostShare: @unchecked Sendable {
     /// Replaces ``LeaderRules/noticeDelay``. Each of many groups is written to rarely, and would send a heartbeat per write.
     let noticeDelay: Duration
     private let budget: MemoryBudget
-    private let avoided: AvoidedHosts
+    private let conditions: HostConditions
     private var tailBytes = 0
     private var uncommittedBytes = 0
     /// Empty until the node has been busy.
@@ -64,17 +78,31 @@ package final class HostShare: @unchecked Sendable {
     /// As of the last step. Log and transport must report on the node's loop, and never during a step.
     var unawaited = Unawaited()
 
-    package init(_ budget: MemoryBudget, rests: Bool, noticeDelay: Duration, avoided: AvoidedHosts = AvoidedHosts()) {
-        self.avoided = avoided
+    /// Whether the node may begin a round of an election now. Otherwise it waits for ``RaftNode/campaignFirst()``.
+    package var mayCampaign: (ClusterConfiguration) -> Bool = { _ in true }
+    /// As of the last step. Set it to `running` when the node gets its turn.
+    package var candidacy: Candidacy?
+    package var onCandidacy: (Candidacy?) -> Void = { _ in }
+
+    package init(
+        _ budget: MemoryBudget, rests: Bool, noticeDelay: Duration, conditions: HostConditions = HostConditions()
+    ) {
+        self.conditions = conditions
         self.budget = budget
         self.rests = rests
         self.noticeDelay = noticeDelay
     }
 
-    func avoids(_ host: NodeID) -> Bool { avoided.ids.contains(host) }
+    func avoids(_ host: NodeID) -> Bool { conditions.avoided.contains(host) }
+
+    func lengthening(_ timing: ClusterTiming) -> ClusterTiming {
+        conditions.timeoutPercentage == 100 ? timing : timing.lengthened(toPercentage: conditions.timeoutPercentage)
+    }
 
     /// Counts what a node holds after a step, and tells it what it may hold.
-    func settle(_ state: inout NodeState, uncommitted: Int) {
+    func settle(_ state: inout NodeState, as role: NodeRole, uncommitted: Int) {
+        state.timeoutPercentage = conditions.timeoutPercentage
+        if candidacy != nil || state.awaitedTurn != nil || role == .candidate { noteCandidacy(state, role) }
         if newestIndex != state.log.last.index {
             newestIndex = state.log.last.index
             state.log.noteNewest(in: &workingSet)
@@ -83,6 +111,14 @@ package final class HostShare: @unchecked Sendable {
         let allowed = budget.tails.change(&tailBytes, to: state.log.footprint)
         state.shrinkTail(to: state.isResting ? 0 : allowed)
         _ = budget.tails.change(&tailBytes, to: state.log.footprint)
+    }
+
+    private func noteCandidacy(_ state: borrowing NodeState, _ role: NodeRole) {
+        let isOpening = role == .leader && state.log.term(at: state.commitIndex) != state.currentTerm
+        let current = role == .candidate || isOpening ? .running : state.awaitedTurn
+        guard current != candidacy else { return }
+        candidacy = current
+        onCandidacy(current)
     }
 
     /// Begins to load the node into the processor's cache.

@@ -9,7 +9,8 @@ enum Message: Sendable {
     case stop(PendingCompletion?)
     case triggerSnapshot(PendingSnapshot)
     case pushSnapshot(to: NodeID?, PendingSnapshot)
-    /// This member is to be the first leader of a new cluster, and need not wait for its election timer.
+    /// This member is to be the first leader of a new cluster, and need not wait for its election timer. Or it is
+    /// its turn to campaign on its host.
     case campaign
     /// Waits until everything committed so far is on disk in so many zones.
     case awaitCopies(Int, PendingCompletion)

@@ -121,7 +121,7 @@ final class RoleRunner<Rules: RoleRules> {
         _ rules: inout Rules, _ state: inout NodeState, _ role: NodeRole, _ status: inout NodeStatus, _ withPeers: Bool
     ) -> RoleReport {
         if let share = state.settings.environment.share {
-            share.settle(&state, uncommitted: rules.uncommittedBytes)
+            share.settle(&state, as: role, uncommitted: rules.uncommittedBytes)
             share.unawaited = rules.unawaited(state)
         }
         status.update(state, role: role)

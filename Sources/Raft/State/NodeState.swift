@@ -52,6 +52,10 @@ struct NodeState: ~Copyable, Sendable {
     /// The term in which this node's leader, which may be itself, has said that it rests; see ``Rest``.
     var restTerm: Term?
     var electionTimer = ElectionTimer()
+    /// Set instead of the election timer while this node waits for its host's leave to campaign.
+    var awaitedTurn: Candidacy?
+    /// By how much this node's host lengthens the election timeouts.
+    var timeoutPercentage = 100
     var pace = ElectionPace()
     var pauses = RecentPauses()
     /// Whether this node has stepped down for voters that reach more members. It is nearer to the next vote than they are, and
@@ -255,7 +259,11 @@ struct NodeState: ~Copyable, Sendable {
             return "it has set its data aside, and waits until a leader takes it back; that needs a majority without it"
         }
         // A witness does not campaign, so it remembers the last leader.
-        return outdatedCandidates.text(self) ?? (leader == nil ? unreachable.text(membership.current) : nil)
+        return outdatedCandidates.text(self) ?? (leader == nil ? unreachable.text(membership.current) ?? waitText : nil)
+    }
+
+    private var waitText: String? {
+        awaitedTurn == nil ? nil : "its host reaches too few voters, or is busy with other elections"
     }
 
     /// The error for calls that only a leader can serve.
@@ -295,7 +303,10 @@ struct NodeState: ~Copyable, Sendable {
 
     // The timers in force, and the election timer.
 
-    var timing: ClusterTiming { settings.timing(recorded: membership.timing, isLeader: leader == me) }
+    var timing: ClusterTiming {
+        let timing = settings.timing(recorded: membership.timing, isLeader: leader == me)
+        return timeoutPercentage == 100 ? timing : timing.lengthened(toPercentage: timeoutPercentage)
+    }
 
     /// Whether the timers in force follow from measured round trips.
     private var hasDerivedTiming: Bool { membership.timing != nil && settings.derivesTiming }
@@ -323,10 +334,21 @@ struct NodeState: ~Copyable, Sendable {
     }
 
     private mutating func resetElectionTimer(within usual: ClosedRange<Duration>) {
-        shortRounds = 0
+        (shortRounds, awaitedTurn) = (0, nil)
         let factor = pace.factor * (delaysElection ? 3 : 1)
         let range = factor == 1 ? usual : usual.lowerBound * factor...usual.upperBound * factor
         electionTimer.reset(now: now, range: range, random: &random)
+    }
+
+    /// Returns false if this node may begin a round of an election. Otherwise it now waits for its turn on its host.
+    mutating func awaitTurn(_ effects: inout Effects) -> Bool {
+        guard let share = settings.environment.share, let configuration = membership.current,
+            !share.mayCampaign(configuration)
+        else { return false }
+        (leader, awaitedTurn) = (nil, .waiting)
+        electionTimer.stop()
+        stopRelayingSnapshot(&effects)
+        return true
     }
 
     /// Shortens the election timer because the leader is known to be gone. Voters campaign at a random time within one

@@ -80,7 +80,8 @@ final class NodeHandle: PeerReceiver, KnowsMembers, Sendable {
 
     /// The timers in force.
     func timing(_ settings: borrowing Configuration) -> ClusterTiming {
-        settings.timing(recorded: published.withLock { $0.configuration?.policy.timing })
+        let timing = settings.timing(recorded: published.withLock { $0.configuration?.policy.timing })
+        return settings.environment.share?.lengthening(timing) ?? timing
     }
 
     /// Publishes the configuration that a step has decided on, before the effects of that step are performed.

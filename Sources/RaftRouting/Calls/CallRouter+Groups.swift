@@ -19,7 +19,7 @@ extension CallRouter {
             if let known = groups?[name] { return known }
             let router = CallRouter(
                 endpoints: endpoints, connector: Borrower(group: name, pool: pool), options: options, clock: clock,
-                random: random, executor: executor)
+                random: random, executor: executor, parent: self)
             groups?[name] = router
             return router
         }

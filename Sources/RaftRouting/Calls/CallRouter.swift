@@ -36,10 +36,12 @@ package final class CallRouter: Sendable {
             random: { .random(in: 0..<1) })
     }
 
-    /// - Parameter executor: runs the client's own tasks; nil for the default executor.
+    /// - Parameters:
+    ///   - executor: runs the client's own tasks; nil for the default executor.
+    ///   - parent: for the router of a group, that of its client.
     package init(
         endpoints: [String], connector: any Connector, options: RaftClientOptions, clock: any ClientClock,
-        random: @escaping @Sendable () -> Double, executor: (any TaskExecutor)? = nil
+        random: @escaping @Sendable () -> Double, executor: (any TaskExecutor)? = nil, parent: CallRouter? = nil
     ) {
         precondition(!endpoints.isEmpty, "a client needs at least one endpoint")
         self.endpoints = endpoints
@@ -49,7 +51,7 @@ package final class CallRouter: Sendable {
         self.executor = executor
         let directory = Locked(EndpointDirectory(endpoints: endpoints, usesAll: options.spreadsReads))
         self.directory = directory
-        leaderSearch = LeaderSearch(on: executor)
+        leaderSearch = LeaderSearch(on: executor, sharing: parent?.leaderSearch)
         pool = ConnectionPool(connector, clock: clock, timeout: options.connectTimeout, on: executor) {
             endpoint, time in
             let (now, jitter) = (clock.now, time == nil ? random() : 0)

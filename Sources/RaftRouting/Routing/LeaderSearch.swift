@@ -7,13 +7,26 @@ final class LeaderSearch: Sendable {
     private let current = Locked<SharedAttempt<Bool>?>(nil)
     private let executor: (any TaskExecutor)?
 
-    init(on executor: (any TaskExecutor)?) { self.executor = executor }
+    /// In how many groups of one client a call looks for the leader.
+    let searchCount: Locked<Int>
+
+    init(on executor: (any TaskExecutor)?, sharing other: LeaderSearch? = nil) {
+        self.executor = executor
+        searchCount = other?.searchCount ?? Locked(0)
+    }
+
+    /// The shortest pause between two rounds. All groups together make 80 a second, or each one every two seconds.
+    var leastPause: Duration {
+        let count = searchCount.withLock { $0 }
+        return count > 4 ? min(.microseconds(12_500) * count, .seconds(2)) : .zero
+    }
 
     /// - Returns: whether the caller looks for the leader from now on, until it calls ``end()``.
     func begin() -> Bool {
         current.withLock { current in
             guard current == nil else { return false }
             current = SharedAttempt(on: executor)
+            searchCount.withLock { $0 += 1 }
             return true
         }
     }
@@ -22,6 +35,7 @@ final class LeaderSearch: Sendable {
     func end() {
         current.withLock { current in
             defer { current = nil }
+            if current != nil { searchCount.withLock { $0 -= 1 } }
             return current
         }?.end(true)
     }

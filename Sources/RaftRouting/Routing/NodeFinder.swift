@@ -166,6 +166,8 @@ package final class NodeFinder {
         pause = min(pause * 2, client.options.maximumPause)
         if isSearch, !isSearching { isSearching = client.leaderSearch.begin() }
         if isSearch, isSearching { length = min(length, Self.searchPause) }
+        // With time left for another attempt.
+        if isSearch { length = max(length, min(client.leaderSearch.leastPause, left / 2)) }
         length = min(length * (0.5 + client.random() / 2), max(left, .zero))
         do {
             if isSearch, !isSearching {

@@ -65,10 +65,10 @@ extension CandidateRules {
             if let line = state.unreachable.line(state.membership.current, now: state.now) { effects.warn(line) }
             if let roundFactor { state.pace.noteExpiry(of: round, stretchedBy: roundFactor) }
             state.shortRounds = max(0, state.shortRounds - 1)
-            return startPreVote(&state, &effects)
+            return state.awaitTurn(&effects) ? .become(state.passiveRole) : startPreVote(&state, &effects)
         case .overslept(let duration):
             effects.warn("this node did not run for \(duration); it starts a new round of the election")
-            return startPreVote(&state, &effects)
+            return state.awaitTurn(&effects) ? .become(state.passiveRole) : startPreVote(&state, &effects)
         default:
             if let transition = Housekeeping.handle(message, &state, &effects) { return transition }
             if case .read(let call, _) = message {

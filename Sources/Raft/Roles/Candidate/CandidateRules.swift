@@ -32,6 +32,7 @@ struct CandidateRules: RoleRules {
     mutating func begin(_ state: inout NodeState, _ effects: inout Effects) -> Transition {
         guard !state.isStopping else { return .become(.stopped(nil)) }
         reason = describeReason(state)
+        state.awaitedTurn = nil
         state.leader = nil
         state.standsBack = false
         state.stopRelayingSnapshot(&effects)

@@ -21,6 +21,7 @@ actor Follower: RoleActor {
 // What a follower does with each message. `Housekeeping` has those that all roles but the leader treat alike.
 extension FollowerRules {
     mutating func handle(_ message: Message, _ state: inout NodeState, _ effects: inout Effects) -> Transition {
+        if state.awaitedTurn != nil { noteNeed(message, &state) }
         if earlyPreVotes.hold(message, state) { return .stay }
         if case .reply(.readIndex(let reply), let from) = message {
             state.reach.note(reply, from: from, now: state.now)
@@ -58,8 +59,9 @@ extension FollowerRules {
             if suspicion.confirm(&state, &effects) { state.shortenElectionTimeout() }
             return .stay
         case .campaign:
-            if state.currentTerm == 0 { state.electionTimer.set(state.now) }
-            return .stay
+            let hasTurn = state.awaitedTurn.take() != nil
+            if hasTurn || state.currentTerm == 0 { state.electionTimer.set(state.now) }
+            return hasTurn ? tick(&state, &effects) : .stay
         case .initialize(_, let call):
             Housekeeping.refuseInitialize(call, state, &effects)
             return .stay

@@ -32,7 +32,7 @@ struct FollowerRules: RoleRules {
             state.settings.reached(.soleVoterCampaigned)
             return .become(.candidate(isTransfer: false))
         }
-        state.resetElectionTimer()
+        if state.awaitedTurn == nil { state.resetElectionTimer() }
         return .stay
     }
 
@@ -73,7 +73,16 @@ struct FollowerRules: RoleRules {
             state.resetElectionTimer()
             return .stay
         }
-        return .become(.candidate(isTransfer: false))
+        return state.awaitTurn(&effects) ? .stay : .become(.candidate(isTransfer: false))
+    }
+
+    /// Notes a message that makes the election urgent: a call, or a candidate that cannot get this node's vote.
+    func noteNeed(_ message: Message, _ state: inout NodeState) {
+        switch message {
+        case .propose, .read, .changeMembership, .transfer: state.awaitedTurn = .needed
+        case .request(.vote(let request), _) where request.lastLog < state.log.last: state.awaitedTurn = .needed
+        default: break
+        }
     }
 
     /// Obeys the request only from the leader of the current term, and only if this log matches the leader's (R35).
@@ -93,7 +102,9 @@ struct FollowerRules: RoleRules {
         earlyPreVotes.endStep(&state, &effects)
         if state.isResting {
             state.electionTimer.stop()
-        } else if state.electionTimer.deadline == nil, stopAt == nil, state.settings.environment.share != nil {
+        } else if state.electionTimer.deadline == nil, stopAt == nil, state.awaitedTurn == nil,
+            state.settings.environment.share != nil
+        {
             state.resetElectionTimer()
         }
     }

@@ -5,6 +5,7 @@ struct LearnerRules: RoleRules {
 
     mutating func begin(_ state: inout NodeState, _ effects: inout Effects) -> Transition {
         state.electionTimer.stop()
+        state.awaitedTurn = nil
         return state.isStopping ? .become(.stopped(nil)) : .stay
     }
 

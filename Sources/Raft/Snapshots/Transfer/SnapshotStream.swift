@@ -32,6 +32,8 @@ actor SnapshotStream {
 
     /// The peer has all bytes before this offset.
     private var acknowledged: UInt64 = 0
+    /// The most that the peer has ever had. One that fails at the same place again and again makes no progress.
+    private var furthest: UInt64 = 0
     /// The offset of the next piece.
     private var next: UInt64 = 0
     /// The offset from which pieces were last sent again; nil once the peer has advanced.
@@ -198,8 +200,10 @@ actor SnapshotStream {
                 return retry("the peer reports \(offset) of \(manifest.byteCount) bytes")
             }
             if offset > acknowledged {
-                backoff.reset()
-                lastFailure = nil
+                if offset > furthest {
+                    backoff.reset()
+                    (furthest, lastFailure) = (offset, nil)
+                }
                 acknowledged = offset
                 window = min(window * 2, settings.maximumInflightSnapshotPieces)
                 rewoundTo = nil
