@@ -22,12 +22,15 @@ public struct HostConfiguration: Sendable {
     /// Whether the groups of replicated actors move by themselves: to added hosts, into more zones, and onto new disks.
     /// Give every host the same.
     public var movesActorGroups = true
-    /// With ``movesActorGroups``, how long a host may be silent before others take its replicas; nil for ever.
+    /// With ``movesActorGroups``, how long a host may be silent or unable to write, or a replica stopped, before it is
+    /// replaced; nil for ever.
     public var replacesHostsAfter: Duration? = .seconds(600)
 
     package var layout: GroupLayout?
     /// Whether the host was given no list of the others, so that those it remembers all count.
     package var recallsHosts = false
+    /// Whether the damaged replicas of groups that the program places are built again.
+    package var rejoins = false
 
     public init() {}
 
@@ -51,11 +54,11 @@ public struct HostConfiguration: Sendable {
 }
 
 extension Configuration {
-    /// The defaults for each of many groups: slower timers that are not derived, and less memory and log.
+    /// The defaults for each of many groups: slower timers, and less memory and log.
     package init(onHost id: NodeID, cluster: String) {
         self.init(id: id, cluster: cluster)
-        heartbeatInterval = .milliseconds(200)
-        electionTimeout = .milliseconds(1200)...(.milliseconds(2000))
+        deriveTiming(
+            from: .init(heartbeatInterval: .milliseconds(200), electionTimeout: .milliseconds(1200)...(.seconds(2))))
         maximumBackoff = .seconds(10)
         maximumInflightSnapshotPieces = 8
         snapshotPolicy = SnapshotPolicy(logBytes: 16 << 20)
@@ -65,7 +68,7 @@ extension Configuration {
     }
 }
 
-/// The groups of one host, as counted every five heartbeat intervals; every fifteen while thousands rest.
+/// The groups of one host, as counted every five heartbeat intervals; every fifteen while thousands are idle.
 public struct HostStatus: Hashable, Sendable {
     /// The groups of which this host has a replica.
     public var groupCount = 0
@@ -96,6 +99,13 @@ public struct HostStatus: Hashable, Sendable {
     package var lack: String? = "it is starting"
     /// In how many groups that is so.
     package var missingCount = 0
+    /// The groups whose replica here does not count yet, or any more.
+    package var lackingGroups: Set<String> = []
+    /// Why groups that it leads are not placed as they should be.
+    package var misplaced: [String: String] = [:]
+    package var isRetired = false
+    /// The least time that its groups wait for a leader.
+    package var electionTimeout = Duration.zero
     /// The source of each unfinished move to this host.
     package var moves: [String: NodeID] = [:]
 

@@ -19,7 +19,8 @@ final class HostConnection: HostListener, Activated, @unchecked Sendable {
     private let loop: any Loop
     private var channel: (any HostChannel)?
     private(set) var isEnded = false
-    var heardAt: Instant
+    private(set) var heardAt: Instant
+    private(set) var heardAtBeat: Int
     var isSilent = false
     /// Whether messages from the other host are dropped.
     var isIgnored = false
@@ -41,7 +42,7 @@ final class HostConnection: HostListener, Activated, @unchecked Sendable {
         self.connections = connections
         self.channel = channel
         loop = connections.loop
-        heardAt = loop.now
+        (heardAt, heardAtBeat) = (loop.now, connections.beatCount)
     }
 
     var isOpen: Bool { channel != nil }
@@ -54,6 +55,13 @@ final class HostConnection: HostListener, Activated, @unchecked Sendable {
         if !isDialled, message.byteCount > Link.largeBytes { bulk.append(message) } else { light.append(message) }
         if light.count >= Self.maximumLightCount, let channel { flush(&light, to: channel, isBulk: false) }
         post()
+    }
+
+    /// A beat does not wait for the groups that are ready to run.
+    func send(atOnce beat: HostBeat) {
+        guard let channel else { return }
+        light.append(.beat(beat))
+        flush(&light, to: channel, isBulk: false)
     }
 
     func send(inTurn message: HostMessage, of link: Link) {
@@ -107,13 +115,13 @@ final class HostConnection: HostListener, Activated, @unchecked Sendable {
     func opened(_ channel: any HostChannel) {
         guard !isEnded else { return channel.close("it is no longer needed") }
         self.channel = channel
-        heardAt = loop.now
+        (heardAt, heardAtBeat) = (loop.now, connections.beatCount)
         connections.opened(self)
     }
 
     func received(_ messages: [HostMessage], isBulk: Bool) {
         guard !isEnded, !isForeign else { return }
-        (heardAt, isSilent) = (loop.now, false)
+        (heardAt, heardAtBeat, isSilent) = (loop.now, connections.beatCount, false)
         for (position, message) in messages.enumerated() where !isEnded && !isIgnored {
             guard case .credit(let count) = message else {
                 deliver(

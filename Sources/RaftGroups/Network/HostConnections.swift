@@ -17,7 +17,9 @@ protocol HostConnectionsOwner: AnyObject {
     /// Takes a beat, and returns false if its host runs on an old copy of its directory.
     func heard(_ beat: HostBeat, from host: NodeID) -> Bool
     /// Hears of a host of another generation, and returns true if this one has joined that.
-    func heard(of other: HostGeneration, from host: NodeID) -> Bool
+    ///
+    /// - Parameter mayJoin: whether the operator has named that host, or none.
+    func heard(of other: HostGeneration, from host: NodeID, mayJoin: Bool) -> Bool
     func serve(_ request: GroupRequest, _ group: String, answer: @escaping HostConnections.Answer)
 }
 
@@ -46,6 +48,7 @@ final class HostConnections: @unchecked Sendable {
         var avoidedUntil = Instant.zero
         /// For how many beats only one of the two hosts has been able to call the other.
         var oneWayCount = 0
+        var times = BeatTimes()
 
         init(_ id: NodeID, at address: String) {
             self.id = id
@@ -77,7 +80,12 @@ final class HostConnections: @unchecked Sendable {
     var accepted: [HostConnection] = []
     var questions: [UInt64: Question] = [:]
     private let network: any HostNetwork
-    let timing: ClusterTiming
+    private(set) var timers: HostTimers
+    var timing: ClusterTiming { timers.timing }
+    private(set) var throttle = Throttle()
+    private var tickedAt: Instant?
+    /// Whether this process has not run for an election timeout before this beat.
+    private(set) var hasPaused = false
     /// The addresses that the operator has given. Others are learned from the hosts and from configurations.
     private(set) var listed: [NodeID: String]
     private var lastID: UInt64 = 0
@@ -87,11 +95,11 @@ final class HostConnections: @unchecked Sendable {
     private var waitingTransfers: Deque<Link> = []
 
     init(
-        _ me: NodeID, hosts: [NodeID: String], zone: String?, timing: ClusterTiming, _ network: any HostNetwork,
+        _ me: NodeID, hosts: [NodeID: String], zone: String?, timers: HostTimers, _ network: any HostNetwork,
         on loop: any Loop, logger: Logger
     ) {
         self.me = me
-        self.timing = timing
+        self.timers = timers
         self.network = network
         self.loop = loop
         self.logger = logger
@@ -125,30 +133,66 @@ final class HostConnections: @unchecked Sendable {
 
     func stop() {
         owner = nil
+        throttle.removeAll()
         for connection in sortedPeers.compactMap(\.connection) + accepted { connection.close("host \(me) has stopped") }
         failQuestions("host \(me) has stopped") { _ in true }
     }
 
     /// Called once per heartbeat interval.
-    func tick() {
+    ///
+    /// - Parameter hasElections: whether groups wait for their turn to campaign.
+    func tick(hasElections: Bool = false) {
         beatCount += 1
         let now = loop.now
         beat.unreachable = sortedPeers.filter { !$0.isReachable }.map(\.id)
         beginTransfers()
+        pace(hasElections: hasElections, now: now)
         for peer in sortedPeers {
             if peer.connection == nil, now >= peer.dialsAt { dial(peer) }
-            if let connection = peer.connection, connection.isOpen { connection.send(.beat(beat)) }
+            sendBeat(to: peer)
             peer.oneWayCount = peer.isReachable != isCalled(by: peer.id) ? peer.oneWayCount + 1 : 0
         }
+        let timing = timing
+        // In beats too, because after a pause of this process the answers still wait in its sockets.
+        let beatLimit = Int(timing.electionTimeout.lowerBound / timing.heartbeatInterval) - 1
         for connection in sortedPeers.compactMap(\.connection) + accepted
         where connection.isOpen && !connection.isSilent && now - connection.heardAt >= timing.electionTimeout.lowerBound
+            && beatCount - connection.heardAtBeat >= beatLimit
         {
             connection.isSilent = true
             for link in connection.sortedLinks where link.rests {
-                link.transport.receiver?.connectionBroke(from: connection.host)
+                throttled(.waking) {
+                    if connection.isSilent, !link.isEnded {
+                        link.transport.receiver?.connectionBroke(from: connection.host)
+                    }
+                }
             }
         }
+        while let block = throttle.next() { block.activate() }
         failQuestions("it does not answer") { $0.deadline <= now || peers[$0.host]?.connection?.isSilent == true }
+    }
+
+    private func sendBeat(to peer: Peer) {
+        guard let connection = peer.connection, connection.isOpen else { return }
+        peer.times.sent(isSilent: connection.isSilent, now: loop.now)
+        connection.send(atOnce: beat)
+    }
+
+    /// Adapts the timers and the throttle to how long the beats take.
+    private func pace(hasElections: Bool, now: Instant) {
+        let times = peers.values.filter(\.isReachable).map(\.times)
+        if let last = exchange(&tickedAt, with: now) {
+            hasPaused = now - last > timing.electionTimeout.lowerBound
+            timers.note(pause: now - last - timing.heartbeatInterval, now: now)
+        }
+        if beatCount % 5 == 0 { timers.note(roundTrips: times.compactMap(\.roundTrip), now: now) }
+        let limit = timing.heartbeatInterval * 3 / 2
+        throttle.tick(isCongested: times.contains { $0.delay(now: now) > limit }, hasElections: hasElections)
+    }
+
+    /// Does work that many groups may need at once: now, or in a later beat.
+    func throttled(_ work: Throttle.Work, _ body: @escaping @Sendable () -> Void) {
+        throttle.admit(work, Block(body))?.activate()
     }
 
     // MARK: Hosts
@@ -185,8 +229,13 @@ final class HostConnections: @unchecked Sendable {
         guard let peer = peers[connection.host] else { return }
         openedCount += 1
         if peer.failure.take() != nil { logger.notice("host \(peer.id) can be reached again") }
-        connection.send(.beat(beat))
-        for link in peer.parked.values.sorted(by: { $0.id < $1.id }) { begin(link) }
+        peer.times.connected()
+        sendBeat(to: peer)
+        for link in peer.parked.values.sorted(by: { $0.id < $1.id }) {
+            throttled(.openingLink) { [self] in
+                if peers[link.host]?.parked[link.id] != nil, !connection.isEnded { begin(link) }
+            }
+        }
         for id in questions.keys.sorted() where questions[id]?.host == peer.id {
             if let message = questions[id]?.message.take() { connection.send(message) }
         }
@@ -294,6 +343,11 @@ final class HostConnections: @unchecked Sendable {
         }
     }
 
+    /// Whether a snapshot for this host waits for its turn.
+    func isQueued(_ transport: ReplicaTransport, for host: NodeID) -> Bool {
+        waitingTransfers.contains { $0.transport === transport && $0.host == host }
+    }
+
     func forget(_ link: Link) {
         guard link.hello == nil else { return }
         peers[link.host]?.parked[link.id] = nil
@@ -310,13 +364,13 @@ final class HostConnections: @unchecked Sendable {
 
     /// - Parameter answer: called once, later, on the loop.
     func ask(_ host: NodeID, _ request: GroupRequest, _ group: String, answer: @escaping Answer) {
-        guard host != me, let peer = peers[host],
+        guard host != me || owner == nil else { return askItself(request, group, answer) }
+        guard let peer = peers[host],
             peer.isReachable || peer.failure == nil && peer.connection?.isOpen != true,
             owner != nil
         else {
             return loop.post(
                 Block { [self] in
-                    if host == me, let owner { return owner.serve(request, group, answer: answer) }
                     answer(.failure(unreachable(host, peers[host]?.failure ?? "it does not answer")))
                 })
         }
@@ -326,6 +380,17 @@ final class HostConnections: @unchecked Sendable {
             host: host, deadline: loop.now + timing.electionTimeout.upperBound * 3,
             message: peer.isReachable ? nil : message, answer: answer)
         if peer.isReachable { peer.connection?.send(message) } else { dial(peer) }
+    }
+
+    /// With a deadline too, because the answer may wait for a disk.
+    private func askItself(_ request: GroupRequest, _ group: String, _ answer: @escaping Answer) {
+        lastID += 1
+        questions[lastID] = Question(
+            host: me, deadline: loop.now + timing.electionTimeout.upperBound * 3, answer: answer)
+        loop.post(
+            Block { [self, id = lastID] in
+                owner?.serve(request, group) { [self] in questions.removeValue(forKey: id)?.answer($0) }
+            })
     }
 
     private func unreachable(_ host: NodeID, _ reason: String) -> RaftError {
@@ -391,8 +456,8 @@ final class HostConnections: @unchecked Sendable {
             }
             let peer = learn(connection.host, at: theirs.address)
             peer.beat = theirs
-            guard !connection.isDialled else { return }
-            connection.send(.beat(beat))
+            guard !connection.isDialled else { return peer.times.answered(now: loop.now) }
+            connection.send(atOnce: beat)
             dial(peer)
         case (.ask(let id, let group, let request), false):
             owner?.serve(request, group) { connection.send(.answer(id: id, $0)) }
@@ -404,7 +469,9 @@ final class HostConnections: @unchecked Sendable {
 
     /// A beat is the first message in each direction, so nothing else of another generation is ever heard.
     private func meet(_ generation: HostGeneration, on connection: HostConnection) {
-        guard owner?.heard(of: generation, from: connection.host) != true else {
+        // Anybody may call, such as a drill that lists the hosts of production.
+        let mayJoin = listed.keys.allSatisfy { $0 == me } || connection.isDialled && listed[connection.host] != nil
+        guard owner?.heard(of: generation, from: connection.host, mayJoin: mayJoin) != true else {
             for connection in sortedPeers.compactMap(\.connection) + accepted {
                 connection.close("host \(me) has joined restored hosts")
             }
@@ -465,7 +532,7 @@ final class HostConnections: @unchecked Sendable {
             return link.end(LinkEnd("the members have changed since the link was opened"), tellsOtherEnd: true)
         }
         link.rests = request.rests
-        if case .snapshot = request { hasReceivedSnapshot = true }
+        if case .snapshot = request { (hasReceivedSnapshot, link.transport.hasReceivedSnapshot) = (true, true) }
         receiver.receive(request, reply: link)
     }
 }

@@ -99,6 +99,7 @@ final class Link: PeerLink, ReplyPath, @unchecked Sendable {
         let delay = unansweredSince.take().map { loop.now - $0 } ?? .zero
         guard case .received(let count) = reply.outcome, count > receivedBytes else { return }
         receivedBytes = count
+        transport.deliveries[host, default: SnapshotDelivery()].note(count)
         if delay < transport.connections.timing.electionTimeout.lowerBound { advancedAt = loop.now }
     }
 

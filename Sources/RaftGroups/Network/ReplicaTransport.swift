@@ -1,5 +1,20 @@
 internal import Raft
 
+/// How far the snapshots for one host have got. A receiver without room takes the same first bytes again and again.
+struct SnapshotDelivery {
+    private static let maximumSetbackCount = 2
+
+    /// Grows with each piece that counts as progress.
+    private(set) var progress: UInt64 = 0
+    private var (latest, furthest, setbackCount) = (UInt64.zero, UInt64.zero, 0)
+
+    mutating func note(_ byteCount: UInt64) {
+        if byteCount <= latest { setbackCount += 1 }
+        if byteCount > furthest || setbackCount <= Self.maximumSetbackCount { progress += 1 }
+        (latest, furthest) = (byteCount, max(furthest, byteCount))
+    }
+}
+
 /// The transport of one replica: its links on the host's connections.
 final class ReplicaTransport: Transport, @unchecked Sendable {
     // @unchecked: belongs to the host's loop, which is its node's.
@@ -14,6 +29,10 @@ final class ReplicaTransport: Transport, @unchecked Sendable {
     /// How many records about peers are not yet durable, and the messages that wait for them.
     private(set) var holdCount = 0
     var held: [(link: Link, message: HostMessage)] = []
+    /// The snapshots that this replica has sent to each host since that became a learner.
+    var deliveries: [NodeID: SnapshotDelivery] = [:]
+    /// Whether a piece has arrived since the host last reset this.
+    var hasReceivedSnapshot = false
 
     init(_ connections: HostConnections) {
         self.connections = connections
