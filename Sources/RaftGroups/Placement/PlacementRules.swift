@@ -1,38 +1,59 @@
 internal import Raft
 
-/// Decides which hosts hold the groups of a ``GroupLayout``: in as many zones as possible, and then about as many each.
+/// Decides which hosts hold the groups of a ``GroupLayout``: `replicaCount` healthy voters in as many zones as possible, and
+/// then about as many on each host.
+///
+/// It remembers nothing. Each step follows from what is observed, so it continues from any state, whoever has made that.
 struct PlacementRules {
     struct Host {
         enum Condition {
             case fit
-            /// It gets no replica and loses none: it is drained, stalled, or has not been silent for long.
+            /// It gets no replica and loses none: it is drained, or has not been silent or stalled for long.
             case unfit
+            /// It has been silent for long.
             case lost
+            /// It is retired, or has not written for long.
+            case leaving
         }
         var id: NodeID
         /// A host without one is a zone of its own.
         var zone: String?
         var condition = Condition.fit
+        /// Whether the last move to it has failed. A repair then prefers any other host.
+        var hasFailed = false
+        /// Whether that was lately. It then gets only what no other host can take.
+        var isAvoided = false
     }
 
     struct Group {
         var voters: [NodeID]
         var learners: [NodeID] = []
-        /// Whether it has a leader, no stopped replica, and no change under way.
+        /// Whether it has a leader, and is not between two sets of voters.
         var isSettled = true
-        /// The members that answer, but have lost their replica.
-        var emptied: [NodeID] = []
-        /// The hosts that cannot take a new replica, such as those that still have an old one.
-        var occupied: [NodeID] = []
+        /// The members that do not store its entries at the moment.
+        var ailing: Set<NodeID> = []
+        /// Those that have not for long.
+        var stuck: Set<NodeID> = []
+        /// Those whose replica is gone or of no use. Their own host can take a new one.
+        var broken: Set<NodeID> = []
+        /// The hosts that cannot take a new replica: they still have an old one, or a move to them has failed.
+        var closed: Set<NodeID> = []
         /// The members that its leader reaches. Two hosts with a broken link would otherwise replace each other without end.
-        var reached: [NodeID] = []
+        var reached: Set<NodeID> = []
     }
 
-    /// With the same host twice, it gives that host a replica. From a learner to a voter, it removes the learner.
     struct Step: Equatable {
         var group: Int
-        var source, target: NodeID
+        var change: PlacementChange
+        /// The host that is being given a replica.
+        var target: NodeID?
     }
+
+    private typealias Loads = [NodeID: Int]
+    private typealias Swap = (source: NodeID, target: NodeID, gain: (cost: Int, load: Int))
+
+    /// How many groups get a new replica at once, because they lack one, and for a better spread.
+    private static let (maximumRepairCount, maximumSpreadCount) = (8, 4)
 
     private let hosts: [NodeID: Host]
     private let fit: [NodeID]
@@ -47,10 +68,12 @@ struct PlacementRules {
 
     /// The first voters of each group.
     func founders(ofGroups count: Int) -> [[NodeID]] {
-        var loads: [NodeID: Int] = [:]
+        var loads: Loads = [:]
         return (0..<count).map { _ in
             var voters: [NodeID] = []
-            while voters.count < replicaCount, let next = best(beside: voters, except: [], loads) {
+            while voters.count < replicaCount,
+                let next = best(of: fit.filter { !voters.contains($0) }, beside: voters, loads)
+            {
                 voters.append(next)
                 loads[next, default: 0] += 1
             }
@@ -58,45 +81,128 @@ struct PlacementRules {
         }
     }
 
-    /// The most urgent move. Each one that is no repair lowers a group's cost or evens the loads, so the moves end.
-    func next(_ groups: [Group]) -> Step? {
-        let loads = Dictionary(groups.flatMap(\.voters).map { ($0, 1) }, uniquingKeysWith: +)
-        var chosen: (step: Step?, gain: (cost: Int, load: Int)) = (nil, (0, 1))
-        for (index, group) in groups.enumerated() where group.isSettled {
-            if let (source, target) = repair(of: group, loads) {
-                return Step(group: index, source: source, target: target)
-            }
-            guard group.voters.allSatisfy(fit.contains) else { continue }
-            for source in group.voters {
-                let others = group.voters.filter { $0 != source }
-                guard let target = best(beside: others, except: group.occupied + [source], loads) else { continue }
-                let gain = (
-                    cost(of: group.voters) - cost(of: others + [target]),
-                    loads[source, default: 0] - loads[target, default: 0]
-                )
-                if gain > chosen.gain { chosen = (Step(group: index, source: source, target: target), gain) }
+    /// The next step of each group that has one. Each is a repair, lowers a group's cost or evens the loads, so they end.
+    func steps(for groups: [Group]) -> [Step] {
+        var loads: Loads = [:]
+        for group in groups {
+            for voter in group.voters where !group.broken.contains(voter) { loads[voter, default: 0] += 1 }
+        }
+        var (steps, repairCount, idle): ([Step], Int, [Int]) = ([], 0, [])
+        func fill(_ index: Int, from source: NodeID, to target: NodeID) {
+            steps.append(Step(group: index, change: .move(from: source, to: target), target: target))
+            if source != target, !groups[index].broken.contains(source) { loads[source, default: 0] -= 1 }
+            loads[target, default: 0] += 1
+        }
+        // First the moves that are under way, and then the groups with the fewest replicas.
+        let order = groups.indices.filter { groups[$0].isSettled }.map { index in
+            let group = groups[index]
+            return (group.learners.isEmpty ? 1 : 0, group.voters.count { !group.ailing.contains($0) }, index)
+        }
+        for (_, _, index) in order.sorted(by: <) {
+            let group = groups[index]
+            if let removal = removal(from: group, loads) {
+                steps.append(Step(group: index, change: removal))
+            } else if let (source, target) = repair(of: group, loads) {
+                repairCount += 1
+                if repairCount <= Self.maximumRepairCount { fill(index, from: source, to: target) }
+            } else if let learner = group.learners.first {
+                if let swap = bestSwap(in: group, to: [learner], loads) {
+                    fill(index, from: swap.source, to: learner)
+                } else {
+                    steps.append(Step(group: index, change: Self.removal(of: learner, from: group)))
+                }
+            } else if group.voters.allSatisfy({ fit.contains($0) && !group.ailing.contains($0) }) {
+                idle.append(index)
             }
         }
-        return chosen.step
-    }
-
-    private func repair(of group: Group, _ loads: [NodeID: Int]) -> (source: NodeID, target: NodeID)? {
-        func isLost(_ host: NodeID) -> Bool { hosts[host]?.condition == .lost && !group.reached.contains(host) }
-        if let host = group.voters.filter(group.emptied.contains).first(where: fit.contains) { return (host, host) }
-        // The target of a move that was lost on the way. As a member it would hold back the group's version.
-        if let learner = group.learners.first(where: { isLost($0) || group.emptied.contains($0) }),
-            let voter = group.voters.first(where: fit.contains)
-        {
-            return (learner, voter)
+        let open = fit.filter { hosts[$0]?.isAvoided == false }
+        while repairCount == 0, steps.count(where: { $0.target != nil }) < Self.maximumSpreadCount {
+            let swaps = idle.compactMap { index in bestSwap(in: groups[index], to: open, loads).map { (index, $0) } }
+            guard let (index, swap) = swaps.max(by: { $0.1.gain < $1.1.gain }) else { break }
+            fill(index, from: swap.source, to: swap.target)
+            idle.removeAll { $0 == index }
         }
-        let lost = group.voters.first(where: isLost)
-        guard lost != nil || group.voters.count < replicaCount else { return nil }
-        return best(beside: group.voters.filter { $0 != lost }, except: group.occupied, loads).map { (lost ?? $0, $0) }
+        return steps
     }
 
-    private func best(beside voters: [NodeID], except: [NodeID], _ loads: [NodeID: Int]) -> NodeID? {
-        fit.filter { !voters.contains($0) && !except.contains($0) }
-            .map { (cost(of: voters + [$0]), loads[$0, default: 0], $0) }.min(by: <)?.2
+    /// Why a group with these members is not placed as it should be; nil if it is.
+    func fault(ofVoters voters: [NodeID], learners: [NodeID]) -> String? {
+        if voters.count != replicaCount {
+            return "it has \(voters.count) voter\(voters.count == 1 ? "" : "s"), and replicaCount is \(replicaCount)"
+        }
+        if let learner = learners.first { return "host \(learner) is a learner" }
+        if let voter = voters.first(where: { hosts[$0]?.condition == .leaving }) {
+            return "host \(voter) is retired or cannot write"
+        }
+        let (count, possible) = (zoneCount(of: voters), min(zoneCount(of: fit), replicaCount))
+        return count < possible ? "its voters are in \(count) of \(possible) possible zones" : nil
+    }
+
+    // MARK: One group
+
+    private func mustLeave(_ member: NodeID, _ group: Group) -> Bool {
+        let condition = hosts[member]?.condition
+        return group.broken.contains(member) || group.stuck.contains(member) || condition == .leaving
+            || condition == .lost && !group.reached.contains(member)
+    }
+
+    /// Leaves at most `replicaCount` voters, and one learner that can become one.
+    private func removal(from group: Group, _ loads: Loads) -> PlacementChange? {
+        if group.voters.count > replicaCount {
+            var kept = group.voters
+            // All at once: with only some of them gone, the loss of one zone might take the majority.
+            while kept.count > replicaCount {
+                let ranks = kept.map { voter in
+                    (
+                        group.ailing.contains(voter) ? 0 : 1, mustLeave(voter, group) ? 0 : 1,
+                        cost(of: kept.filter { $0 != voter }), -loads[voter, default: 0], voter
+                    )
+                }
+                kept.removeAll { $0 == ranks.min(by: <)?.4 }
+            }
+            return .keep(kept)
+        }
+        let usable = group.learners.filter { !mustLeave($0, group) && !group.closed.contains($0) }
+        let chosen = best(of: usable, beside: group.voters, loads)
+        return group.learners.first { $0 != chosen }.map { Self.removal(of: $0, from: group) }
+    }
+
+    private static func removal(of learner: NodeID, from group: Group) -> PlacementChange {
+        .move(from: learner, to: group.voters.first { !group.ailing.contains($0) } ?? group.voters[0])
+    }
+
+    private func repair(of group: Group, _ loads: Loads) -> (source: NodeID, target: NodeID)? {
+        let leaving = group.voters.filter { mustLeave($0, group) }
+        let sources: [NodeID?] =
+            leaving.filter(group.ailing.contains) + (group.voters.count < replicaCount ? [nil] : []) + leaving
+        for source in sources {
+            let others = group.voters.filter { $0 != source }
+            let free = fit.filter {
+                !others.contains($0) && !group.closed.contains($0) && ($0 != source || group.broken.contains($0))
+            }
+            let proven = free.filter { hosts[$0]?.hasFailed == false }
+            if let target = group.learners.first ?? best(of: proven.isEmpty ? free : proven, beside: others, loads) {
+                return (source ?? target, target)
+            }
+        }
+        return nil
+    }
+
+    private func bestSwap(in group: Group, to targets: [NodeID], _ loads: Loads) -> Swap? {
+        let free = targets.filter { !group.voters.contains($0) && !group.closed.contains($0) }
+        // While a voter is away, only its own replacement leaves the group as safe as it was.
+        let away = group.voters.filter(group.ailing.contains)
+        let swaps = (away.isEmpty ? group.voters : away).compactMap { source -> Swap? in
+            let others = group.voters.filter { $0 != source }
+            guard let target = best(of: free, beside: others, loads) else { return nil }
+            let load = loads[source, default: 0] - loads[target, default: 0]
+            return (source, target, (cost(of: group.voters) - cost(of: others + [target]), load))
+        }
+        return swaps.filter { $0.gain > (0, 1) }.max { $0.gain < $1.gain }
+    }
+
+    private func best(of candidates: [NodeID], beside voters: [NodeID], _ loads: Loads) -> NodeID? {
+        candidates.map { (cost(of: voters + [$0]), loads[$0, default: 0], $0) }.min(by: <)?.2
     }
 
     /// Two for each pair of voters in one zone, and one if none is where leaders should be.
@@ -105,27 +211,41 @@ struct PlacementRules {
         let pairCount = zones.indices.reduce(0) { sum, at in sum + zones[..<at].count { $0 == zones[at] } }
         return 2 * pairCount + (leaderZones.isDisjoint(with: zones) ? 1 : 0)
     }
+
+    private func zoneCount(of members: [NodeID]) -> Int {
+        let zones = members.compactMap { hosts[$0]?.zone }
+        return Set(zones).count + members.count - zones.count
+    }
 }
 
 extension PlacementRules.Group {
+    /// What the answers of the hosts say. A member that has given none is ailing.
+    ///
     /// - Parameter unreachable: returns the hosts that another host cannot call.
     init(_ reports: Reports, unreachable: (_ from: NodeID) -> [NodeID]?) {
         let leader = EndingRules.leader(in: reports)
         let led = leader?.report.configuration
         let configuration = led ?? reports.compactMap(\.report.configuration).first
         self.init(voters: configuration?.voters ?? [], learners: configuration?.learners ?? [])
-        isSettled = led?.isJoint == false
-        if let leader, let cut = unreachable(leader.host) { reached = (voters + learners).filter { !cut.contains($0) } }
+        isSettled = led?.isJoint == false && EndingRules.ambiguity(of: "", in: reports) == nil
+        if let leader, let cut = unreachable(leader.host) { reached = Set(voters + learners).subtracting(cut) }
+        ailing = Set(voters + learners)
         for (host, report) in reports {
-            if report.knowledge == .replica || report.knowledge == .deleted { occupied.append(host) }
-            guard let member = configuration?.member(host) else { continue }
-            let isVoter = voters.contains(host)
-            if report.knowledge == .replica {
-                if !isVoter || report.isStarting || report.stopReason != nil { isSettled = false }
-            } else if report.knowledge == .unknown, member.incarnation != report.incarnation {
-                emptied.append(host)
-            } else if isVoter {
-                isSettled = false
+            guard let member = configuration?.member(host) else {
+                let isRemoved = configuration?.removed.contains(.init(id: host, incarnation: report.incarnation))
+                if report.knowledge == .deleted || report.hasData && isRemoved != true { closed.insert(host) }
+                continue
+            }
+            if report.knowledge != .replica {
+                // A founder that has never had its replica gets it from the others, without a change of members.
+                let isAbsent = report.knowledge == .unknown && member.incarnation == report.incarnation
+                if !isAbsent || reports.contains(where: { $0.report.met.contains(report.incarnation) }) {
+                    broken.insert(host)
+                }
+            } else if report.isDamaged || member.incarnation ?? report.incarnation != report.incarnation {
+                broken.insert(host)
+            } else if !report.isStarting, report.stopReason == nil, leader?.report.stalled.contains(host) != true {
+                ailing.remove(host)
             }
         }
     }
