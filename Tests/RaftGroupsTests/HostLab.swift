@@ -56,10 +56,17 @@ final class HostLab {
     /// Returns how many commands the group has with this one.
     @discardableResult func write(_ name: String, at id: NodeID, padding: Int = 0) throws -> Int {
         let (node, count) = (try node(name, on: id), Locked(0))
-        try call(at: id) { _, timeout, call in
-            node.propose(.init(id: 1, padding: padding), options: .init(timeout: timeout, forwarding: .toLeader())) {
-                call.end($0.map { result in count.withLock { $0 = result } })
+        func attempt() throws {
+            try call(at: id) { _, timeout, call in
+                let options = ProposalOptions(timeout: timeout, forwarding: .toLeader())
+                node.propose(.init(id: 1, padding: padding), options: options) {
+                    call.end($0.map { result in count.withLock { $0 = result } })
+                }
             }
+        }
+        // The hosts balance their leaderships at any moment.
+        do { try attempt() } catch let error as RaftError where error.message.contains("is transferring leadership") {
+            try attempt()
         }
         return count.withLock { $0 }
     }

@@ -6,46 +6,6 @@ import Testing
 @testable import RaftGroups
 @testable import RaftSimulation
 
-@Suite("Rules that place the groups of actors")
-struct PlacementRulesTests {
-    /// One letter for the zone of each host, or `-` for none.
-    private func hosts(_ zones: String) -> [PlacementRules.Host] {
-        zones.enumerated().map { .init(id: NodeID(UInt64($0 + 1)), zone: $1 == "-" ? nil : "\($1)") }
-    }
-
-    @Test(
-        "Zones come before even loads, with no more moves than needed",
-        arguments: [
-            ("---", "----", [9, 9, 9, 9], 9), ("abc", "abca", [6, 12, 12, 6], 6), ("aab", "aabc", [6, 6, 12, 12], 12),
-            ("-", "---", [12, 12, 12], 24), ("aabbcc", "aabbcc", [6, 6, 6, 6, 6, 6], 0),
-        ])
-    func spreading(first: String, later: String, loads: [Int], moveCount: Int) {
-        var groups = PlacementRules(hosts: hosts(first), replicaCount: 3).founders(ofGroups: 12)
-        var count = 0
-        let rules = PlacementRules(hosts: hosts(later), replicaCount: 3)
-        while count < 100, let step = rules.next(groups.map { .init(voters: $0) }) {
-            groups[step.group] = groups[step.group].filter { $0 != step.source } + [step.target]
-            count += 1
-        }
-        #expect(hosts(later).map { host in groups.count { $0.contains(host.id) } } == loads)
-        #expect(count == moveCount)
-    }
-
-    @Test("Every group has a replica where leaders should be")
-    func leaderZones() {
-        let rules = PlacementRules(hosts: hosts("abcd"), replicaCount: 3, leaderZones: ["d"])
-        #expect(rules.founders(ofGroups: 8).allSatisfy { $0.contains(4) })
-    }
-
-    @Test("Nothing moves to an unfit host, nor in a group with an unfit voter", arguments: [0, 3])
-    func unfit(position: Int) {
-        var all = hosts("----")
-        all[position].condition = .unfit
-        let groups = [PlacementRules.Group](repeating: .init(voters: [1, 2, 3]), count: 4)
-        #expect(PlacementRules(hosts: all, replicaCount: 3).next(groups) == nil)
-    }
-}
-
 @Suite("Hosts that place the groups of actors", .heavy)
 struct PlacementTests {
     private let lab: HostLab
@@ -123,6 +83,125 @@ struct PlacementTests {
             }
         }
         for name in names { #expect(try lab.write(name, at: 2) == 2) }
+    }
+
+    private var voters: [[NodeID]] { names.map { (try? lab.node($0, on: 2))?.status.configuration?.voters ?? [] } }
+
+    private func votes(_ id: NodeID) -> Bool { lab.world.host(id).host.map { $0.status.lack == nil } ?? false }
+
+    @Test("A host that returns on its earlier disk gets its replicas again")
+    func earlierDisk() throws {
+        try lab.start(1, 2, 3)
+        try awaitLeaders()
+        try lab.world.host(3).withoutDisk {
+            try lab.start(3)
+            try wait { votes(3) }
+            for name in names { try lab.write(name, at: 1) }
+        }
+        try lab.start(3)
+        try wait { votes(3) }
+        try lab.kill(1)
+        for name in names { #expect(try lab.write(name, at: 3) == 2) }
+    }
+
+    @Test("A fourth voter counts as trouble, and is removed")
+    func surplus() throws {
+        try lab.start(1, 2, 3, 4)
+        try wait { lab.world.hosts.map(\.groups.count) == [3, 3, 3, 3, 0] }
+        let name = try #require(names.first { !lab.places(of: $0).contains(4) })
+        try lab.move(name, from: 4, to: 4)
+        func trouble() -> [String] { lab.world.hosts.compactMap { $0.host?.status.misplaced[name] } }
+        try wait { trouble() == ["it has 4 voters, and replicaCount is 3"] }
+        try wait { lab.places(of: name).count == 3 && trouble().isEmpty }
+    }
+
+    @Test("A host whose disk hangs is replaced, and leaves the planning to the others")
+    func hungPlanner() throws {
+        try lab.start(1, 2, 3)
+        try awaitLeaders()
+        lab.world.host(1).hangDisk(nanoseconds: 10_000_000_000_000)
+        for name in names { _ = try? lab.write(name, at: 2) }
+        try lab.start(4)
+        try wait { voters.allSatisfy { $0 == [2, 3, 4] } }
+        try lab.kill(3)
+        try lab.start(5)
+        try wait { voters.allSatisfy { $0 == [2, 4, 5] } }
+    }
+
+    @Test("A move to a host without room is given up, and does not hold up a repair")
+    func smallDisk() throws {
+        lab.world.template.snapshotPolicy = SnapshotPolicy(entryCount: 2, logBytes: nil)
+        lab.world.template.maximumKeptEntries = 0
+        try lab.start(1, 2, 3)
+        try awaitLeaders()
+        for name in names + names + names { try lab.write(name, at: 1) }
+        let small = lab.world.host(4)
+        small.isExcused = true
+        small.start()
+        small.fileSystem.limitCapacity(small.fileSystem.byteCount)
+        try wait(until: hasLearner)
+        try lab.kill(3)
+        try lab.start(5)
+        try wait { voters.allSatisfy { $0 == [1, 2, 5] } }
+    }
+
+    @Test("A replica that stays stopped is built again, and its data is set aside")
+    func stoppedReplica() throws {
+        try lab.start(1, 2, 3)
+        try awaitLeaders()
+        let (host, name) = (lab.world.host(3), names[0])
+        (host.isExcused, host.failingGroups) = (true, [name])
+        _ = try? lab.write(name, at: 1)
+        try wait { (try? lab.node(name, on: 3))?.status.stopReason != nil && !votes(3) }
+        host.failingGroups = []
+        try wait { votes(3) }
+        #expect(try lab.write(name, at: 3) == 2)
+        #expect(try host.host?.listAside().count == 1)
+    }
+
+    @Test("A retired host loses its replicas, gets none after a restart, and is forgotten once it has stopped")
+    func retirement() throws {
+        try lab.start(1, 2, 3, 4)
+        try awaitLeaders()
+        try lab.call(at: 1) { $0.retire(host: 1, within: $1, $2) }
+        try wait { lab.world.hosts.map(\.groups.count) == [0, 4, 4, 4, 0] }
+        try lab.kill(1)
+        try lab.start(1)
+        try lab.pass(seconds: 20)
+        #expect(lab.world.host(1).groups.isEmpty)
+        try lab.kill(1)
+        try wait { lab.world.host(2).host?.knownHosts == [3, 4] }
+    }
+
+    @Test("A host that was retired while it was down gets no replica when it returns")
+    func retiredWhileDown() throws {
+        try lab.start(1, 2, 3, 4)
+        try wait { lab.world.hosts.map(\.groups.count) == [3, 3, 3, 3, 0] }
+        try lab.kill(4)
+        for id in [1, 2, 3] as [NodeID] { try lab.call(at: id) { $0.retire(host: 4, within: $1, $2) } }
+        try wait { voters.allSatisfy { $0 == [1, 2, 3] } }
+        try lab.kill(1, 2, 3)
+        try lab.start(1, 2, 3, 4)
+        try lab.pass(seconds: 30)
+        #expect(voters.allSatisfy { $0 == [1, 2, 3] } && lab.world.host(4).host?.status.isRetired == true)
+    }
+
+    @Test("An emptied host is not ready after the moves to it were given up")
+    func givenUp() throws {
+        lab.world.template.snapshotPolicy = SnapshotPolicy(entryCount: 2, logBytes: nil)
+        (lab.world.template.maximumKeptEntries, lab.world.settings.replacesHostsAfter) = (0, nil)
+        try lab.start(1, 2, 3)
+        try awaitLeaders()
+        for name in names + names + names { try lab.write(name, at: 1) }
+        let small = lab.world.host(3)
+        small.loseDisk()
+        small.isExcused = true
+        small.start()
+        small.fileSystem.limitCapacity(small.fileSystem.byteCount)
+        for _ in 1...90 {
+            try lab.pass(seconds: 1)
+            try #require(!votes(3))
+        }
     }
 
     @Test("A founder that lists only itself and has lost its disk rejoins the service that has grown from it")

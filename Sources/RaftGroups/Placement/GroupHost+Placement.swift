@@ -1,8 +1,7 @@
 internal import Logging
 internal import Raft
 
-// Creates the groups of a `GroupLayout`, and moves one replica at a time. Of the hosts that reach each other, the lowest id
-// does that. Two that do it at once waste moves, but each move is a safe change of members.
+// Surveys the groups of a `GroupLayout`, and creates them for a new service. `GroupHost+Planner.swift` moves them.
 
 /// What a host keeps between two surveys of the groups.
 struct Placement {
@@ -10,10 +9,6 @@ struct Placement {
     var bootstraps = false
     fileprivate var isBusy = false
     fileprivate var dueAt = Instant.zero
-    /// The beat since which a host has neither answered nor called.
-    fileprivate var silentSince: [NodeID: Int] = [:]
-    /// Until when a group whose move has failed lets the others go first.
-    fileprivate var postponed: [Int: Instant] = [:]
     fileprivate var warning: String?
     /// Why some actors cannot be served until an operator acts.
     fileprivate(set) var problem: String?
@@ -35,16 +30,22 @@ extension GroupHost {
 
     /// Ends once every group of the layout has a leader.
     package func awaitLayout(within timeout: Duration, _ call: HostCall) {
-        run(call, "electing the leaders of all groups", timeout) { [self] in awaitLayout(call) }
+        run(call, "electing the leaders of all groups", timeout) { [self] in
+            awaitLeaders(of: settings.layout?.names ?? [], call)
+        }
     }
 
-    private func awaitLayout(_ call: HostCall) {
-        let names = settings.layout?.names ?? []
-        survey(names) { [self] reports, _ in
-            guard let at = reports.firstIndex(where: { EndingRules.leader(in: $0) == nil }) else {
-                return call.end(.success(()))
+    /// Asks about a few at a time, so that waiting costs little.
+    private func awaitLeaders(of names: [String], _ call: HostCall) {
+        guard !names.isEmpty else { return call.end(.success(())) }
+        let asked = Array(names.prefix(8))
+        survey(asked) { [self] reports, _ in
+            let open = zip(asked, reports).filter { EndingRules.leader(in: $1) == nil }.map(\.0)
+            let left = open + names.dropFirst(asked.count)
+            guard let first = open.first else { return awaitLeaders(of: left, call) }
+            retry(call, because: placement.warning ?? "group \(first) has none") { [self] in
+                awaitLeaders(of: left, call)
             }
-            retry(call, because: placement.warning ?? "group \(names[at]) has none") { [self] in awaitLayout(call) }
         }
     }
 
@@ -52,12 +53,11 @@ extension GroupHost {
     func placeGroups() {
         guard let layout = settings.layout, isStarted, !isStopping else { return }
         if !replicas.isEmpty, !memory.isFounding { memory.firstStart = nil }
-        for peer in connections.peers.values {
-            let isHeard = peer.isReachable || connections.isCalled(by: peer.id)
-            placement.silentSince[peer.id] = isHeard ? nil : placement.silentSince[peer.id] ?? connections.beatCount
-        }
-        guard !placement.isBusy, placement.dueAt <= loop.now else { return }
+        watchHosts()
+        let isDue = placement.dueAt <= loop.now
+        guard !placement.isBusy, isDue || !planner.moving.isEmpty else { return }
         guard isFounder || isPlanner else {
+            planner.pause()
             // This host then calls all members. Otherwise the planner, or the leader of a move, might never hear of it.
             if connections.beatCount % (Self.beatsUntilCalled * (replicas.isEmpty ? 1 : 10)) == 0 {
                 survey(layout.names) { _, _ in }
@@ -65,9 +65,11 @@ extension GroupHost {
             return tell(nil)
         }
         placement.isBusy = true
-        survey(layout.names) { [self] reports, silent in
+        let indexes = isDue ? Array(layout.names.indices) : planner.moving
+        survey(indexes.map { layout.names[$0] }) { [self] reports, silent in
             let all = Countdown(on: loop) { [self] in placement.isBusy = false }
             defer { all.begin() }
+            guard isDue else { return plan(layout, reports, about: indexes, all) }
             placement.dueAt = loop.now + patience / 2
             guard !isStopping, !found(layout, reports, silent: silent, all) else { return }
             let missing = zip(layout.names, reports).filter { EndingRules.living(in: $1).isEmpty }.map(\.0)
@@ -76,13 +78,7 @@ extension GroupHost {
                     ? nil
                     : "no host has \(missing.count) of the groups, such as \(missing[0]); bring their hosts back, or restore a backup. To go on without their actors, use `raft group create`",
                 isProblem: true)
-            if settings.movesActorGroups, isPlanner { moveOne(layout, reports, all) }
-        }
-    }
-
-    private var isPlanner: Bool {
-        !connections.peers.values.contains {
-            $0.id < id && $0.isReachable && $0.beat?.groupCount == connections.beat.groupCount
+            plan(layout, reports, about: indexes, all)
         }
     }
 
@@ -115,26 +111,6 @@ extension GroupHost {
             }
         }
         all.begin()
-    }
-
-    private func rules(_ layout: GroupLayout, isFounding: Bool = false) -> PlacementRules {
-        func host(_ id: NodeID, _ beat: HostBeat?, answers: Bool) -> PlacementRules.Host {
-            var host = PlacementRules.Host(id: id, zone: beat?.zone, condition: .unfit)
-            if isFounding || answers && beat?.groupCount == layout.names.count && beat?.isDraining == false {
-                host.condition = .fit
-            } else if let since = placement.silentSince[id], let limit = settings.replacesHostsAfter,
-                hasLasted(connections.beatCount - since, limit)
-            {
-                host.condition = .lost
-            }
-            return host
-        }
-        let others = connections.sortedPeers.map {
-            host($0.id, $0.beat, answers: $0.isReachable && connections.isCalled(by: $0.id))
-        }
-        return PlacementRules(
-            hosts: others + [host(id, connections.beat, answers: true)], replicaCount: layout.replicaCount,
-            leaderZones: settings.leaderZones)
     }
 
     /// Creates the groups of a new service. Returns false if the service exists.
@@ -171,11 +147,13 @@ extension GroupHost {
             tell("creating \(unknown.count) empty groups for a new service")
             memory.makeDurable()
             memory.isFounding = true
-            let (founders, begun) = (rules(layout, isFounding: true).founders(ofGroups: reports.count), all.add())
+            let (founders, begun) = (
+                placementRules(layout, isFounding: true).founders(ofGroups: reports.count), all.add()
+            )
             memory.flush { [self] in
                 for index in unknown {
                     let voters = FoundingRules.claimed(in: reports[index])?.voters ?? founders[index]
-                    create(layout.names[index], on: voters, within: Self.changeTimeout, call(for: index, all))
+                    create(layout.names[index], on: voters, within: Self.changeTimeout, call(all))
                 }
                 begun()
             }
@@ -183,27 +161,11 @@ extension GroupHost {
         return true
     }
 
-    private func moveOne(_ layout: GroupLayout, _ reports: [Reports], _ all: Countdown) {
-        var groups = reports.map { PlacementRules.Group($0) { connections.peers[$0]?.beat?.unreachable } }
-        for (index, end) in placement.postponed where loop.now < end { groups[index].isSettled = false }
-        guard let step = rules(layout).next(groups) else { return }
-        let name = layout.names[step.group]
-        if step.source == step.target {
-            logger.notice("giving host \(step.target) a replica of group \(name)")
-        } else if groups[step.group].voters.contains(step.target) {
-            logger.notice("giving up the move of group \(name) to host \(step.source), which is silent or empty")
-        } else {
-            logger.notice("giving host \(step.target) a replica of group \(name) in the place of host \(step.source)")
-        }
-        placement.dueAt = loop.now
-        move(name, from: step.source, to: step.target, within: Self.changeTimeout, call(for: step.group, all))
-    }
-
-    private func call(for group: Int, _ all: Countdown) -> HostCall {
+    private func call(_ all: Countdown) -> HostCall {
         HostCall { [self, ended = all.add()] result in
             if let error = result.failure, !isStopping {
-                logger.warning("a group of actors could not be placed, and is tried again: \(error.message)")
-                (placement.postponed[group], placement.dueAt) = (loop.now + Self.changeTimeout, loop.now + patience / 2)
+                logger.warning("a group of actors could not be created, and is tried again: \(error.message)")
+                placement.dueAt = loop.now + patience / 2
             }
             ended()
         }
