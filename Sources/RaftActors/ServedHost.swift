@@ -93,6 +93,7 @@ extension ServePlan {
             defaults(&options, &plan.process.node)
             plan.process.adopt(options)
             (plan.host, plan.process.acceptsUnlistedHosts) = (options.configuration, options.acceptsUnlistedHosts)
+            plan.process.rejoins = options.rejoins
             plan.process.node.applicationVersion = version
         }
     }

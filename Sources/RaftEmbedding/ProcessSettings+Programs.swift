@@ -19,6 +19,7 @@ extension ProcessSettings {
     ) throws(RaftError) {
         try self.init(.host, id, directory: directory, listen: listen, tls: tls, options, configure)
         (origin, self.hosts, acceptsUnlistedHosts) = (.join, hosts, options.acceptsUnlistedHosts)
+        rejoins = options.rejoins
     }
 
     /// Takes the cluster's name from the certificate, and applies the environment and then a program's changes.

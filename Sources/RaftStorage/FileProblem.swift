@@ -25,7 +25,7 @@ extension RaftError {
     package func advising(host id: NodeID) -> RaftError {
         guard case .damaged(let finding, let remark)? = cause as? FileProblem else { return self }
         let advice = "Start this host with an empty directory, and run `raft group replace-host \(id) \(id)`."
-        return RaftError(code, "\(finding). \(remark)\(advice)")
+        return RaftError(code, "\(finding). \(remark)\(advice)", cause: cause)
     }
 
     /// Returns an error for damage that this node cannot repair: what is wrong, and what to do.

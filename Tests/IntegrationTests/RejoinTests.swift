@@ -70,6 +70,9 @@ struct RejoinTests {
             try files.moveItem(atPath: cluster.file("data-\(id)/log"), toPath: cluster.file("volume-\(id)"))
             try await start(id, cluster)
         }
+        try await eventually("a client hears why") {
+            try await cluster.run("put", "key", "2", "--timeout", "1s").errors.contains("keeps its data")
+        }
         for id in 1...3 {
             #expect(!files.fileExists(atPath: cluster.file("data-\(id)/damaged")))
             try files.moveItem(atPath: cluster.file("volume-\(id)"), toPath: cluster.file("data-\(id)/log"))

@@ -60,7 +60,7 @@ struct ServedHostTests {
             ["--only-listed-hosts", "--clock-drift 5", "--snapshot-rate 100000", "--identities i"],
             ["--no-group-moves", "--max-snapshot-bytes 9", "--scrub-interval 1h", "--max-effects 2"],
             ["--hold-cluster-version", "--effect-timeout 2s", "--metrics a:2", "--health h", "--tls-min 1.2"],
-            ["--no-compression", "--backup b", "--peer-listen a:3", "--max-connections 99"],
+            ["--no-compression", "--rejoin", "--backup b", "--peer-listen a:3", "--max-connections 99"],
         ] {
             var variables: [String: String] = [:]
             for flag in flags {

@@ -74,7 +74,11 @@ package enum SettingTable {
                 "After damage that the node cannot repair, set its data aside and return to the cluster in its former role. That needs a majority without this node."
             ),
             Setting(
-                "--max-rejoins", .server, .integer(\.process.maximumRejoinCount, 1...10_000), needs: ["--rejoin"],
+                "--rejoin", .host, .on { $0.process.rejoins = true },
+                "If the data directory is too damaged to open, set it aside and get all replicas again. That needs a majority of every group without this host."
+            ),
+            Setting(
+                "--max-rejoins", .both, .integer(\.process.maximumRejoinCount, 1...10_000), needs: ["--rejoin"],
                 "Stop instead of rejoining more often than this within a day."),
             Setting(
                 "--stop-on-eof", .both, .on { $0.stopsAtEndOfInput = true },
@@ -194,7 +198,8 @@ package enum SettingTable {
                 "Start an election after hearing no leader for this long, such as 1500ms; the node waits a random time between this and twice this. It wins over the timers that the cluster has recorded."
             ),
             Setting(
-                "--election-timeout", .host, electionTimeout, default: "1200ms to 2s",
+                "--election-timeout", .host, electionTimeout,
+                default: "1200ms to 2s, or more if the round trips to the other hosts need it",
                 "Start an election after hearing no leader for this long, or up to twice as long. Give every host the same."
             ),
             Setting(

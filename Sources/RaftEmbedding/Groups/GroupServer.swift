@@ -27,14 +27,31 @@ final class GroupServer<Node: ServingNode>: Sendable {
             throw RaftError(
                 .invalidConfiguration, "backups need snapshots, and \(Machine.self) makes none; make it Codable")
         }
-        do throws(RaftError) {
-            let server = try await SharedServices.open(settings, logger: logger) { shared, start throws(RaftError) in
-                try GroupServer(start.settings, configuration, shared, rules: rules, machine: machine)
+        var configuration = configuration
+        configuration.rejoins = settings.rejoins
+        let rejoiner = try Rejoiner(settings, logger: logger)
+        while true {
+            do throws(RaftError) {
+                let server = try await SharedServices.open(settings, logger: logger, prepare: rejoiner.prepare) {
+                    shared, start throws(RaftError) in
+                    try GroupServer(start.settings, configuration, shared, rules: rules, machine: machine)
+                }
+                try await server.tryProgram()
+                return server
+            } catch {
+                let failure = error.advising(host: settings.node.id)
+                // Without a layout nobody can tell a host all the groups that it had, and without a planner nobody refills it.
+                guard let layout = configuration.layout, configuration.movesActorGroups else { throw failure }
+                try await rejoiner.wait(after: failure, upTo: .seconds(10)) { wait, agreed in
+                    let network = TLSHostNetwork(
+                        wire: HostWire(settings, wait.routes, wait.server, wait.peerServer, wait.loop))
+                    let host = DamagedHost(
+                        layout, template: settings.node, hosts: settings.hosts, network: network, on: wait.loop,
+                        reason: wait.reason, logger: logger, agreed: agreed)
+                    host.start()
+                    return { await withCheckedContinuation { stopped in host.stop { stopped.resume() } } }
+                }
             }
-            try await server.tryProgram()
-            return server
-        } catch {
-            throw error.advising(host: settings.node.id)
         }
     }
 
@@ -44,17 +61,13 @@ final class GroupServer<Node: ServingNode>: Sendable {
     ) throws(RaftError) {
         let (settings, directory, loop, logger) = (shared.settings, shared.directory, shared.loop, shared.logger)
         var template = template
-        if directory.isNew {
+        if directory.isNew, configuration.layout == nil || !configuration.movesActorGroups {
             logger.notice(
                 "made a new data directory \(directory.path). If host \(template.id) had replicas, `raft group list` shows them as missing; bring them back with `raft group replace-host \(template.id) \(template.id)`"
             )
         }
         template.environment.applyMarks = ApplyMarks.open(in: directory.path, hasGroups: true, logger: logger)
-        wire = HostWire(
-            server: shared.server, peerServer: shared.peerServer, routes: shared.routes,
-            admitted: settings.acceptsUnlistedHosts ? nil : Set(settings.hosts.keys), loop: loop,
-            limits: settings.limits
-        )
+        wire = HostWire(settings, shared.routes, shared.server, shared.peerServer, loop)
         // Each replica keeps a timer on its loop of the first pool.
         let timers = GridLoop(loop)
         let apply = WorkerPool(name: "raft-apply", threadCount: 4, timers: timers)
@@ -150,10 +163,23 @@ extension GroupHost {
         case .move(let name, let source, let target): move(name, from: source, to: target, within: timeout, call)
         case .delete(let name, let force): delete(name, force: force, within: timeout, call)
         case .forget(let host): forget(host: host, within: timeout, call)
+        case .retire(let host): retire(host: host, within: timeout, call)
         case .discard(let name): discard(name, within: timeout, call)
         case .recover(let name): recover(name, within: timeout, call)
         case .drain(let isWanted): drain(isWanted, within: timeout, call)
         }
+    }
+}
+
+extension HostWire {
+    fileprivate convenience init(
+        _ settings: ProcessSettings, _ routes: PeerRoutes, _ server: RPCServer, _ peerServer: RPCServer?,
+        _ loop: NIOLoop
+    ) {
+        self.init(
+            server: server, peerServer: peerServer, routes: routes,
+            admitted: settings.acceptsUnlistedHosts ? nil : Set(settings.hosts.keys), loop: loop,
+            limits: settings.limits)
     }
 }
 

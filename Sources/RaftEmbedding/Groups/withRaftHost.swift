@@ -15,6 +15,9 @@ public struct HostOptions: Sendable {
     /// Whether any node certificate of the cluster makes its holder a host, with power over all groups. If false, only
     /// the ids in `hosts` do.
     public var acceptsUnlistedHosts = true
+    /// Whether a replica with damaged files is built again from the others, once its leader has committed its removal. A host
+    /// of actors does that anyway; with this it also sets a directory aside that does not open, if no group needs it.
+    public var rejoins = false
     /// Limits for connections and messages.
     public var limits = TransportLimits()
 

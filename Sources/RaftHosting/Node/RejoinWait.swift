@@ -1,20 +1,26 @@
 internal import Logging
 internal import Raft
-internal import RaftTransport
+internal import RaftProtocol
+internal import RaftStorage
+package import RaftTransport
 
-/// Listens in the place of a node whose data is damaged. It tells members and health checks why the node does not run, and
-/// asks its leader whether it may rejoin. It needs no file of the data directory.
-struct RejoinWait {
-    private let settings: ProcessSettings
-    private let token: UInt64
-    private let reason: String
+/// Listens in the place of a node or a host whose data is damaged. It tells members and health checks why the process does
+/// not run, and asks the leaders whether it may rejoin. It needs no file of the data directory.
+package struct RejoinWait: Sendable {
+    /// Starts the listeners and asks. Returns what ends that.
+    package typealias Asking =
+        @Sendable (RejoinWait, _ agreed: @escaping @Sendable () -> Void) -> @Sendable () async -> Void
 
-    init(_ settings: ProcessSettings, token: UInt64, reason: String) {
-        (self.settings, self.token, self.reason) = (settings, token, reason)
-    }
+    package let reason: String
+    package let routes: PeerRoutes
+    package let server: RPCServer
+    package let peerServer: RPCServer?
+    package let loop: NIOLoop
 
     /// Returns whether a leader has agreed in time.
-    func run(for time: Duration, _ logger: Logger) async throws(RaftError) -> Bool {
+    static func run(
+        _ settings: ProcessSettings, reason: String, for time: Duration, _ logger: Logger, _ ask: Asking
+    ) async throws(RaftError) -> Bool {
         let routes = try settings.routes(try settings.loadCertificates(logger), logger)
         let resources = ProcessResources()
         let listeners: Listeners
@@ -24,15 +30,46 @@ struct RejoinWait {
             await resources.close()
             throw error
         }
-        listeners.health?.open { [reason] in $0(Readiness(unavailable: reason)) }
+        listeners.health?.open { $0(Readiness(unavailable: reason)) }
         let isAgreed = Locked(false)
-        RejoinQuestion.ask(on: listeners.server, listeners.peers, routes, token: token, reason: reason) {
-            isAgreed.withLock { $0 = true }
-        }
+        let wait = RejoinWait(
+            reason: reason, routes: routes, server: listeners.server, peerServer: listeners.peers,
+            loop: NIOLoop(resources.loops.node))
+        refuseCalls(
+            at: listeners.server,
+            RaftError(
+                .unavailable, "\(settings.kind == .host ? "host" : "node") \(settings.node.id) does not run: \(reason)")
+        )
+        let stop = ask(wait) { isAgreed.withLock { $0 = true } }
         let end = ContinuousClock.now + time
         while !isAgreed.withLock({ $0 }), .now < end, (try? await Task.sleep(for: .milliseconds(20))) != nil {}
+        await stop()
         await listeners.stop()
         await resources.close()
         return isAgreed.withLock { $0 }
+    }
+
+    /// A caller would take a refusal in the handshake for one of its certificate, and give up.
+    private static func refuseCalls(at server: RPCServer, _ error: RaftError) {
+        var (clients, admins) = (ServiceTable(), ServiceTable())
+        let watches = [ClientMethods.watch, ClientMethods.watchWithOptions]
+        for id in 1..<64 as Range<UInt16> {
+            let client = Method(id: id, name: "Waiting", purpose: .client, roles: [.client, .clientRead])
+            if watches.contains(where: { $0.id == id }) {
+                clients.registerStream(client) { stream in
+                    stream.end(RPCStatus(error))
+                    return RefusedStream()
+                }
+            } else {
+                clients.register(client) { $0.fail(RPCStatus(error)) }
+            }
+            admins.register(
+                Method(id: id, name: "Waiting", purpose: .admin, roles: [.admin], also: [.observer, .backup])
+            ) {
+                $0.fail(RPCStatus(error))
+            }
+        }
+        server.serve(.client, clients)
+        server.serve(.admin, admins)
     }
 }

@@ -1,7 +1,8 @@
 package import Logging
 package import Raft
 internal import RaftPlatform
-internal import RaftStorage
+package import RaftStorage
+internal import RaftTransport
 
 /// Decides when a node sets its data aside, and when that data is deleted.
 ///
@@ -35,22 +36,25 @@ package final class Rejoiner: Sendable {
             throw RaftError(.invalidConfiguration, "maximumRejoinCount is \(count); it must be at least 1")
         }
         let node = settings.node
-        data = DamagedData(in: settings.directory, cluster: node.cluster, node: node.id)
+        let cluster = settings.kind == .host ? SharedLog.identity(of: node.cluster) : node.cluster
+        data = DamagedData(in: settings.directory, cluster: cluster, node: node.id)
         (self.settings, self.logger) = (settings, logger)
     }
 
     /// Called before the directory is opened.
-    func prepare(_ start: inout NodeStart) throws(RaftError) {
+    package func prepare(_ start: inout NodeStart) throws(RaftError) {
         var generator = SystemRandomNumberGenerator()
         if let kept = try data.finish(now: now, using: &generator) {
-            logger.warning(
-                "rejoining as a new incarnation; the old data stays in \(kept) until this node has caught up")
+            // A host cannot tell whether the groups that it joins have the history of those that it had.
+            let end = settings.kind == .host ? "you delete it" : "this node has caught up"
+            logger.warning("rejoining as a new incarnation; the old data stays in \(kept) until \(end)")
         }
-        start.note(isRejoining: try data.isRejoining())
+        if settings.kind != .host { start.note(isRejoining: try data.isRejoining()) }
         try data.checkIsNotOutdated()
         guard isEnabled else { return }
         try data.check()
-        try start.checkIsNotLost()
+        // An empty host gives nothing up, and `GenerationGuard` judges whether it may start.
+        if settings.kind != .host { try start.checkIsNotLost() }
     }
 
     /// Returns whether the next start asks to rejoin because of the error that has stopped a running node.
@@ -63,10 +67,13 @@ package final class Rejoiner: Sendable {
 
     /// Waits a while for a leader to take this node back, after a start has failed. The directory must be closed.
     ///
+    /// - Parameter ask: nil for the question of a single node.
     /// - Returns: whether one has; the next start then sets the data aside. Otherwise that tries the files again.
     /// - Throws: the error, unless it is damage for which this node may rejoin.
     @discardableResult
-    package func wait(after error: RaftError, upTo time: Duration = .seconds(3)) async throws(RaftError) -> Bool {
+    package func wait(after error: RaftError, upTo time: Duration = .seconds(3), ask: RejoinWait.Asking? = nil)
+        async throws(RaftError) -> Bool
+    {
         guard let maximumCount, DamagedData.isDamage(error), !state.withLock({ $0.hasBegun }) else { throw error }
         try data.checkMayBegin(after: error, maximumCount: maximumCount, now: now)
         if try !data.isNewDisk() {
@@ -74,7 +81,12 @@ package final class Rejoiner: Sendable {
             if state.withLock({ exchange(&$0.lastFailure, with: error) }) != error {
                 logger.error("node \(settings.node.id) listens on \(settings.listen), but cannot start; \(reason)")
             }
-            guard try await RejoinWait(settings, token: token, reason: reason).run(for: time, logger) else {
+            let askLeader: RejoinWait.Asking = { [token] wait, agreed in
+                RejoinQuestion.ask(
+                    on: wait.server, wait.peerServer, wait.routes, token: token, reason: reason, agreed: agreed)
+                return {}
+            }
+            guard try await RejoinWait.run(settings, reason: reason, for: time, logger, ask ?? askLeader) else {
                 if Task.isCancelled { throw RaftError(.cancelled, "node \(settings.node.id) did not start: \(reason)") }
                 return false
             }

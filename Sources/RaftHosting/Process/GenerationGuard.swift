@@ -11,7 +11,7 @@ package struct GenerationGuard: Sendable {
     func checkStart() throws(RaftError) {
         let (path, id) = (settings.directory, settings.node.id)
         try SupersededMark(in: path).check()
-        guard settings.kind == .host, settings.origin != .join, case .empty = try DataDirectory.contents(of: path)
+        guard settings.kind == .host, settings.origin != .join, case .empty? = try? DataDirectory.contents(of: path)
         else {
             return
         }

@@ -38,8 +38,8 @@ package enum RejoinQuestion {
             })
         for listener in [routes.isSeparate ? nil : server, peerServer].compactMap(\.self) {
             listener.serve(.peer, table)
-            listener.start()
         }
+        for listener in [server, peerServer].compactMap(\.self) { listener.start() }
     }
 
     /// Passes a question to the node, and its agreement back. Ignores other details of a refusal.

@@ -138,8 +138,10 @@ public struct ServiceTable: Sendable {
 }
 
 /// Ignores what arrives on a stream that was refused.
-private final class RefusedStream: RPCStreamHandler {
-    func streamReceived(_ message: [UInt8], on stream: RPCStream) {}
-    func streamFinished(_ stream: RPCStream) {}
-    func streamEnded(_ status: RPCStatus?, on stream: RPCStream) {}
+package final class RefusedStream: RPCStreamHandler {
+    package init() {}
+
+    package func streamReceived(_ message: [UInt8], on stream: RPCStream) {}
+    package func streamFinished(_ stream: RPCStream) {}
+    package func streamEnded(_ status: RPCStatus?, on stream: RPCStream) {}
 }
