@@ -9,6 +9,20 @@ import Testing
 
 @Suite("Creating, recovering and deleting groups", .heavy)
 struct GroupLifeTests {
+    @Test("A deleted name stays deleted when all disks are replaced in turn")
+    func deletedName() throws {
+        let lab = try HostLab()
+        try lab.create("a", on: 1, 2, 3)
+        try lab.call(at: 1) { $0.delete("a", force: false, within: $1, $2) }
+        for host in lab.world.hosts {
+            host.loseDisk()
+            try lab.start(host.id)
+        }
+        try lab.kill(1, 2, 3, 4, 5)
+        try lab.start(1, 2, 3, 4, 5)
+        #expect(#expect(throws: RaftError.self) { try lab.create("a", on: 1, 2, 3) }?.code == .alreadyInitialized)
+    }
+
     @Test("A replica is kept if another group was founded with its name")
     func namesake() throws {
         let lab = try HostLab()

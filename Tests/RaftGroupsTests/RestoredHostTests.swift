@@ -18,6 +18,33 @@ struct RestoredHostTests {
         try lab.create("a", on: 1)
     }
 
+    private func restore(_ id: NodeID, _ generation: HostGeneration, in lab: HostLab) throws {
+        lab.world.host(id).start()
+        let host = try #require(lab.world.host(id).host)
+        host.memory.generation = generation
+        host.publishGeneration()
+    }
+
+    @Test("An empty host does not join a drill that calls it")
+    func drill() throws {
+        let lab = try HostLab(starting: [])
+        for host in lab.world.hosts.prefix(3) { host.strangers = [4, 5] }
+        try restore(4, HostGeneration(id: 1 << 48), in: lab)
+        try lab.start(1, 2, 3)
+        try lab.pass(seconds: 5)
+        #expect(lab.world.hosts.compactMap(\.host?.generation.id) == [0, 0, 0, 1 << 48])
+    }
+
+    @Test("A later attempt to replace the same hosts supersedes the earlier ones, and a drill none")
+    func attempts() {
+        let disk = Incarnation(rawValue: 9)
+        let (first, second) = (
+            HostGeneration(id: 1 << 48, superseded: [7]), HostGeneration(id: 2 << 48, superseded: [7])
+        )
+        #expect(second.supersedes(first, on: disk) && !first.supersedes(second, on: disk))
+        #expect(!HostGeneration(id: 3 << 48).supersedes(first, on: disk))
+    }
+
     @Test("A restored host without replicas begins no new service with hosts that were left empty")
     func bootstrap() throws {
         let lab = try HostLab(starting: [])

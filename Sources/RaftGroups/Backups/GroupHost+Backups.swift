@@ -44,7 +44,7 @@ extension GroupHost {
 
     /// Every group that this host has heard of, with duplicates.
     package var knownNames: [String] {
-        Array(replicas.keys) + tombstones.keys + memory.savedNames
+        Array(replicas.keys) + tombstones.keys + memory.savedNames + memory.deletedNames
             + memory.claimedNames.filter { memory[claim: $0].founding != nil }
     }
 
@@ -73,13 +73,15 @@ extension GroupHost {
     /// Can be read on any thread.
     package var generation: HostGeneration { publishedGeneration.withLock { $0 } }
 
-    func heard(of other: HostGeneration, from host: NodeID) -> Bool {
+    func heard(of other: HostGeneration, from host: NodeID, mayJoin: Bool) -> Bool {
         guard !isStopping else { return false }
-        if other.superseded.contains(generation.id == 0 ? directory.rawValue : generation.id) {
+        if other.supersedes(generation, on: directory) {
             onSuperseded.take()?(host)
             return false
         }
-        guard other.id > generation.id, changing.isEmpty, !memory.isFounding, knownNames.isEmpty else { return false }
+        guard mayJoin, other.id > generation.id, changing.isEmpty, !memory.isFounding, knownNames.isEmpty else {
+            return false
+        }
         logger.notice("this empty host joins generation \(String(other.id, radix: 16)) of host \(host)")
         // The note precedes the records of every replica in the log.
         memory.makeDurable()

@@ -15,6 +15,12 @@ package struct HostGeneration: Hashable, Sendable {
         (self.id, self.superseded) = (id, Array(superseded.prefix(ClusterConfiguration.maximumMemberCount)))
     }
 
+    /// Whether a host of an earlier generation must stop: this one names it, or is a later attempt to replace the same hosts.
+    func supersedes(_ earlier: HostGeneration, on directory: Incarnation) -> Bool {
+        superseded.contains(earlier.id == 0 ? directory.rawValue : earlier.id)
+            || id >> 48 > earlier.id >> 48 && superseded.contains(where: earlier.superseded.contains)
+    }
+
     /// The numbers of this generation's backups, which tell them from others in a folder even if they are encrypted.
     package var backupIndexes: ClosedRange<LogIndex> { LogIndex(id & ~0xFFFF_FFFF | 1)...LogIndex(id | 0xFFFF_FFFF) }
 

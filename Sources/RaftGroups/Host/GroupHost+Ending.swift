@@ -46,9 +46,11 @@ extension GroupHost {
             let own = report(name)
             // Of two copies of a directory, the one that is refused may have writes that the other lacked.
             let isOutdated = kind == .left && memory[isOutdated: own.incarnation]
+            // The planner replaces a voter that has stopped without an operator's word.
+            let hasFailed = own.stopReason != nil && own.configuration?.isVoter(id) == true && isPlanned(name)
             guard let replica, own.last != .zero,
                 let reason = reason
-                    ?? (own.generation == nil || isOutdated ? "it could not start, and was replaced" : nil)
+                    ?? (own.generation == nil || isOutdated || hasFailed ? "it could not start, and was replaced" : nil)
             else { return finish() }
             setAside(replica, "group \(name) through entry \(own.last): \(reason)") { [self] error in
                 guard let error else { return finish() }
@@ -75,6 +77,9 @@ extension GroupHost {
 
     func forget(_ name: String, _ kind: Tombstone) {
         (tombstones[name], memory[claim: name]) = (kind, Claim())
+        if kind == .deleted { noteDeleted(name) }
+        // The group may still be short of a voter.
+        if settings.layout?.index(of: name) != nil { inventory.noteCall(about: name) }
         startFailures.withLock { $0[name] = nil }
         skipped.withLock { $0[name] = nil }
         guard let replica = replicas.removeValue(forKey: name) else { return }

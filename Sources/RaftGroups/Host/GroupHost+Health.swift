@@ -6,7 +6,9 @@ internal import RaftStorage
 
 extension GroupHost {
     /// How long a replica may be out of order before it is reconciled.
-    var patience: Duration { template.electionTimeout.upperBound * 5 }
+    var patience: Duration { longestTimeout * 5 }
+    /// The upper end of the election timeout in force.
+    var longestTimeout: Duration { connections.timing.electionTimeout.upperBound }
 
     func hasLasted(_ beatCount: Int, _ duration: Duration) -> Bool {
         template.heartbeatInterval * beatCount >= duration
@@ -54,8 +56,8 @@ extension GroupHost {
             connections.peers.values.filter {
                 $0.beat?.isDraining == true || $0.beat?.hasStalledGroup == true || !connections.isCalled(by: $0.id)
             }.map(\.id))
-        let recovered = avoided.ids.subtracting(unfit)
-        avoided.ids = unfit
+        let recovered = conditions.avoided.subtracting(unfit)
+        conditions.avoided = unfit
         guard !recovered.isEmpty else { return }
         for node in leading.sorted(by: { $0.name < $1.name }).compactMap(\.node) {
             let isAwaited = node.withStatus { status in
@@ -71,7 +73,7 @@ extension GroupHost {
         guard !names.isEmpty else { return }
         var leaving = connections.beat
         leaving.isDraining = true
-        let others = possibleLeaders { !avoided.ids.contains($0.id) }
+        let others = possibleLeaders { !conditions.avoided.contains($0.id) }
         var rules = BalanceRules(own: .init(id, leaving, leaderZones: []), others: others, balances: false)
         for node in names.sorted().compactMap({ replicas[$0]?.node }) {
             guard let successor = node.withStatus({ $0.role == .leader ? rules.successor(in: $0) : nil }) else {

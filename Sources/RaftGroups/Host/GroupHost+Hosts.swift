@@ -7,6 +7,8 @@ internal import RaftStorage
 extension GroupHost {
     /// How often the progress of a host that answers is written down.
     private static var beatsPerNote: Int { 150 }
+    /// How often this host looks whether a retired one has stopped.
+    private static var beatsPerRetirement: Int { 25 }
     private static var formerDiskCount: Int { 63 }
 
     func recallHosts() {
@@ -59,6 +61,8 @@ extension GroupHost {
         for peer in connections.sortedPeers where isDue || !peer.isReachable && !connections.isCalled(by: peer.id) {
             memory[host: peer.id] = metHosts[peer.id]
         }
+        passOnRetirements()
+        if isStarted, connections.beatCount % Self.beatsPerRetirement == 0 { forgetRetiredHosts() }
         guard !memory.isDurable, isStarted, template.raisesClusterVersion,
             connections.peers.values.allSatisfy({ $0.beat?.disk != nil })
         else { return }
@@ -92,25 +96,74 @@ extension GroupHost {
         memory.flush { [self] in connections.beat.disk?.id = directory.rawValue }
     }
 
+    /// Tells this host that it, or another one, is to give up all its replicas.
+    package func retire(host: NodeID, within timeout: Duration, _ call: HostCall) {
+        run(call, "retiring host \(host)", timeout) { [self] in
+            guard host != id else {
+                // The others remember it meanwhile. Its disk may be the reason, and may never finish.
+                retireItself()
+                return call.end(.success(()))
+            }
+            retiredHosts[host] = retiredHosts[host] ?? metHosts[host]?.disks.first?.id ?? 0
+            memory[retiredDiskOf: host] = retiredHosts[host]
+            if connections.beat.isStalled { return call.end(.success(())) }
+            memory.flush { call.end(.success(())) }
+        }
+    }
+
+    func retireItself() {
+        guard !memory.isRetired, !isStopping else { return }
+        memory.isRetired = true
+        memory.flush { [self] in connections.beat.isRetired = memory.isRetired }
+    }
+
+    /// Tells a retired host so until it has written that down. With another directory it is a new host.
+    private func passOnRetirements() {
+        for (host, disk) in retiredHosts.sorted(by: { $0.key < $1.key }) {
+            guard let peer = connections.peers[host], peer.isReachable, let beat = peer.beat, let own = beat.disk else {
+                continue
+            }
+            if beat.isRetired || own.id != disk {
+                (retiredHosts[host], memory[retiredDiskOf: host]) = (nil, nil)
+            } else {
+                connections.ask(host, .retire, "") { _ in }
+            }
+        }
+    }
+
     /// Ends once this host neither calls another one, nor counts it for new groups.
     package func forget(host: NodeID, within timeout: Duration, _ call: HostCall) {
         run(call, "forgetting host \(host)", timeout) { [self] in
-            func refuse(_ text: String) { call.end(.failure(RaftError(.invalidConfiguration, text))) }
-            guard host != id, connections.peers[host]?.isReachable != true, !connections.isCalled(by: host) else {
-                return refuse("host \(host) is running; stop it first")
-            }
-            if let name = replicas.keys.sorted().first(where: { report($0).configuration?.contains(host) == true }) {
-                return refuse(
-                    "host \(host) is a member of group \(name); run `raft group replace-host \(host) NEW` first")
-            }
-            (metHosts[host], memory[host: host]) = (nil, nil)
-            connections.forget(host)
-            // A group whose founders are all gone can be founded again.
-            for name in memory.claimedNames
-            where memory[claim: name].founding?.voters.allSatisfy({ address(of: $0) == nil }) == true {
-                memory[claim: name] = Claim()
-            }
+            if let reason = need(of: host) { return call.end(.failure(RaftError(.invalidConfiguration, reason))) }
+            forget(host)
             memory.flush { call.end(.success(())) }
+        }
+    }
+
+    private func forgetRetiredHosts() {
+        for peer in connections.sortedPeers where peer.beat?.isRetired == true && need(of: peer.id) == nil {
+            logger.notice("forgetting host \(peer.id), which is retired and has stopped")
+            forget(peer.id)
+        }
+    }
+
+    /// Why a host cannot be forgotten; nil if it can.
+    private func need(of host: NodeID) -> String? {
+        guard host != id, connections.peers[host]?.isReachable != true, !connections.isCalled(by: host) else {
+            return "host \(host) is running; stop it first"
+        }
+        return replicas.keys.sorted().first { report($0).configuration?.contains(host) == true }.map {
+            "host \(host) is a member of group \($0); run `raft group replace-host \(host)` first"
+        }
+    }
+
+    private func forget(_ host: NodeID) {
+        (metHosts[host], memory[host: host]) = (nil, nil)
+        connections.forget(host)
+        // A group whose founders are all gone can be founded again.
+        for name in memory.claimedNames
+        where memory[claim: name].founding?.voters.allSatisfy({ address(of: $0) == nil }) == true {
+            memory[claim: name] = Claim()
         }
     }
 }

@@ -8,6 +8,9 @@ struct Inventory {
     /// The names that it has to ask about, or that their leaders expect here, with the reason.
     fileprivate var open: [String: String] = [:]
     fileprivate var isBegun = false
+    /// The beat since which this host has reached at least half of the others, and whether that has been for long enough.
+    fileprivate var connectedSince: Int?
+    fileprivate var isHeard = false
     fileprivate var questionCount = 0
     /// Where the next scan goes on, so that all names get their turn.
     fileprivate var position = 0
@@ -33,9 +36,12 @@ extension GroupHost {
             return summary.role == .stopped ? "its replica does not run" : "it knows no leader"
         }
         if summary.hasEnded { return nil }
-        if replica.move != nil { return "its replica is being filled" }
+        if replica.move != nil || summary.role == .learner && isPlanned(replica.name) {
+            return "its replica is being filled"
+        }
         if let reason = summary.lackOfVote { return reason }
         if summary.isFull { return "its disk is full" }
+        if exchange(&replica.transport.hasReceivedSnapshot, with: false) { replica.isCaughtUp = false }
         // A group rests only when all members that answer have everything.
         if summary.isResting { replica.isCaughtUp = true }
         return replica.isCaughtUp ? nil : Self.catchingUp
@@ -45,6 +51,7 @@ extension GroupHost {
 
     /// Asks about what is in doubt, and returns in how many groups this host lacks something, and why it is not ready.
     func takeInventory(_ lacking: [(replica: Replica, reason: String)]) -> (count: Int, reason: String?) {
+        noteConnections()
         if !inventory.isBegun {
             inventory.isBegun = true
             for name in settings.layout?.names ?? [] { inventory.noteCall(about: name) }
@@ -59,16 +66,29 @@ extension GroupHost {
                 ask(about: name)
                 continue
             }
-            if reason == Self.catchingUp { read(replica) }
+            if reason == Self.catchingUp, !isOverloaded { read(replica) }
         }
         if let first = all.first {
             let total = all.count > 1 ? "; \(all.count) groups lack this host" : ""
             return (all.count, "in group \(first.name), \(first.reason)\(total)")
         }
-        // Without a layout, only their calls tell this host of the groups that it has lost.
+        if lacksDeletedNames { return (0, "it is learning the names of deleted groups") }
+        guard isStarted else { return (0, "it is starting") }
+        guard settings.layout == nil, !inventory.isHeard else { return (0, nil) }
+        return (0, inventory.connectedSince == nil ? "it reaches too few other hosts" : "it is starting")
+    }
+
+    /// Without a layout, only their calls tell this host of the groups that it has lost.
+    private func noteConnections() {
+        let (peers, count) = (connections.peers.values, connections.beatCount)
+        let isConnected = peers.count { $0.isReachable && connections.isCalled(by: $0.id) } * 2 >= peers.count
+        inventory.connectedSince = isConnected ? inventory.connectedSince ?? count : nil
         let wait = template.maximumBackoff * 2 + template.electionTimeout.upperBound
-        let isHeard = settings.layout != nil || connections.peers.isEmpty || hasLasted(connections.beatCount, wait)
-        return (0, isHeard && isStarted ? nil : "it is starting")
+        if let since = inventory.connectedSince, peers.isEmpty || hasLasted(count - since, wait) {
+            inventory.isHeard = true
+        } else if !peers.isEmpty, !isConnected, replicas.isEmpty {
+            inventory.isHeard = false
+        }
     }
 
     /// A linearizable read succeeds once the replica has applied all that was acknowledged.
@@ -82,7 +102,7 @@ extension GroupHost {
                     if hasRead { replica.isCaughtUp = true }
                 })
         }
-        node.look(.linearizable, timeout: template.electionTimeout.upperBound) { _ in
+        node.look(.linearizable, timeout: longestTimeout) { _ in
             end(hasRead: true)
         } failure: { _ in
             end(hasRead: false)
@@ -94,7 +114,7 @@ extension GroupHost {
         askAll(.inquire, name) { [self] reports, _ in
             inventory.questionCount -= 1
             guard inventory.open[name] != nil else { return }
-            let isPlaced = settings.movesActorGroups && !isDrained
+            let isPlaced = settings.movesActorGroups && !isDrained && !connections.beat.isRetired
             inventory.open[name] = InventoryRules.claim(
                 on: id, reports, isRequired: settings.layout?.index(of: name) != nil,
                 wantedCount: isPlaced ? settings.layout?.replicaCount ?? 0 : 0)

@@ -274,6 +274,7 @@ extension GroupHost {
         let again: @Sendable () -> Void = { [self] in delete(name, force: force, call) }
         askAll(.inquire, name) { [self] reports, failures in
             let knowing = reports.filter(\.report.knowsName)
+            if knowing.isEmpty, EndingRules.isDeleted(reports) { return call.end(.success(())) }
             if knowing.isEmpty, failures.isEmpty { return call.end(.failure(absent(name))) }
             if let refusal = EndingRules.ambiguity(of: name, in: reports) { return call.end(.failure(refusal)) }
             if EndingRules.isDeleted(reports) || force && !knowing.isEmpty {
@@ -313,6 +314,7 @@ extension GroupHost {
     package func drain(_ isWanted: Bool, within timeout: Duration, _ call: HostCall) {
         run(call, "draining host \(id)", timeout) { [self] in
             isDrained = isWanted
+            if !isWanted { (memory.isRetired, connections.beat.isRetired) = (false, false) }
             awaitDrained(call)
         }
     }

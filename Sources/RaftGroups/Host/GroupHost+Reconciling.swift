@@ -12,6 +12,7 @@ extension GroupHost {
         (replica.reconciledAt, replica.isUrgent) = (loop.now, false)
         if replica.node?.withStatus({ ReplicaSummary($0).hasEnded }) == true { return end(name, .deleted) }
         (replica.isChecking, replica.announcedAt) = (true, connections.openedCount)
+        replica.vainCheck.count += 1
         let before = progress(of: replica)
         // The old group may have moved to hosts that never call this replica.
         let lineage = report(name).lineage
@@ -35,6 +36,9 @@ extension GroupHost {
                 // Wake the leader only if this replica is moving or may have been removed.
                 if replica.move != nil || hasLeft(replica, report, since: before) {
                     consult(host, about: replica, since: before)
+                } else if own.isDamaged, settings.rejoins, !isPlanned(name), report.configuration?.isVoter(id) == true {
+                    // The replica ends only once that leader has committed its removal.
+                    connections.ask(host, .move(from: id, to: id), name) { _ in }
                 }
             }
         }
@@ -60,7 +64,7 @@ extension GroupHost {
                 isUndisturbed(replica),
                 own.generation ?? confirmed.generation == confirmed.generation, replica.joinCount == before.joinCount
             else { return }
-            if let move = replica.move, move.generation == confirmed.generation,
+            if let move = replica.move, move.generation == confirmed.generation, !isPlanned(name),
                 MoveRules.resumes(move, to: id, in: configuration)
             {
                 return connections.ask(leader, .move(from: move.source, to: id), name) { [self] result in
@@ -83,7 +87,7 @@ extension GroupHost {
 
     func hasArrived(_ replica: Replica, _ move: Move) -> Bool {
         // A replica that is to be replaced may not have heard of its removal yet.
-        guard move.source != id || move.others.isEmpty else { return false }
+        guard move.source != id || move.others.isEmpty || isPlanned(replica.name) else { return false }
         return replica.node?.withStatus { status in
             guard let members = status.configuration, status.role != .stopped,
                 status.configurationID.index <= status.commitIndex

@@ -20,7 +20,8 @@ extension GroupHost {
                 call.end(.failure(RaftError(.invalidConfiguration, "recovery refused: \(reason)")))
             }
             // It may be busy with its own recovery.
-            if let busy = failures.keys.sorted().first(where: { connections.peers[$0]?.isReachable == true }) {
+            let silent = failures.keys.sorted().compactMap { connections.peers[$0] }
+            if let busy = silent.first(where: { $0.isReachable && $0.beat?.waitsToRejoin != true })?.id {
                 return retry(call, because: "host \(busy) has not answered") { [self] in recover(name, call) }
             }
             // It may hold more, complete the majority, or be the recovered group.

@@ -10,8 +10,11 @@ extension GroupHost {
     /// How many groups get a new leader, and how many are reconciled, in one scan.
     private static var maximumActionCount: Int { 250 }
 
-    /// Looking at thousands of resting replicas is most of an idle host's work.
-    var isScanDue: Bool { connections.beatCount % (Self.beatsPerScan * (status.restingCount > 2000 ? 3 : 1)) == 0 }
+    /// Looking at thousands of replicas that do nothing is most of an idle host's work.
+    var isScanDue: Bool {
+        let idleCount = published.withLock { $0.restingCount + $0.leaderlessCount }
+        return connections.beatCount % (Self.beatsPerScan * (idleCount > 2000 ? 3 : 1)) == 0
+    }
 
     /// Returns the replicas that lead.
     @discardableResult
@@ -45,33 +48,36 @@ extension GroupHost {
             } else if summary.isInOrder {
                 replica.reconciledAt = now
             }
+            if summary.hasLeader || replica.vainCheck.openedCount != connections.openedCount {
+                replica.vainCheck = (0, connections.openedCount)
+            }
             let hasNews =
                 summary.isRecovered && summary.role != .stopped && replica.announcedAt != connections.openedCount
             let isDue =
                 summary.hasEnded || summary.isRemoved || replica.isUrgent || hasNews
-                || now - replica.reconciledAt >= patience
+                || now - replica.reconciledAt >= patience * (1 << min(replica.vainCheck.count, 2))
             if isDue, !replica.isChecking { troubled.append(replica) }
         }
         (counted.groupCount, counted.leaderCount, counted.isDraining) = (replicas.count, leading.count, isDrained)
+        (counted.misplaced, counted.isRetired) = (misplacedGroups(among: leading), connections.beat.isRetired)
+        counted.electionTimeout = connections.timing.electionTimeout.lowerBound
         counted.unreachableHosts = connections.sortedPeers.filter { !$0.isReachable }.map(\.id)
         counted.addresses = connections.sortedPeers.map(\.address)
         (counted.liveLogBytes, counted.memoryBytes) = (log.liveBytes, budget.usedByteCount)
         counted.problem = problem
         (counted.missingCount, counted.lack) = takeInventory(lacking)
+        counted.lackingGroups = Set(lacking.map(\.replica.name))
         published.withLock { $0 = counted }
         (connections.beat.leaderCount, connections.beat.isDraining) = (
-            leading.count, isDrained || isStopping || connections.beat.isStalled
+            leading.count, isDrained || isStopping || connections.beat.isStalled || connections.beat.isRetired
         )
         for replica in joined.sorted(by: { $0.name < $1.name }) {
             guard let generation = replica.node?.clusterGenerationID else { continue }
             (memory[generationOf: replica.incarnation], replica.isGenerationNoted) = (generation, true)
         }
         for replica in arrived.sorted(by: { $0.name < $1.name }) { endMove(of: replica) }
-        for replica in troubled.sorted(by: { ($0.reconciledAt, $0.name) < ($1.reconciledAt, $1.name) }).prefix(
-            Self.maximumActionCount)
-        {
-            reconcile(replica)
-        }
+        troubled.sort { ($0.reconciledAt, $0.name) < ($1.reconciledAt, $1.name) }
+        for replica in troubled.prefix(isOverloaded ? 4 : Self.maximumActionCount) { reconcile(replica) }
         avoidUnfitHosts(leading)
         handOver(stalled: counted.stalledGroups)
         balance(&leading)
@@ -116,7 +122,9 @@ extension GroupHost {
             own: .init(id, connections.beat, leaderZones: settings.leaderZones), others: others,
             balances: settings.balancesLeaders)
         // The others count every scan, and their beats must bring the result of the last transfers.
-        guard rules.mayGive, isUrgent || connections.beatCount % (Self.beatsPerScan * 3) == 0 else { return }
+        guard rules.mayGive, !connections.throttle.hasBacklog,
+            isUrgent || !isOverloaded && connections.beatCount % (Self.beatsPerScan * 3) == 0
+        else { return }
         leading.sort { $0.name < $1.name }
         var left = Self.maximumActionCount
         // Those that rest first, because their callers notice nothing.
@@ -125,8 +133,11 @@ extension GroupHost {
                 guard let successor = node.withStatus({ $0.isResting == isResting ? rules.successor(in: $0) : nil })
                 else { continue }
                 left -= 1
-                node.leadership.transfer(to: successor) { [self] in
-                    if $0.failure != nil { loop.post(Block { [self] in backOff(from: successor) }) }
+                connections.throttled(.transferringLeadership) { [self] in
+                    guard node.withStatus({ $0.role == .leader }) else { return }
+                    node.leadership.transfer(to: successor) { [self] in
+                        if $0.failure != nil { loop.post(Block { [self] in backOff(from: successor) }) }
+                    }
                 }
             }
         }

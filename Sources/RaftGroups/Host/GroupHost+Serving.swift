@@ -6,15 +6,23 @@ internal import RaftStorage
 
 extension GroupHost {
     func serve(_ request: GroupRequest, _ name: String, answer: @escaping HostConnections.Answer) {
+        if case .listDeleted(let position) = request { return answer(.success(listDeletedNames(from: position))) }
+        if case .retire = request {
+            retireItself()
+            return answer(.success(GroupReport(.unknown, directory)))
+        }
         if let fault = FoundingRules.fault(ofName: name) { return answer(.failure(fault)) }
         guard !isStopping else { return answer(.failure(RaftError(.transport, "host \(id) is stopping"))) }
         guard changing[name] == nil else {
+            guard !connections.beat.isStalled else {
+                return answer(.failure(RaftError(.transport, "the log of host \(id) completes no write")))
+            }
             changing[name]?.append { [self] in serve(request, name, answer: answer) }
             return
         }
         let replica = replicas[name]
         switch request {
-        case .inquire: break
+        case .inquire, .listDeleted, .retire: break
         case .claim(let ballot, let founding):
             var claim = memory[claim: name]
             guard replica == nil, tombstones[name] == nil, ballot >= claim.promised else { break }
@@ -86,7 +94,10 @@ extension GroupHost {
                 answer($0.map { .failure($0) } ?? .success(report(name)))
             }
         case .confirm: return confirm(name, answer)
-        case .move(let source, let target): return move(name, from: source, to: target, answer)
+        case .move(let source, let target):
+            replica?.yieldsUntil = loop.now + patience
+            return move(name, from: source, to: target, answer)
+        case .place(let change, let voters): return place(name, change, voters: voters, answer)
         case .end:
             let mark = MembershipRequest.add(
                 ClusterConfiguration.endMark, address: "deleted:1", promotedWhenReady: false)
@@ -100,15 +111,21 @@ extension GroupHost {
             let knowledge: GroupReport.Knowledge = tombstones[name].map { $0 == .left ? .left : .deleted } ?? .unknown
             var report = GroupReport(knowledge, FoundingRules.incarnation(founding: name, in: directory))
             if knowledge == .unknown { report.claim = memory[claim: name] } else { report.ended = memory[ended: name] }
+            report.wasDeleted = deletedNames.contains(name)
             return report
         }
         var report = GroupReport(.replica, replica.incarnation)
         (report.founding, report.generation) = (replica.founding, replica.node?.clusterGenerationID)
         (report.stopReason, report.isRecovering) = (stopReason(of: name)?.message, replica.recoveryCount > 0)
+        report.isDamaged = stopReason(of: name)?.code == .corrupt
         report.isStarting = report.stopReason == nil && replica.node?.withStatus { $0.role == .stopped } != false
         replica.node?.withStatus { status in
             (report.configuration, report.last) = (status.configuration, status.last)
             report.leader = status.role == .leader ? id : status.leader?.id
+            report.stalled = status.peers.filter { $0.stall != nil }.map(\.id)
+        }
+        if report.leader == id {
+            report.progress = progress(towards: report.configuration?.learners ?? [], of: replica)
         }
         if replica.transport.isStopped { report.leader = nil }
         guard let stored = log.header(of: replica.incarnation) else { return report }
@@ -123,6 +140,14 @@ extension GroupHost {
         )
         report.configuration = report.configuration ?? configurations.last
         return report
+    }
+
+    private func progress(towards learners: [NodeID], of replica: Replica) -> UInt64 {
+        learners.reduce(0) { sum, learner in
+            if let delivery = replica.transport.deliveries[learner] { return sum + delivery.progress }
+            // Waiting behind other snapshots is not the learner's fault.
+            return sum + (connections.isQueued(replica.transport, for: learner) ? UInt64(connections.beatCount) : 0)
+        }
     }
 
     // MARK: The life of a replica
@@ -159,7 +184,7 @@ extension GroupHost {
         guard let node = replicas[name]?.node, node.withStatus({ $0.role == .leader }) else {
             return answer(.failure(notLeader(name)))
         }
-        node.look(.linearizable, timeout: template.electionTimeout.upperBound) { [self] _ in
+        node.look(.linearizable, timeout: longestTimeout) { [self] _ in
             loop.post(
                 Block { [self] in
                     let isSettled = node.withStatus {
@@ -178,20 +203,43 @@ extension GroupHost {
         _ name: String, _ request: MembershipRequest, since entry: LogID?, _ answer: @escaping HostConnections.Answer
     ) {
         guard let node = replicas[name]?.node else { return answer(.failure(notLeader(name))) }
-        node.membership.perform(request, ifUnchangedSince: entry, timeout: template.electionTimeout.upperBound * 2) {
+        node.membership.perform(request, ifUnchangedSince: entry, timeout: longestTimeout * 2) {
             [self] result in
             loop.post(Block { [self] in answer(result.map { report(name) }) })
         }
     }
 
+    private func place(
+        _ name: String, _ step: PlacementChange, voters: [NodeID], _ answer: @escaping HostConnections.Answer
+    ) {
+        guard replicas[name]?.yieldsUntil ?? .zero <= loop.now else {
+            return answer(.failure(RaftError(.changeInProgress, "an operator moves group \(name)")))
+        }
+        switch step {
+        case .move(let source, let target): move(name, from: source, to: target, ifVoters: voters, answer)
+        case .keep(let kept):
+            let (current, entry) =
+                replicas[name]?.node?.withStatus { ($0.configuration, $0.configurationID) } ?? (nil, .zero)
+            guard current?.voterSets == [voters], kept.allSatisfy(voters.contains) else {
+                return answer(.failure(notLeader(name)))
+            }
+            change(name, .replaceVoters(kept, keepingOthers: false), since: entry, answer)
+        }
+    }
+
     private func move(
-        _ name: String, from source: NodeID, to target: NodeID, _ answer: @escaping HostConnections.Answer
+        _ name: String, from source: NodeID, to target: NodeID, ifVoters voters: [NodeID]? = nil,
+        _ answer: @escaping HostConnections.Answer
     ) {
         guard let address = address(of: target) else { return answer(.failure(unknown(target))) }
         confirm(name) { [self] result in
             guard case .success(let confirmed) = result, let configuration = confirmed.configuration,
                 let entry = replicas[name]?.node?.withStatus(\.configurationID)
             else { return answer(result) }
+            guard voters ?? configuration.voters == configuration.voters else {
+                return answer(.failure(notLeader(name)))
+            }
+            if !configuration.contains(target) { replicas[name]?.transport.deliveries[target] = nil }
             @Sendable func step(_ replica: GroupReport?) {
                 switch MoveRules.next(
                     configuration, from: source, to: target, at: address, replica: replica?.incarnation,

@@ -43,6 +43,11 @@ package final class GroupHost<Machine: StateMachine>: HostConnectionsOwner, @unc
         var loop: ReplicaLoop?
         /// When it was last in order, or last reconciled; see `GroupHost+Scan.swift`.
         var reconciledAt: Instant
+        /// How often it was reconciled since it had a leader, and ``HostConnections/openedCount`` at the last time.
+        var vainCheck = (count: 0, openedCount: 0)
+        /// Until when the planner leaves its group alone, because an operator moves it.
+        var yieldsUntil = Instant.zero
+        var share: HostShare?
         var joinCount = 0
         /// How many recoveries wait for the answers of the other hosts.
         var recoveryCount = 0
@@ -97,7 +102,7 @@ package final class GroupHost<Machine: StateMachine>: HostConnectionsOwner, @unc
     /// Whether this run was found to have begun on an old copy of the directory.
     var isFenced = false
     var logWait: (progress: Int?, beatCount: Int) = (nil, 0)
-    let avoided = AvoidedHosts()
+    let conditions = HostConditions()
     let logger: Logger
     let budget: MemoryBudget
     let groups = Locked<[String: Group]>([:])
@@ -114,6 +119,13 @@ package final class GroupHost<Machine: StateMachine>: HostConnectionsOwner, @unc
     var isStarted = false
     var isDrained = false
     var placement = Placement()
+    var planner: Planner
+    var elections: ElectionQueue
+    /// The hosts that were reachable at the last beat, and have not been missed since.
+    var reachedHosts: Set<NodeID> = []
+    var deletedNames = DeletedNames()
+    /// The hosts that an operator has retired and that do not say so themselves yet, each with the id of its directory.
+    var retiredHosts: [NodeID: UInt64] = [:]
     var inventory = Inventory()
     var sessionsSweptAt = Instant.zero
     private(set) var isStopping = false
@@ -137,17 +149,20 @@ package final class GroupHost<Machine: StateMachine>: HostConnectionsOwner, @unc
         if let rate = settings.maximumSnapshotBytesPerSecond {
             template.maximumSnapshotBytesPerSecond = rate / HostConnections.maximumTransferCount
         }
-        // The hosts' own heartbeats have one interval for all groups.
+        // The host derives the timers for all its groups.
+        let timers = HostTimers(template)
         template.timingBounds = nil
         (id, self.settings, self.template, self.loops) = (template.id, settings, template, loops)
         (self.logger, makeMachine) = (logger, machine)
+        planner = Planner(timeout: template.electionTimeout.upperBound * 15)
+        elections = ElectionQueue(roundBeats: Int(template.electionTimeout.upperBound / template.heartbeatInterval))
         grid = GridLoop(loops.loop)
         loop = grid
         random = RandomSource(seed: seed)
         budget = MemoryBudget(byteCount: settings.maximumMemoryBytes)
         logBudget = GroupLog.Budget(grid)
         connections = HostConnections(
-            id, hosts: hosts, zone: template.zone, timing: template.timing(recorded: nil), network, on: grid,
+            id, hosts: hosts, zone: template.zone, timers: timers, network, on: grid,
             logger: logger)
         log = try SharedLog(
             directory: directory, maximumBytes: settings.maximumLogBytes, loop: grid, disk: loops.disk,
@@ -169,6 +184,7 @@ package final class GroupHost<Machine: StateMachine>: HostConnectionsOwner, @unc
     package func group(_ name: String) -> Group? { groups.withLock { $0[name] } }
     package var allGroups: [String: Group] { groups.withLock { $0 } }
     package var failures: [String: RaftError] { startFailures.withLock { $0 } }
+    package var placesGroups: Bool { settings.layout != nil && settings.movesActorGroups }
     package var status: HostStatus { published.withLock { $0 } }
 
     /// See ``SharedLog/listAside()``.
@@ -191,6 +207,9 @@ package final class GroupHost<Machine: StateMachine>: HostConnectionsOwner, @unc
                 recallHosts()
                 let contents = log.contents
                 tombstones = contents.tombstones
+                recallDeletedNames()
+                connections.beat.isRetired = memory.isRetired
+                retiredHosts = memory.retiredHosts
                 var found: [Replica] = []
                 for (incarnation, header) in contents.replicas {
                     guard replicas[header.name] == nil else {
@@ -266,7 +285,9 @@ package final class GroupHost<Machine: StateMachine>: HostConnectionsOwner, @unc
             logger.warning("entry \(id) of group \(replica.name) is skipped; every member must skip it")
         }
         let share = HostShare(
-            budget, rests: settings.restsIdleGroups, noticeDelay: template.heartbeatInterval / 4, avoided: avoided)
+            budget, rests: settings.restsIdleGroups, noticeDelay: template.heartbeatInterval / 4, conditions: conditions
+        )
+        takeElections(of: replica, share)
         configuration.environment.share = share
         if memory[isOutvoted: replica.incarnation], template.replacesOutvotedState {
             configuration.environment.past = .outvoted
@@ -326,6 +347,7 @@ package final class GroupHost<Machine: StateMachine>: HostConnectionsOwner, @unc
     @discardableResult
     func withdraw(_ name: String) -> Group? {
         owner?.forget(name)
+        elections.note(nil, of: name)
         return groups.withLock { $0.removeValue(forKey: name) }
     }
 
@@ -340,7 +362,11 @@ package final class GroupHost<Machine: StateMachine>: HostConnectionsOwner, @unc
         guard connections.owner != nil else { return }
         watchLog()
         noteHosts()
-        connections.tick()
+        connections.tick(hasElections: elections.hasBacklog)
+        conditions.timeoutPercentage = connections.timers.percentage
+        if connections.hasPaused { for replica in replicas.values { replica.isCaughtUp = false } }
+        tickElections()
+        copyDeletedNames()
         // A replica that hangs in its start must not leave the others unwatched.
         if isStarted || hasLasted(connections.beatCount, patience), !isStopping, isScanDue { scanReplicas() }
         placeGroups()

@@ -128,6 +128,13 @@ final class HostMemory {
         }
     }
 
+    /// Whether another host has said that a group of this name was deleted.
+    subscript(wasDeleted name: String) -> Bool {
+        get { read("deleted \(name)") != nil }
+        set { write("deleted \(name)", newValue ? [1] : []) }
+    }
+
+    var deletedNames: [String] { keys(after: "deleted ") }
     var movingNames: [String] { keys(after: "move ") }
     var claimedNames: [String] { keys(after: "claim ") }
 
@@ -185,6 +192,23 @@ final class HostMemory {
     var disk: UInt64? {
         get { read("disk")?.numbers[0] }
         set { write("disk", newValue.map { [$0] } ?? []) }
+    }
+
+    /// Whether an operator has told this host to give up all its replicas.
+    var isRetired: Bool {
+        get { read("retired") != nil }
+        set { write("retired", newValue ? [1] : []) }
+    }
+
+    subscript(retiredDiskOf host: NodeID) -> UInt64? {
+        get { read("retired \(host)")?.numbers[0] }
+        set { write("retired \(host)", newValue.map { [$0] } ?? []) }
+    }
+
+    var retiredHosts: [NodeID: UInt64] {
+        keys(after: "retired ").compactMap { UInt64($0) }.reduce(into: [:]) { hosts, id in
+            hosts[NodeID(id)] = self[retiredDiskOf: NodeID(id)]
+        }
     }
 
     var hosts: [NodeID] { keys(after: "host ").compactMap { UInt64($0) }.map { NodeID($0) } }

@@ -44,7 +44,7 @@ enum EndingRules {
     }
 
     static func isDeleted(_ reports: Reports) -> Bool {
-        reports.contains { $0.report.knowledge == .deleted } && living(in: reports).isEmpty
+        reports.contains { $0.report.knowledge == .deleted || $0.report.wasDeleted } && living(in: reports).isEmpty
     }
 
     /// The group that a deletion without a leader means: the one that lives, or else the one that hosts remember.
