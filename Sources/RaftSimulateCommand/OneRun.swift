@@ -11,13 +11,9 @@ struct OneRun {
     func print(trace: Bool, shrink: Bool, saving file: String?) throws {
         let lines = LastLines(limit: trace ? 0 : 200)
         let onLine: @Sendable (String) -> Void = { if trace { Swift.print($0) } else { lines.add($0) } }
-        if run.profile == .hosts || run.profile == .repairs {
+        if run.profile.isCampaign {
             do {
-                let report =
-                    try run.profile == .hosts
-                    ? HostSimulation(seed: run.seed, onLine: onLine).run()
-                    : RepairSimulation(seed: run.seed, onLine: onLine).run()
-                return Swift.print(describe(report))
+                return Swift.print(describe(try run.runCampaign(onLine: onLine)))
             } catch {
                 for line in lines.all + ["\(run.line): \(error)"] { Swift.print(line) }
                 throw ExitCode(1)

@@ -105,7 +105,7 @@ struct RaftSimulate: AsyncParsableCommand {
         if save != nil, profile == .application {
             throw ValidationError("a run of an application cannot be saved; keep its seed")
         }
-        if profile == .hosts || profile == .repairs, shrink || nodes != nil || events != 10_000 {
+        if profile.isCampaign, shrink || nodes != nil || events != 10_000 {
             throw ValidationError(
                 "a run of \(profile.rawValue) depends on its seed alone; leave out --shrink, --nodes and --events")
         }

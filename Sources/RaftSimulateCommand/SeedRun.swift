@@ -43,15 +43,21 @@ struct SeedRun: Hashable, Sendable {
     var virtualTime: Duration? { profile.name == .long || profile.name == .idle ? .seconds(1800) : nil }
 
     var features: Set<SimulationProfile.Feature> {
-        guard profile != .hosts, profile != .repairs else { return [] }
+        guard !profile.isCampaign else { return [] }
         let drawn = SimulationProfile(ofRun: seed, nodeCount: nodes, name: profile.name)
         return Set(SimulationProfile.Feature.allCases.filter(drawn.has))
     }
 
     func run() throws -> SimulationReport {
-        guard profile != .hosts else { return try HostSimulation(seed: seed).run() }
-        guard profile != .repairs else { return try RepairSimulation(seed: seed).run() }
-        return try simulation().run(events: events, virtualTime: virtualTime)
+        try profile.isCampaign ? runCampaign() : simulation().run(events: events, virtualTime: virtualTime)
+    }
+
+    func runCampaign(onLine: (@Sendable (String) -> Void)? = nil) throws -> SimulationReport {
+        switch profile {
+        case .hosts: try HostSimulation(seed: seed, onLine: onLine).run()
+        case .repairs: try RepairSimulation(seed: seed, onLine: onLine).run()
+        default: try PlacementSimulation(seed: seed, onLine: onLine).run()
+        }
     }
 
     /// The command line options for this run.

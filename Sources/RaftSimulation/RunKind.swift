@@ -1,5 +1,5 @@
 /// What `--profile` chooses: a ``SimulationProfile/Name``, `application`, which has the faults of `keyvalue`,
-/// `hosts` for a ``HostSimulation``, or `repairs` for a ``RepairSimulation``.
+/// `hosts` for a ``HostSimulation``, `repairs` for a ``RepairSimulation``, or `placement` for a ``PlacementSimulation``.
 package struct RunKind: RawRepresentable, CaseIterable, Hashable, Sendable {
     package let name: SimulationProfile.Name
     package let rawValue: String
@@ -11,7 +11,12 @@ package struct RunKind: RawRepresentable, CaseIterable, Hashable, Sendable {
     package static let application = RunKind(.keyvalue, "application")
     package static let hosts = RunKind(.calm, "hosts")
     package static let repairs = RunKind(.calm, "repairs")
-    package static let allCases = SimulationProfile.Name.allCases.map { RunKind($0) } + [application, hosts, repairs]
+    package static let placement = RunKind(.calm, "placement")
+    package static let allCases =
+        SimulationProfile.Name.allCases.map { RunKind($0) } + [application, hosts, repairs, placement]
+
+    /// Whether a run depends on its seed alone.
+    package var isCampaign: Bool { [.hosts, .repairs, .placement].contains(self) }
 
     package init(_ name: SimulationProfile.Name, _ rawValue: String? = nil) {
         self.name = name

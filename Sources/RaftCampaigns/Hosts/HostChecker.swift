@@ -58,7 +58,7 @@ final class HostChecker {
         var found: [Place: Instant] = [:]
         for host in world.hosts {
             for (name, group) in host.groups {
-                if disks.updateValue(host.diskCount, forKey: group.incarnation) ?? host.diskCount != host.diskCount {
+                if disks.updateValue(host.diskNumber, forKey: group.incarnation) ?? host.diskNumber != host.diskNumber {
                     fail("H3", "host \(host.id) has lost its disk, and runs its earlier replica of group \(name) again")
                 }
                 let (role, term, leader, isResting, reason) = group.node.withStatus {

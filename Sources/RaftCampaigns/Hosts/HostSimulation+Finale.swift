@@ -48,8 +48,8 @@ extension HostSimulation {
     }
 
     /// Runs until `problem` returns nil.
-    func wait(_ invariant: String, _ problem: () -> String?) throws {
-        let end = scheduler.now + .seconds(90)
+    func wait(_ invariant: String, within limit: Duration = .seconds(90), _ problem: () -> String?) throws {
+        let end = scheduler.now + limit
         while let text = problem() {
             guard scheduler.now < end else {
                 throw Violation(invariant: invariant, text: ([text] + replicaLines).joined(separator: "\n  "))

@@ -14,6 +14,8 @@ package final class HostSimulation: @unchecked Sendable {
     var random: RandomSource
     var template = Configuration(onHost: 1, cluster: "simulation")
     var settings = HostConfiguration()
+    /// The hosts that are not in one of two zones by turns.
+    var zones: [NodeID: UInt64] = [:]
     private(set) var hosts: [SimulatedHost] = []
     private(set) var plans: [GroupPlan] = []
     var counts = (acknowledged: 0, reads: 0, unknown: 0, faults: 0)
@@ -49,7 +51,7 @@ package final class HostSimulation: @unchecked Sendable {
     func pick<Value>(_ values: [Value]) -> Value { values[Int(random.next() % UInt64(values.count))] }
     func time(upTo milliseconds: UInt64) -> Int64 { Int64(random.next() % (milliseconds * 1_000_000)) }
     func fail(_ invariant: String, _ text: String) { checker.fail(invariant, text) }
-    func zone(of host: NodeID) -> String { "zone-\(host.rawValue % 2)" }
+    func zone(of host: NodeID) -> String { "zone-\(zones[host] ?? host.rawValue % 2)" }
     func host(_ id: NodeID) -> SimulatedHost { hosts[Int(id.rawValue) - 1] }
     var addresses: [NodeID: String] { Dictionary(uniqueKeysWithValues: hosts.map { ($0.id, "simulated:\($0.id)") }) }
 
@@ -73,7 +75,11 @@ package final class HostSimulation: @unchecked Sendable {
         try run(for: .seconds(40))
         try finish()
         try loseMajorities()
-        return SimulationReport(
+        return report()
+    }
+
+    func report() -> SimulationReport {
+        SimulationReport(
             events: scheduler.eventCount, virtualTime: scheduler.now, acknowledged: counts.acknowledged,
             reads: counts.reads,
             unknown: counts.unknown, committed: checker.appliedCount, faults: counts.faults,
@@ -98,7 +104,7 @@ package final class HostSimulation: @unchecked Sendable {
         }
     }
 
-    private func watch() {
+    func watch() {
         checker.look(at: self)
         wires.checkSilence()
         scheduler.schedule(after: 100_000_000, watch)

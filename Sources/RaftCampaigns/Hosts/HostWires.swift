@@ -96,6 +96,7 @@ final class HostWires: @unchecked Sendable {
     let scheduler: Scheduler
     private var random: RandomSource
     private let maximumDelay: UInt64
+    var minimumDelay: Int64 = 20_000
     fileprivate var stations: [NodeID: Station] = [:]
     /// The pairs of hosts that cannot reach each other, and the hosts without power.
     var cuts: Set<Set<NodeID>> = []
@@ -111,7 +112,7 @@ final class HostWires: @unchecked Sendable {
         maximumDelay = [200_000, 2_000_000, 40_000_000][Int(random.next() % 3)]
     }
 
-    fileprivate func delay() -> Int64 { 20_000 + Int64(random.next() % maximumDelay) }
+    fileprivate func delay() -> Int64 { minimumDelay + Int64(random.next() % maximumDelay) }
 
     func canReach(_ a: NodeID, _ b: NodeID) -> Bool {
         !cuts.contains([a, b]) && !dark.contains(a) && !dark.contains(b)

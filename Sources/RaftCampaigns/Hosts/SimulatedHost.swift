@@ -7,11 +7,12 @@ internal import RaftStorage
 final class SimulatedHost: @unchecked Sendable {
     // @unchecked: used only by the thread that runs the scheduler.
     let id: NodeID
-    let fileSystem = SimulatedFileSystem()
+    private(set) var fileSystem = SimulatedFileSystem()
     private(set) var host: GroupHost<Chain>?
     private(set) var lifetime: ProcessLifetime?
-    /// How many disks it has lost.
-    private(set) var diskCount = 0
+    /// Tells its current disk from the others that it has had.
+    private(set) var diskNumber = 0
+    private var diskCount = 0
     /// Whether a fault may stop its log, or keep it from starting.
     var isExcused = false
     /// The groups whose state machine fails at the next command, or has.
@@ -132,6 +133,19 @@ final class SimulatedHost: @unchecked Sendable {
         crash(losingPower: false)
         fileSystem.loseEverything()
         diskCount += 1
+        diskNumber = diskCount
+    }
+
+    /// Runs `body` while the host has an empty disk, and then gives it its own back. The host is down afterwards.
+    func withoutDisk(_ body: () throws -> Void) rethrows {
+        crash(losingPower: false)
+        let own = (fileSystem, diskNumber)
+        fileSystem = SimulatedFileSystem()
+        loseDisk()
+        try body()
+        crash(losingPower: false)
+        fileSystem.erase()
+        (fileSystem, diskNumber) = own
     }
 
     /// The files of its log, oldest first.

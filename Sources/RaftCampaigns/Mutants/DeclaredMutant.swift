@@ -625,6 +625,19 @@ package struct DeclaredMutant: Sendable, Hashable {
         .init(
             "65.5", "recovery-overlooks-stopped-replica", "A stopped replica counts as lost",
             from: "the recovery of a group", in: "RaftGroups/Rules/EndingRules", profile: .hosts),
+        .init(
+            "66.1", "returned-host-stays-empty", "A voter that has ended its old replica gets no new one",
+            from: "release 0.4.0", in: "RaftGroups/Placement/PlacementRules", profile: .placement),
+        .init(
+            "66.2", "move-never-given-up", "A move waits for ever for a target without room", from: "release 0.4.0",
+            in: "RaftGroups/Placement/PlacementHistory", profile: .placement),
+        .init(
+            "66.3", "surplus-voters-stay", "A group keeps more voters than it should have", from: "release 0.4.0",
+            in: "RaftGroups/Placement/PlacementRules", profile: .placement),
+        .init(
+            "66.4", "stalled-host-plans", "A host whose disk hangs plans, and waits for its own answers",
+            from: "release 0.4.0", in: "RaftGroups/Placement/GroupHost+Planner", "RaftGroups/Host/GroupHost+Serving",
+            "RaftGroups/Network/HostConnections", profile: .placement),
     ]
 
     // MARK: Applications

@@ -9,4 +9,7 @@ struct HostSimulationTests {
         let report = try HostSimulation(seed: 1).run()
         #expect(report.acknowledged > 0 && report.faults > 0)
     }
+
+    @Test("The planner brings the groups of actors from a random state into order")
+    func placement() throws { #expect(try PlacementSimulation(seed: 1).run().acknowledged > 0) }
 }
