@@ -44,6 +44,8 @@ struct GroupHostCommand: AsyncParsableCommand {
         case "resting": return host.status.restingCount
         case "leading": return host.status.leaderCount
         case "write-all": return try await write(to: host.groupNames, at: host, until: .now)
+        case "write-some":
+            return try await write(to: (0..<5).map { "g\(number * $0 / 5)" }, at: host, until: .now)
         case "write-one":
             return try await write(to: Array(repeating: "g0", count: 256), at: host, until: .now + .seconds(number))
         default: break

@@ -28,6 +28,13 @@ struct GroupsReport: Codable, Sendable {
         var firstMebibytes, secondMebibytes: Double
     }
 
+    /// The times after the start count from its end.
+    struct Restart: Codable, Sendable {
+        var groups: Int
+        var percentAllowed, startSeconds, firstCallSeconds, calmSeconds, restingPercent, leaderlessPercent: Double
+    }
+
+    var restarts: [Restart] = []
     var busy: [Busy] = []
     var idle: [Idle] = []
     var losses: [Loss] = []
@@ -62,6 +69,11 @@ struct GroupsReport: Codable, Sendable {
         if let log {
             lines.append(
                 "\(log.writes) writes to one group beside 999 idle ones: the log has at most \(shown(log.firstMebibytes)) MiB in the first half, and \(shown(log.secondMebibytes)) MiB in the second\n"
+            )
+        }
+        for row in restarts {
+            lines.append(
+                "\(row.groups) groups with \(shown(row.percentAllowed)) % of a core start in \(shown(row.startSeconds)) s, take the first writes \(shown(row.firstCallSeconds)) s later, and rest after \(shown(row.calmSeconds)) s; without a limit they use \(shown(row.restingPercent)) % at rest, and \(shown(row.leaderlessPercent)) % without a majority\n"
             )
         }
         return (busy.isEmpty ? "" : writes.text) + (idle.isEmpty ? "" : use.text) + lines.joined()

@@ -29,25 +29,35 @@ final class HostProcesses {
     }
 
     private let data: String
-    private let hosts = [Host(), Host(), Host()]
+    private let arguments: [String]
+    private var hosts: [Host] = []
 
     init(in directory: String, firstLeads: Bool = false) throws {
         data = directory + "/hosts"
         try FileManager.default.createDirectory(atPath: data, withIntermediateDirectories: true)
-        let ports = try Loopback.freePorts(3).map { "\($0)" }
-        for (place, host) in hosts.enumerated() {
-            host.process.executableURL = URL(fileURLWithPath: "/proc/self/exe").resolvingSymlinksInPath()
-            host.process.arguments =
-                ["group-host", "\(place + 1)", directory, data] + ports + (firstLeads ? ["--first-leads"] : [])
-            (host.process.standardInput, host.process.standardOutput) = (host.orders, host.answers)
-            try host.process.run()
-        }
+        arguments =
+            [directory, data] + (try Loopback.freePorts(3).map { "\($0)" }) + (firstLeads ? ["--first-leads"] : [])
+        try launch()
         for host in hosts { try host.ask("resting") }
     }
 
-    deinit {
+    private func launch() throws {
+        hosts = [Host(), Host(), Host()]
+        for (place, host) in hosts.enumerated() {
+            host.process.executableURL = URL(fileURLWithPath: "/proc/self/exe").resolvingSymlinksInPath()
+            host.process.arguments = ["group-host", "\(place + 1)"] + arguments
+            (host.process.standardInput, host.process.standardOutput) = (host.orders, host.answers)
+            try host.process.run()
+        }
+    }
+
+    private func end(_ hosts: some Collection<Host>) {
         for host in hosts where host.process.isRunning { kill(host.pid, SIGKILL) }
         for host in hosts where host.process.isRunning { host.process.waitUntilExit() }
+    }
+
+    deinit {
+        end(hosts)
         try? FileManager.default.removeItem(atPath: data)
     }
 
@@ -99,6 +109,36 @@ final class HostProcesses {
         }
         kill(hosts[0].pid, hangs ? SIGSTOP : SIGKILL)
         return .init(hangs: hangs, seconds: try ContinuousClock().measure { try hosts[1].ask("write-all") }.inSeconds)
+    }
+
+    func restart(groups: Int, share: Double, seconds: Double) throws -> GroupsReport.Restart {
+        Output.note("\(groups) groups restart with \(shown(share * 100)) % of a core")
+        func percentOfCore() throws -> Double {
+            let before = try Program.usage(of: hosts[0].pid).processorTime
+            Thread.sleep(forTimeInterval: seconds)
+            return (try Program.usage(of: hosts[0].pid).processorTime - before) * 100 / seconds
+        }
+        try hosts[0].ask("create \(groups)")
+        try awaitRest(of: groups)
+        let resting = try percentOfCore()
+        end(hosts.dropFirst())
+        Thread.sleep(forTimeInterval: 20)
+        let leaderless = try percentOfCore()
+        end(hosts)
+        try launch()
+        let limit = ProcessorLimit(hosts.map(\.pid), share: share)
+        defer { limit.end() }
+        let start = try ContinuousClock().measure { for host in hosts { try host.ask("resting") } }
+        let begun = ContinuousClock.now
+        let firstCalls = try ContinuousClock().measure { try hosts[1].ask("write-some \(groups)") }
+        while try !hosts.allSatisfy({ try $0.ask("resting") == groups }) {
+            guard .now < begun + .seconds(900) else { throw BenchmarkError("the groups do not rest after a restart") }
+            Thread.sleep(forTimeInterval: 0.5)
+        }
+        return .init(
+            groups: groups, percentAllowed: share * 100, startSeconds: start.inSeconds,
+            firstCallSeconds: firstCalls.inSeconds, calmSeconds: (ContinuousClock.now - begun).inSeconds,
+            restingPercent: resting, leaderlessPercent: leaderless)
     }
 
     func log(seconds: Double) throws -> GroupsReport.Log {
