@@ -6,6 +6,11 @@ set -eu
 namespace=${1:-raft}
 get() { kubectl get -n "$namespace" "$1" -o "jsonpath={$2}" 2>/dev/null || true; }
 isReady() { [ "$(get "$1" '.status.conditions[?(@.type=="Ready")].status')" = True ]; }
+# Unlike `! isReady`, it is false if the request fails.
+isDown() {
+    ready=$(kubectl get -n "$namespace" "$1" -o 'jsonpath={.status.conditions[?(@.type=="Ready")].status}') &&
+        [ "$ready" != True ]
+}
 isNew() { [ "$(get "$1" .metadata.labels.controller-revision-hash)" = "$revision" ]; }
 await() {
     echo "waiting for $1"
@@ -20,8 +25,10 @@ kubectl wait -n "$namespace" statefulset/raft --for="jsonpath={.status.observedG
 revision=$(get statefulset/raft .status.updateRevision)
 pods=$(kubectl get pods -n "$namespace" -l app.kubernetes.io/name=raft -o name)
 # Pods that are not ready come first, and all at once: none can get ready without a majority. The budget would refuse them.
-down=$(for pod in $pods; do isReady "$pod" || echo "$pod"; done)
-for pod in $down; do isNew "$pod" || kubectl delete -n "$namespace" "$pod" --wait=false; done
+down=$(for pod in $pods; do if isDown "$pod"; then echo "$pod"; fi; done)
+for pod in $down; do
+    if ! isNew "$pod" && isDown "$pod"; then kubectl delete -n "$namespace" "$pod" --wait=false; fi
+done
 for pod in $down; do await "$pod"; done
 for pod in $pods; do
     until isNew "$pod" || evict "${pod#pod/}"; do sleep 5; done
