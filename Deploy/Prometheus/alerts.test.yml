@@ -122,6 +122,17 @@ tests:
           - { labels: '{alertname="RaftReplicasMissing",job="raft"}', value: 1 }
           - { labels: '{alertname="RaftReplicasMissing",job="raft-hosts"}', value: 1 }
 
+  - name: Groups that stay misplaced, even while their leaders change
+    interval: 1m
+    input_series:
+      - { series: 'raft_groups_misplaced{job="raft",instance="a"}', values: "1x19 0x20" }
+      - { series: 'raft_groups_misplaced{job="raft",instance="b"}', values: "0x19 1x20" }
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 35m
+        exp_samples:
+          - { labels: '{alertname="RaftGroupsMisplaced",job="raft"}', value: 1 }
+
   - name: Two leaders that last, but not two that one collection sees during a change
     interval: 1m
     input_series:

@@ -60,6 +60,14 @@ groups:
           summary: "A member of {{ $labels.job }} lacks data or its vote"
           description: "Stop no other member. `raft status` or `raft group list` says why it does not get on."
 
+      - alert: RaftGroupsMisplaced
+        expr: sum by (job) (raft_groups_misplaced) > 0
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: "Groups of {{ $labels.job }} have too few or too many voters, or too few zones"
+          description: "`raft group list` names them. Add a host, or read in the hosts' logs why moves are given up."
+
       - alert: RaftNoLeader
         expr: max by (job) (raft_role{role="leader"}) == 0 or max by (job) (up{job=~"raft.*"}) == 0
         for: 1m

@@ -139,6 +139,69 @@ struct ActorProgramTests {
         #expect(try await count(on: hosts) == "tea: 3\n")
     }
 
+    @Test("A damaged host rejoins once no group needs it; version, backup and retirement take one command each", .long)
+    func operations() async throws {
+        let service = try DevService("CounterExample")
+        let ports = try Ports.free(4)
+        let machines = zip(1..., ports).map { "h\($0)=127.0.0.1:\($1)" }.joined(separator: " ")
+        try #require(
+            try await service.admin("bundle create --cluster prod --program /opt/Counter \(machines)").code == 0)
+        let files = FileManager.default
+        try files.createDirectory(atPath: service.directory.file("backups"), withIntermediateDirectories: true)
+        func start(_ id: Int, _ flags: String = "") throws -> RunningProgram {
+            let members = (1...max(id, 3)).map { "\($0)=127.0.0.1:\(ports[$0 - 1])" }.joined(separator: ",")
+            return try service.start(
+                "serve --id \(id) --cluster prod --listen 127.0.0.1:\(ports[id - 1]) --data data-\(id) --members \(members) --cert prod/peer-\(id).pem --key prod/peer-\(id)-key.pem --ca prod/ca.pem --backup backups --rejoin --hold-cluster-version \(flags)"
+            )
+        }
+        func admin(_ line: String) async throws -> RaftProgram.Ending {
+            try await service.admin("\(line) --context prod --timeout 20s")
+        }
+        func count() async throws -> String {
+            try await service.start("count tea", ["RAFT_CONTEXT": "prod"]).ending().text
+        }
+        func expect(_ text: String, from host: RunningProgram) async throws {
+            try await eventually(text, limit: .seconds(180)) {
+                guard host.isRunning else { throw Unexpected(host.errors) }
+                return host.errors.contains(text)
+            }
+        }
+        var hosts = try (1...3).map { try start($0, "--bootstrap") }
+        for host in hosts { try await expect("ready: every group", from: host) }
+        #expect(try await count() == "tea: 1\n")
+        try await eventually("the version is raised") {
+            try await admin("cluster version 4").text.hasPrefix(
+                "the lowest versions of 32 groups:\ncluster version 4\n")
+        }
+        let backup = try await admin("group backup")
+        let path = try #require(backup.text.split(separator: " ").last?.dropLast(), "\(backup.errors)")
+        #expect(files.fileExists(atPath: service.directory.file(String(path))))
+
+        for host in hosts.dropFirst() {
+            host.signal(SIGTERM)
+            _ = try await host.ending()
+        }
+        try Data("damaged".utf8).write(to: URL(filePath: service.directory.file("data-3/vote")))
+        hosts[2] = try start(3)
+        try await expect("keeps its data until a leader takes it back", from: hosts[2])
+        #expect(!files.fileExists(atPath: service.directory.file("data-3/damaged")))
+        hosts[1] = try start(2)
+        try await expect("until you delete it", from: hosts[2])
+        try await eventually("host 3 votes again", limit: .seconds(180)) {
+            try await admin("member may-stop 2").code == 0
+        }
+        #expect(try files.contentsOfDirectory(atPath: service.directory.file("data-3/damaged")).count == 1)
+
+        #expect(try await admin("group replace-host 1").errors.contains("Add a host first"))
+        try await expect("ready: every group", from: start(4, "--join"))
+        try await eventually("host 1 is retired", limit: .seconds(300)) {
+            try await admin("group replace-host 1").text.hasPrefix("host 1 is retired")
+        }
+        hosts[0].signal(SIGTERM)
+        try await expect("forgetting host 1", from: hosts[1])
+        #expect(try await count() == "tea: 2\n")
+    }
+
     @Test("A host reopens its audit log at SIGHUP, and ends with success at SIGTERM", .long)
     func signals() async throws {
         let service = try DevService("CounterExample")

@@ -1,4 +1,5 @@
 import Raft
+import RaftCommandLine
 import RaftRouting
 import Testing
 
@@ -15,6 +16,35 @@ struct ReplaceHostTests {
             list.replicas.append(replica)
         }
         return ("host:\(id)", .success(list))
+    }
+
+    @Test("Without a new host it spreads the groups, and refuses to leave one with fewer voters")
+    func retirement() throws {
+        let groups: [String: [NodeID]] = ["a": [1, 2, 3], "b": [1, 2, 3]]
+        let three = [host(1, groups), host(2, groups), host(3, groups)]
+        let table = GroupTable(three + [host(4, [:]), host(5, [:])])
+        #expect(try HostRetirement.moves(from: 3, in: table).map(\.target) == [4, 5])
+        #expect(
+            #expect(throws: Failure.self) { try HostRetirement.moves(from: 3, in: GroupTable(three)) }?.code == .refused
+        )
+        #expect(#expect(throws: Failure.self) { try HostRetirement.moves(from: 9, in: table) }?.code == .absent)
+    }
+
+    @Test("A host may not stop while another one catches up, or its zone is needed for copies")
+    func mayStop() throws {
+        func obstacle(_ change: (inout GroupList.Replica, NodeID) -> Void) throws -> String? {
+            let answers = try ([1, 2, 3] as [NodeID]).map { id -> GroupTable.Answer in
+                var list = try host(id, ["a": [1, 2, 3]]).result.get()
+                (list.zone, list.replicas[0].leader) = (id == 3 ? "west" : "east", 1)
+                if id == 1 { list.replicas[0].role = "leader" }
+                change(&list.replicas[0], id)
+                return ("host:\(id)", .success(list))
+            }
+            return try StopRules.obstacle(toStopping: 3, in: GroupTable(answers))
+        }
+        #expect(try obstacle { _, _ in } == nil)
+        #expect(try obstacle { $0.isLacking = $1 == 2 }?.contains("1 would be left") == true)
+        #expect(try obstacle { replica, _ in replica.durableZones = 2 }?.contains("copies in 2 zones") == true)
     }
 
     @Test("It selects lost replicas, interrupted repairs, and groups of which no replica runs")

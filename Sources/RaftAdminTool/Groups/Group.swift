@@ -7,7 +7,7 @@ struct Group: ParsableCommand {
             """,
         subcommands: [
             GroupListCommand.self, GroupCreate.self, GroupMove.self, GroupDelete.self, GroupDrain.self,
-            GroupRecover.self, ReplaceHost.self, ForgetHost.self,
+            GroupRecover.self, ReplaceHost.self, ForgetHost.self, GroupBackup.self,
         ])
 
     /// Makes a change, and says so.
@@ -46,7 +46,7 @@ struct Group: ParsableCommand {
         case .delete: true
         case .move(let name, _, _):
             (try? await GroupTable(client, context))?.rows.contains { $0.replica.group == name } == false
-        case .create, .drain, .discard, .forget, .recover: false
+        case .create, .drain, .discard, .forget, .retire, .recover: false
         }
     }
 
@@ -102,8 +102,9 @@ struct GroupMove: AsyncParsableCommand {
         commandName: "move", abstract: "Move a replica to another host.",
         discussion: """
             The old host need not run. With the same host twice, that host gets a replica if it has none, such as after the \
-            loss of its disk, or a new one if its replica has stopped. An interrupted move goes on by itself. To give it up, remove its learner with \
-            `raft member remove ID --group NAME`.
+            loss of its disk, or a new one if its replica has stopped. An interrupted move goes on by \
+            itself. To give it up, remove its learner with `raft member remove ID --group NAME`. Hosts of actors complete only \
+            moves that improve the placement, and undo others.
 
             \(Failure.exitCodeHelp)
             """)
@@ -155,7 +156,7 @@ struct GroupDrain: AsyncParsableCommand {
         discussion: Failure.exitCodeHelp)
 
     @Argument(help: "The host's id.", transform: { try NodeArgument(parsing: $0) }) var host: NodeArgument
-    @Flag(help: "Let the host lead again.") var end = false
+    @Flag(help: "Let the host lead again. It also ends its retirement.") var end = false
     @OptionGroup var options: ClientOptions
 
     func run() async throws {
@@ -185,7 +186,7 @@ struct ForgetHost: AsyncParsableCommand {
             {
                 throw Failure(
                     .refused,
-                    "host \(host.id) is a member of group \(name); run `raft group replace-host \(host.id) NEW` first")
+                    "host \(host.id) is a member of group \(name); run `raft group replace-host \(host.id)` first")
             }
             for (endpoint, result) in table.hosts where result.failure == nil {
                 try await client.change(.forget(host.id), at: endpoint, timeout: options.timeout.duration)

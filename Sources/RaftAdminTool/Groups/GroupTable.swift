@@ -69,6 +69,8 @@ struct GroupTable {
 
     var lists: [GroupList] { hosts.compactMap { try? $0.result.get() } }
 
+    func endpoint(of host: NodeID) -> String? { hosts.first { (try? $0.result.get().host) == host }?.endpoint }
+
     // MARK: Asking
 
     /// Asks the endpoints, and then the hosts that they know.
@@ -142,7 +144,7 @@ struct GroupTable {
     }
 
     private static func failure(_ errors: [RaftClientError]) -> RaftClientError {
-        if errors.allSatisfy({ $0.code == .refused }) {
+        if errors.contains(where: { $0.code == .refused }) {
             return RaftClientError(.refused, "these are single nodes, and have no groups; use `raft status`")
         }
         return RaftClientError(ofAll: errors)
@@ -162,7 +164,8 @@ struct GroupTable {
                 ]
                 top.add(
                     cells.map { .init($0) } + [
-                        list.problem.map { .init($0, .red) } ?? .init(list.isDraining ? "drained" : "ok")
+                        list.problem.map { .init($0, .red) }
+                            ?? .init(list.isRetired ? "retired" : list.isDraining ? "drained" : "ok")
                     ])
             }
         }
@@ -209,6 +212,7 @@ struct GroupTable {
                 .init("groups", .number(list.map { UInt64($0.replicas.count) })),
                 .init("leads", .number(list.map { UInt64($0.leaderCount) })),
                 .init("drained", list.map { .bool($0.isDraining) } ?? .null),
+                .init("retired", list.map { .bool($0.isRetired) } ?? .null),
                 .init("problem", .string(result.failure?.message ?? list?.problem)),
                 .init(
                     "backupSecondsAgo",

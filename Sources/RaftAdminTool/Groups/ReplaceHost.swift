@@ -1,8 +1,9 @@
 struct ReplaceHost: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Move every group of which a host is a voter to another host.",
+        abstract: "Move every group off a host: to the best hosts, or to a given one.",
         discussion: """
-            The old host need not run. With the same host twice, it gets back the replicas that it has lost or that have \
+            The old host need not run. Without a new host it is retired: it gets no replicas again, and the others forget it \
+            once it has stopped. With the same host twice, it gets back the replicas that it has lost or that have \
             stopped. Progress goes to standard error. --timeout applies to each move. After an interruption or an error, the \
             same command does what is left.
 
@@ -14,17 +15,19 @@ struct ReplaceHost: AsyncParsableCommand {
     @Argument(help: "The id of the host to replace.", transform: { try NodeArgument(parsing: $0) }) var old:
         NodeArgument
     @Argument(help: "The id of the host that takes its place.", transform: { try NodeArgument(parsing: $0) }) var new:
-        NodeArgument
+        NodeArgument?
     @OptionGroup var options: ClientOptions
 
     func run() async throws {
+        guard let new else { return try await HostRetirement(host: old.id, options: options).run() }
         let count = try await options.withAdmin(saysWaiting: false) { client, context in
             let endpoint = try await GroupTable.find(new.id, client, context)
             let table = try await client.retrying(for: options.timeout.duration) {
                 try await GroupTable(client, context)
             }
             let names = Self.groups(from: old.id, to: new.id, in: table)
-            try await move(names, at: endpoint, client)
+            try await Self.move(
+                names.map { ($0, new.id) }, from: old.id, at: endpoint, client, timeout: options.timeout.duration)
             for row in table.rows where row.replica.learners.contains(old.id) && !names.contains(row.replica.group) {
                 let name = row.replica.group
                 Console.error(
@@ -62,14 +65,14 @@ struct ReplaceHost: AsyncParsableCommand {
     }
 
     /// One group that fails does not hold up the others.
-    private func move(_ names: [String], at endpoint: String, _ client: some ClusterAdministration)
-        async throws(Failure)
-    {
-        let (source, target, timeout) = (old.id, new.id, options.timeout.duration)
+    static func move(
+        _ names: [(name: String, target: NodeID)], from source: NodeID, at endpoint: String,
+        _ client: some ClusterAdministration, timeout: Duration
+    ) async throws(Failure) {
         let errors = await withTaskGroup(of: (String, RaftClientError?).self) { moves in
-            var (waiting, doneCount, errors): (ArraySlice<String>, Int, [RaftClientError]) = (names[...], 0, [])
+            var (waiting, doneCount, errors) = (names[...], 0, [RaftClientError]())
             func beginNext() {
-                guard let name = waiting.popFirst() else { return }
+                guard let (name, target) = waiting.popFirst() else { return }
                 moves.addTask {
                     do throws(RaftClientError) {
                         try await client.change(.move(name, from: source, to: target), at: endpoint, timeout: timeout)
@@ -89,7 +92,10 @@ struct ReplaceHost: AsyncParsableCommand {
         guard !errors.isEmpty else { return }
         throw Failure(
             errors.count { $0.code == .refused } == names.count ? .refused : .unknown,
-            "\(errors.count) of \(names.count) groups are not moved, for the reasons above; large groups need a longer --timeout"
+            "\(errors.count) of \(names.count) groups are not moved, for the reasons above"
+                + (errors.contains { $0.code != .refused }
+                    ? "; large groups need a longer --timeout"
+                    : "; `raft group replace-host \(source)` chooses the targets")
         )
     }
 }

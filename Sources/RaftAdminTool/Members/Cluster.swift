@@ -11,7 +11,8 @@ struct ClusterVersionCommand: AsyncParsableCommand {
             Each version adds kinds of entries that older releases cannot read. The leader raises it when something needs the \
             next one and every member can read that, unless the nodes run with `raft serve --hold-cluster-version`. Once it is \
             raised, no older release can be started on the data any more. The version of the server's commands rises with it, \
-            to what every member can apply, and has the same effect.
+            to what every member can apply, and has the same effect. On hosts of many groups it applies to all \
+            groups, unless --group names one, and the commands are those of the program.
 
             \(Failure.exitCodeHelp)
             """)
@@ -20,20 +21,56 @@ struct ClusterVersionCommand: AsyncParsableCommand {
     @OptionGroup var options: MemberChangeOptions
 
     func run() async throws {
-        let status = try await options.client.withAdmin { client, context in
-            if let version {
-                try await client.change(
-                    .version(ClusterVersion(rawValue: version)), ifUnchangedSince: options.ifEntry?.id,
-                    timeout: options.client.timeout.duration)
-                client.budget?.allowReport()
+        let view = try await options.client.withAdmin { client, context in
+            do { return try await self.view(client, context) } catch let error as RaftClientError {
+                // Only a host refuses so, and lists its groups.
+                guard error.code == .refused, options.client.group == nil, options.ifEntry == nil,
+                    let table = try? await GroupTable(client, context)
+                else { throw error }
+                return try await viewOfAllGroups(in: table, context)
             }
-            return try await Status.gather(client, context)
         }
-        let view = ClusterVersionView(status)
         switch options.client.output {
         case .table: try Console.out(view.text)
         case .json: try Console.out(view.json.text + "\n")
         }
+    }
+
+    private func view(_ client: AdminClient, _ context: ClusterContext) async throws -> ClusterVersionView {
+        if let version {
+            try await client.change(
+                .version(ClusterVersion(rawValue: version)), ifUnchangedSince: options.ifEntry?.id,
+                timeout: options.client.timeout.duration)
+            client.budget?.allowReport()
+        }
+        return ClusterVersionView(try await Status.gather(client, context))
+    }
+
+    /// One group that fails does not hold up the others.
+    private func viewOfAllGroups(in table: GroupTable, _ context: ClusterContext) async throws -> ClusterVersionView {
+        var (views, failures): ([ClusterVersionView], [Failure]) = ([], [])
+        for row in table.rows {
+            var context = context
+            let members = ([row.leader].compactMap(\.self) + row.replica.voters).compactMap(table.endpoint)
+            if let first = members.first { context.endpoints = [first] + members.filter { $0 != first } }
+            let name = row.replica.group
+            let client = try ClientOptions.client(
+                context, .admin, timeout: options.client.timeout.duration, inGroup: name)
+            do { views.append(try await view(client, context)) } catch {
+                let failure = (error as? RaftClientError).map { Failure($0) } ?? error as? Failure
+                failures.append(Failure(failure?.code ?? .unknown, "group \(name): \(failure?.message ?? "\(error)")"))
+            }
+            await client.close()
+        }
+        if let first = failures.first {
+            throw Failure(
+                views.isEmpty ? first.code : .unknown,
+                "\(failures.count) of \(table.rows.count) groups have failed, such as \(first.message)")
+        }
+        guard let lowest = ClusterVersionView(lowestOf: views) else {
+            throw Failure(.absent, "the hosts have no group")
+        }
+        return lowest
     }
 }
 
@@ -44,6 +81,10 @@ struct ClusterVersionView: Hashable {
     var members: [Member]
     /// The members that raise the versions only on request.
     var holders: [NodeID]
+    /// Whose commands have `commandVersion`.
+    private var owner = "server"
+    /// For all groups of hosts, how many there are.
+    private var groupCount: Int?
 
     struct Member: Hashable {
         var id: UInt64
@@ -54,6 +95,7 @@ struct ClusterVersionView: Hashable {
     init(_ status: ClusterStatus) {
         let statuses = status.nodes.compactMap(\.status)
         holders = status.holders
+        if statuses.contains(where: { $0.cluster.contains("/") }) { owner = "program" }
         let newest = statuses.max { ($0.commit, $0.last) < ($1.commit, $1.last) }
         version = UInt64(newest?.policy.version.rawValue ?? 1)
         commandVersion = UInt64(newest?.policy.applicationVersion ?? 0)
@@ -63,8 +105,21 @@ struct ClusterVersionView: Hashable {
         }
     }
 
+    /// The lowest versions of several groups, and all their members.
+    init?(lowestOf views: [ClusterVersionView]) {
+        guard let first = views.first else { return nil }
+        self = first
+        for view in views {
+            (version, commandVersion) = (min(version, view.version), min(commandVersion, view.commandVersion))
+            members += view.members.filter { member in !members.contains { $0.id == member.id } }
+        }
+        members.sort { $0.id < $1.id }
+        (holders, groupCount) = (Set(views.flatMap(\.holders)).sorted(), views.count)
+    }
+
     var text: String {
-        "cluster version \(version)\nversion \(commandVersion) of the server's commands\n"
+        (groupCount.map { "the lowest versions of \($0) groups:\n" } ?? "")
+            + "cluster version \(version)\nversion \(commandVersion) of the \(owner)'s commands\n"
             + members.map { member in
                 "node \(member.id) \(member.version.map { "can read version \($0)" } ?? "did not answer")\n"
             }.joined() + (ClusterStatus.note(ofHolders: holders).map { $0 + "\n" } ?? "")

@@ -96,7 +96,11 @@ enum StopRules {
             let left = (replicas[best.group] ?? []).filter { list, replica in
                 list.host != id && list.problem == nil && counts(replica, beside: best)
             }
-            let shortage = row.leader == nil ? "no leader" : shortage(of: best.voters, left: left.map(\.0.host))
+            var shortage = row.leader == nil ? "no leader" : shortage(of: best.voters, left: left.map(\.0.host))
+            let zoneCount = Set(left.compactMap(\.0.zone)).count
+            if shortage == nil, best.durableZones > 1, zoneCount < best.durableZones {
+                shortage = "each write needs copies in \(best.durableZones) zones, and \(zoneCount) would be left"
+            }
             return shortage.map {
                 "group \(best.group): \($0)\(row.leader == nil ? "" : row.problem.map { "; \($0)" } ?? "")"
             }
@@ -107,7 +111,8 @@ enum StopRules {
     private static func counts(_ replica: GroupList.Replica, beside best: GroupList.Replica) -> Bool {
         // A leader's problem may be about another member, such as the one that is to stop.
         (replica.role == "leader" || replica.role == "follower" && replica.problem == nil) && replica.movingFrom == nil
-            && replica.generation == best.generation && replica.term == best.term && replica.leader == best.leader
+            && !replica.isLacking && replica.generation == best.generation && replica.term == best.term
+            && replica.leader == best.leader
             && replica.applied + maximumLag >= best.applied
     }
 

@@ -53,7 +53,7 @@ package struct Status: AsyncParsableCommand {
             if errors.allSatisfy(isWithoutReplica), let first = errors.first {
                 throw Failure(.absent, "\(first.message), nor has any other; `raft group list` shows the groups")
             }
-            if let first = errors.first, errors.allSatisfy({ $0.code == .refused }) { throw first }
+            if let refusal = errors.first(where: { $0.code == .refused }) { throw refusal }
             throw RaftClientError(ofAll: errors)
         }
         answers = withoutBystanders(answers)

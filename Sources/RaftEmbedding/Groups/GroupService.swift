@@ -23,6 +23,7 @@ final class GroupService<Node: ServingNode>: Sendable {
             // Making a list would delay the heartbeats of all groups. This thread never waits for syncs.
             shared.worker.post(Block { [self] in call.respond(list(after: request.after).encoded()) })
         }
+        table.register(ClientMethods.backUp) { [shared] in shared.backUp(for: $0) }
         table.registerReload(shared)
         for method in [
             ClientMethods.status, ClientMethods.changeMembership, ClientMethods.triggerSnapshot,
@@ -97,6 +98,7 @@ final class GroupService<Node: ServingNode>: Sendable {
             case .drain(let isWanted): isWanted ? "drain this host" : "end the drain of this host"
             case .discard(let name): "discard this host's replica of group \(name)"
             case .forget(let host): "forget host \(host)"
+            case .retire(let host): "retire host \(host)"
             case .recover(let name): "recover group \(name) from this host's replica"
             }
         shared.audit.serve(call, .members, action) { [host] call in
@@ -114,6 +116,7 @@ final class GroupService<Node: ServingNode>: Sendable {
             status.isDraining, names.count > Self.pageCount, status.addresses.map { MemberAddress($0).client }
         )
         (list.problem, list.backups) = (status.problem, shared.backupStatus)
+        (list.zone, list.placesGroups, list.isRetired) = (host.template.zone, host.placesGroups, status.isRetired)
         // A disk that hangs must not hold up the answer that says so.
         if !list.hasMore, after != ListGroupsRequest.afterAll, status.problem == nil {
             list.setAside = ((try? host.listAside()) ?? []).prefix(1000).map { "\($0.path): \($0.reason)" }
@@ -129,6 +132,7 @@ final class GroupService<Node: ServingNode>: Sendable {
                 replica.leader = node.role == .leader ? node.id : node.leader?.id
                 (replica.voters, replica.isResting) = (node.configuration?.voters ?? [], node.isResting)
                 replica.learners = node.configuration?.learners.filter { $0 != ClusterConfiguration.endMark } ?? []
+                replica.durableZones = UInt64(clamping: node.configuration?.policy.durableZones ?? 1)
                 replica.problem = Self.problem(of: node)
                 if node.role == .stopped, node.stopReason == nil {
                     (replica.role, replica.problem) = (
@@ -136,8 +140,8 @@ final class GroupService<Node: ServingNode>: Sendable {
                     )
                 }
             }
-            replica.problem = replica.problem ?? replicas[name]?.problem
-            replica.movingFrom = status.moves[name]
+            replica.problem = replica.problem ?? replicas[name]?.problem ?? status.misplaced[name]
+            (replica.movingFrom, replica.isLacking) = (status.moves[name], status.lackingGroups.contains(name))
             if status.stalledGroups.contains(name) {
                 replica.problem = "the state machine on host \(host.id) applies nothing"
             }

@@ -20,9 +20,11 @@ struct HostStore<Node: ServingNode>: ServedStore {
             "hosts_unreachable": status.unreachableHosts.count, "host_is_draining": status.isDraining ? 1 : 0,
             "groups_stalled": status.stalledGroups.count, "groups_moving": status.moves.count,
             "replicas_missing": status.missingCount, "host_is_stalled": status.problem == nil ? 0 : 1,
-            "host_memory_bytes": status.memoryBytes, "log_live_bytes": status.liveLogBytes,
+            "groups_misplaced": status.misplaced.count, "host_memory_bytes": status.memoryBytes,
+            "log_live_bytes": status.liveLogBytes,
         ]
-        return replicas.gauges.merging(own.mapValues(Double.init)) { $1 }
+        let timeout = ["host_election_timeout_seconds": status.electionTimeout / .seconds(1)]
+        return replicas.gauges.merging(own.mapValues(Double.init)) { $1 }.merging(timeout) { $1 }
     }
 
     func observeHealth(_ done: @escaping @Sendable (HealthObservation) -> Void) {

@@ -7,6 +7,8 @@ internal import RaftTransport
 ///
 /// All file operations run on a loop of their own. If the folder's file system hangs, only that loop waits for it.
 final class BackupMaker: Sendable {
+    typealias Completion = @Sendable (Result<String, RaftError>) -> Void
+
     private struct State {
         /// When the work on the loop last made progress; nil while there is none.
         var progress: Instant?
@@ -63,6 +65,23 @@ final class BackupMaker: Sendable {
                 end()
                 report()
             })
+    }
+
+    /// Makes a backup out of turn, after the work that is under way.
+    ///
+    /// - Parameters:
+    ///   - isWanted: whether the caller still waits.
+    ///   - done: gets the path of the file.
+    func makeNow(while isWanted: @escaping @Sendable () -> Bool, _ done: @escaping Completion) {
+        guard isWanted(), !state.withLock(\.isStopped) else {
+            return done(.failure(RaftError(.unavailable, "another backup is under way, or the process is stopping")))
+        }
+        // A file is named after the second in which it was begun.
+        let isTooSoon = state.withLock { Self.newest($0.complete, clock())?.time } == clock()
+        guard !isTooSoon, begin(writing: true) else {
+            return loop.after(.milliseconds(200), Block { [self] in makeNow(while: isWanted, done) })
+        }
+        make(.zero, done)
     }
 
     func record(in audit: AuditLog, as node: Principal) { state.withLock { $0.audit = (audit, node) } }
@@ -162,19 +181,20 @@ final class BackupMaker: Sendable {
 
     private func make(_ through: LogIndex) {
         guard begin(writing: true) else { return }
-        guard let (audit, node) = state.withLock({ $0.audit }) else { return make(through, nil) }
-        audit.begin(.backup, by: node, "make a regular backup in \(settings.directory)") { self.make(through, $0) }
+        guard let (audit, node) = state.withLock({ $0.audit }) else { return make(through) { _ in } }
+        audit.begin(.backup, by: node, "make a regular backup in \(settings.directory)") { audited in
+            self.make(through) { audited.end(failure: $0.failure) }
+        }
     }
 
-    private func make(_ through: LogIndex, _ audited: AuditedAction?) {
+    private func make(_ through: LogIndex, _ done: @escaping Completion) {
         origin.prepare(through: through) { [self] open in
             loop.post(
                 Block { [self] in
                     do throws(RaftError) {
-                        try write(open)
-                        audited?.end(failure: nil)
+                        done(.success(try write(open)))
                     } catch {
-                        audited?.end(failure: error)
+                        done(.failure(error))
                         fail(error)
                     }
                     end()
@@ -182,7 +202,8 @@ final class BackupMaker: Sendable {
         }
     }
 
-    private func write(_ open: BackupJob.Open) throws(RaftError) {
+    /// Returns the path of the backup.
+    private func write(_ open: BackupJob.Open) throws(RaftError) -> String {
         try folder.removeIncomplete()
         let snapshot: any BackupSource
         let job = BackupJob(folder: folder, interval: settings.interval) { try self.noteProgress() }
@@ -199,6 +220,7 @@ final class BackupMaker: Sendable {
             logger.warning("\(problem)")
         }
         look()
+        return "\(folder.path)/\(backup.name)"
     }
 
     private func noteProgress() throws(RaftError) {

@@ -53,6 +53,9 @@ enum MetricHelp {
         "raft_groups_leaderless": "On a host: the groups for which it knows no leader.",
         "raft_groups_stopped": "On a host: the replicas that have stopped.",
         "raft_groups_stalled": "On a host: the replicas that do not apply their committed entries.",
+        "raft_groups_misplaced":
+            "On a host of actors: the groups that it leads and that lack replicaCount voters in the most zones.",
+        "raft_host_election_timeout_seconds": "On a host: the least time that its groups wait for a leader.",
         "raft_groups_moving": "On a host: the unfinished moves to it.",
         "raft_host_is_stalled":
             "1 while a host's log completes no write, or most of its links work in only one direction.",

@@ -149,6 +149,17 @@ package final class SharedServices: Sendable {
         every(maker.interval, atOnce: true) { maker.check() }
     }
 
+    /// Makes a backup now, and answers with its path.
+    package func backUp(for call: ServerCall) {
+        guard let maker = backups.withLock({ $0 }) else {
+            return call.fail(RPCStatus(refusing: "this host has no folder for backups; start it with --backup"))
+        }
+        let deadline = loop.now + (call.timeout ?? .seconds(3600))
+        audit.serve(call, .backup, "make a backup now") { [loop] call in
+            maker.makeNow(while: { loop.now < deadline }, { call.answer($0) { BackUpResponse(path: $0).encoded() } })
+        }
+    }
+
     /// Runs the scrubber, and shows its findings in the status and the metrics.
     private func scrub(_ scrubber: Scrubber, disk: any Loop) {
         scrubber.start(on: resources.thread(named: "raft-scrub", isBackground: true), disk: disk) { [logger] event in

@@ -26,6 +26,11 @@ extension ClusterAdministration {
     package func change(_ change: GroupChange, at endpoint: String, timeout: Duration) async throws(RaftClientError) {
         try await router.ask(endpoint, ClientMethods.changeGroups, change.encoded(), timeout) { _ in }
     }
+
+    /// Makes a host back up all groups now, and returns the path of the file.
+    package func backUp(at endpoint: String, timeout: Duration) async throws(RaftClientError) -> String {
+        try await router.ask(endpoint, ClientMethods.backUp, [], timeout, decode: BackUpResponse.init).path
+    }
 }
 
 /// Sends all calls to one group of a host.
