@@ -87,24 +87,16 @@ final class DamageRun: Sendable {
         try await ChildProcess.run(program, arguments, log: "\(cluster.layout.directory)/command.log")
     }
 
+    private func disk(_ id: Int) -> MemoryDisk {
+        MemoryDisk(path: cluster.layout.data(id), log: "\(cluster.layout.directory)/command.log")
+    }
+
     private func mountDisks() async throws {
-        for (id, size) in zip(1..., Self.diskSizes) {
-            let path = cluster.layout.data(id)
-            try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: false)
-            do {
-                try await execute("/bin/mount", ["-t", "tmpfs", "-o", "size=\(size)m,mode=700", "raft-chaos", path])
-            } catch {
-                throw Failure(
-                    .refused, "\(error.message); the nodes' disks are mounted: run as root, or under `unshare -rm`")
-            }
-        }
+        for (id, size) in zip(1..., Self.diskSizes) { try await disk(id).mount(mebibytes: size) }
     }
 
     private func unmountDisks(keepingData: Bool) async {
-        for path in (1...Self.diskSizes.count).map(cluster.layout.data) {
-            if keepingData { try? await execute("/bin/cp", ["-a", path, path + ".kept"]) }
-            try? await execute("/bin/umount", [path])
-        }
+        for id in 1...Self.diskSizes.count { await disk(id).unmount(keepingData: keepingData) }
     }
 
     private func setUp(_ clients: LedgerClients) async throws {

@@ -22,7 +22,7 @@ actor OperatedMachines {
     }
 
     static let ids = [1, 2, 3]
-    private static let diskSize = "768m"
+    private static let diskMebibytes = 768
 
     private let layout: DevLayout
     private let flags: [String]
@@ -39,28 +39,19 @@ actor OperatedMachines {
     private nonisolated func data(_ id: Int) -> String { disk(id) + "/data" }
     nonisolated func healthSocket(_ id: Int) -> String { "\(layout.directory)/health-\(id)" }
 
-    private func execute(_ program: String, _ arguments: [String]) async throws(Failure) {
-        try await ChildProcess.run(program, arguments, log: "\(layout.directory)/mount.log")
+    private func memoryDisk(_ id: Int) -> MemoryDisk {
+        MemoryDisk(path: disk(id), log: "\(layout.directory)/mount.log")
     }
 
     func mountDisks() async throws {
-        for id in Self.ids {
-            try files.createDirectory(atPath: disk(id), withIntermediateDirectories: false)
-            do {
-                try await execute(
-                    "/bin/mount", ["-t", "tmpfs", "-o", "size=\(Self.diskSize),mode=700", "raft-chaos", disk(id)])
-            } catch {
-                throw Failure(.refused, "\(error.message); the disks are mounted: run as root, or under `unshare -rm`")
-            }
-        }
+        for id in Self.ids { try await memoryDisk(id).mount(mebibytes: Self.diskMebibytes) }
     }
 
     func close(keepingData: Bool) async {
         for id in Self.ids {
             await stop(id, kills: true)
             freeDisk(id)
-            if keepingData { try? await execute("/bin/cp", ["-a", disk(id), disk(id) + ".kept"]) }
-            try? await execute("/bin/umount", [disk(id)])
+            await memoryDisk(id).unmount(keepingData: keepingData)
         }
     }
 
