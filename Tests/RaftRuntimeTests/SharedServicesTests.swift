@@ -14,26 +14,31 @@ struct SharedServicesTests {
     private var health: String { lab.directory.file("health") }
     private var segment: String { lab.data(1) + "/log/0000000000000001.segment" }
 
+    /// Its snapshots fail, so a damaged entry is never repaired.
+    private struct Unsaveable: StateMachine, Codable {
+        mutating func apply(_ command: Counter.Add, at id: LogID) -> Int { command.amount }
+        func encode(to encoder: any Encoder) throws { throw CocoaError(.fileWriteUnknown) }
+    }
+
     init() throws { lab = try RuntimeLab() }
 
-    /// Runs a machine without snapshots, so that a damaged entry is never repaired.
     private func run(
         onHost: Bool, audit: String? = nil,
-        _ body: @escaping @Sendable (RaftNode<Forgetful>) async throws -> Void = { _ in }
+        _ body: @escaping @Sendable (RaftNode<Unsaveable>) async throws -> Void = { _ in }
     ) async throws {
         func configure(_ configuration: inout Configuration) { configuration.scrubInterval = .milliseconds(200) }
         guard onHost else {
-            var options = NodeOptions<Forgetful>()
+            var options = NodeOptions<Unsaveable>()
             (options.metrics, options.health, options.audit) = (address + ":7002", health, audit)
             return try await withRaftNode(
-                id: 1, directory: lab.data(1), machine: Forgetful(), listen: endpoint, tls: lab.files(1),
+                id: 1, directory: lab.data(1), machine: Unsaveable(), listen: endpoint, tls: lab.files(1),
                 members: [1: endpoint], options: options, configure: configure, logger: lab.logger, body)
         }
         var options = HostOptions()
         (options.metrics, options.health, options.audit) = (address + ":7002", health, audit)
         try await withRaftHost(
             id: 1, directory: lab.data(1), listen: endpoint, tls: lab.files(1), hosts: [1: endpoint], options: options,
-            configure: configure, logger: lab.logger, machine: { _ in Forgetful() },
+            configure: configure, logger: lab.logger, machine: { _ in Unsaveable() },
             { host in
                 try await host.create("a", on: [1], timeout: Self.patience)
                 try await body(host.group("a"))
@@ -74,8 +79,6 @@ struct SharedServicesTests {
                 try await admin.status(of: endpoint, timeout: Self.patience).activity
             }
             try await eventually("a pass", limit: Self.patience) { try await activity()?.scrubCount ?? 0 > 0 }
-            // Such damage ends a single node, but only one replica of a host.
-            guard onHost else { return }
             try await ScrubbingTests.addAndDamage(node, in: segment)
             try await eventually("the damage", limit: Self.patience) { try await activity()?.damageCount ?? 0 > 0 }
         }
