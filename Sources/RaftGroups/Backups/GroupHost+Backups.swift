@@ -53,7 +53,7 @@ extension GroupHost {
 
     /// Asks all hosts, which wakes no group.
     package func findSource(of name: String, _ done: @escaping @Sendable (BackupRules.Source) -> Void) {
-        askAll(.inquire, name) { [id] reports, failures in
+        connections.askAll(.inquire, name) { [id] reports, failures in
             done(BackupRules.source(of: name, for: id, reports, silent: failures.keys.sorted()))
         }
     }

@@ -54,11 +54,11 @@ package final class DamagedHost: HostConnectionsOwner, @unchecked Sendable {
             asked.remove(name)
             if isSafe, open.remove(name) != nil, open.isEmpty { agreed() }
         }
-        inquire(name) { [self] reports in
+        connections.askAll(.inquire, name) { [self] reports, _ in
             guard let leader = EndingRules.leader(in: reports)?.host else { return end(isSafe: false) }
             connections.ask(leader, .confirm, name) { [self] result in
                 guard case .success(let confirmed) = result else { return end(isSafe: false) }
-                inquire(name) { end(isSafe: Self.majorityHolds(confirmed, $0)) }
+                connections.askAll(.inquire, name) { reports, _ in end(isSafe: Self.majorityHolds(confirmed, reports)) }
             }
         }
     }
@@ -70,22 +70,6 @@ package final class DamagedHost: HostConnectionsOwner, @unchecked Sendable {
                 && report.stopReason == nil && report.last >= confirmed.last
         }
         return count * 2 > configuration.voters.count
-    }
-
-    private func inquire(_ name: String, _ done: @escaping @Sendable (Reports) -> Void) {
-        let reports = Locked<Reports>([])
-        let all = Countdown(on: connections.loop) { done(reports.withLock { $0 }) }
-        for host in connections.sortedPeers.map(\.id) {
-            connections.ask(host, .inquire, name) { [self, answered = all.add()] result in
-                defer { answered() }
-                guard case .success(let report) = result else { return }
-                reports.withLock { $0.append((host, report)) }
-                for member in report.configuration?.members ?? [] where member.id != connections.me {
-                    connections.learn(member.id, at: member.address)
-                }
-            }
-        }
-        all.begin()
     }
 
     // MARK: For the connections

@@ -67,7 +67,9 @@ extension GroupHost {
             connections.peers.values.allSatisfy({ $0.beat?.disk != nil })
         else { return }
         let known = Set(connections.peers.keys).union([id])
-        guard !learnMembers(in: replicas.keys.sorted().map { (id, report($0)) }, besides: known) else { return }
+        guard !connections.learnMembers(in: replicas.keys.sorted().map { (id, report($0)) }, besides: known) else {
+            return
+        }
         logger.notice("all hosts are upgraded; from now on, 0.3.0 cannot open this host's directory")
         memory.makeDurable()
     }

@@ -111,7 +111,7 @@ extension GroupHost {
 
     private func ask(about name: String) {
         inventory.questionCount += 1
-        askAll(.inquire, name) { [self] reports, _ in
+        connections.askAll(.inquire, name) { [self] reports, _ in
             inventory.questionCount -= 1
             guard inventory.open[name] != nil else { return }
             let isPlaced = settings.movesActorGroups && !isDrained && !connections.beat.isRetired

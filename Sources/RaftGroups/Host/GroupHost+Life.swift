@@ -52,41 +52,6 @@ extension GroupHost {
         call.pause = min(call.pause * 2, template.heartbeatInterval)
     }
 
-    /// Asks all hosts, and the members that their answers name. `done`
-    /// gets the answers in the order of the hosts, and why the others gave none.
-    func askAll(
-        _ request: GroupRequest, _ name: String, of chosen: [NodeID]? = nil,
-        _ done: @escaping @Sendable (Reports, _ failures: [NodeID: RaftError]) -> Void
-    ) {
-        let results = Locked<[NodeID: Result<GroupReport, RaftError>]>([:])
-        let hosts = chosen ?? ([id] + connections.peers.keys).sorted()
-        let all = Countdown(on: loop) { [self] in
-            let results = results.withLock { $0 }
-            let reports: Reports = hosts.compactMap { host in (try? results[host]?.get()).map { (host, $0) } }
-            guard chosen == nil, learnMembers(in: reports, besides: Set(hosts)) else {
-                return done(reports, results.compactMapValues(\.failure))
-            }
-            askAll(request, name, done)
-        }
-        for host in hosts {
-            let answered = all.add()
-            connections.ask(host, request, name) { result in
-                results.withLock { $0[host] = result }
-                answered()
-            }
-        }
-        all.begin()
-    }
-
-    /// Adds the members that these replicas name to the hosts that are called, and returns whether there were any.
-    func learnMembers(in reports: Reports, besides known: Set<NodeID>) -> Bool {
-        let strangers = reports.flatMap { $0.report.configuration?.members ?? [] }.filter {
-            !known.contains($0.id) && $0.id != ClusterConfiguration.endMark
-        }
-        for member in strangers { connections.learn(member.id, at: member.address) }
-        return !strangers.isEmpty
-    }
-
     // MARK: Create
 
     /// Ends once the group exists and has a leader.
@@ -103,7 +68,7 @@ extension GroupHost {
     }
 
     private func create(_ name: String, on hosts: [NodeID], _ call: HostCall) {
-        askAll(.inquire, name) { [self] reports, failures in
+        connections.askAll(.inquire, name) { [self] reports, failures in
             let again: @Sendable () -> Void = { [self] in create(name, on: hosts, call) }
             @Sendable func act(on decision: FoundingRules.Decision, _ failure: RaftError?) {
                 switch decision {
@@ -155,7 +120,8 @@ extension GroupHost {
         _ done: @escaping @Sendable (String?) -> Void
     ) {
         let writing = hosts.filter { ($0 == id ? connections.beat : connections.peers[$0]?.beat)?.isStalled != true }
-        askAll(.claim(ballot: ballot, isPromised ? founding : nil), name, of: writing) { [self] reports, _ in
+        connections.askAll(.claim(ballot: ballot, isPromised ? founding : nil), name, of: writing) {
+            [self] reports, _ in
             let obstacle = FoundingRules.obstacle(
                 to: founding, ballot: ballot, reports, met: Set([id] + metHosts.keys).union(roll))
             guard obstacle == nil, !isPromised else { return done(obstacle) }
@@ -191,7 +157,7 @@ extension GroupHost {
         if let error = stopReason(of: name) {
             return call.end(.failure(error))
         }
-        askAll(.inquire, name) { [self] reports, _ in
+        connections.askAll(.inquire, name) { [self] reports, _ in
             if EndingRules.isDeleted(reports) {
                 return call.end(.failure(FoundingRules.deleted(name)))
             }
@@ -220,7 +186,7 @@ extension GroupHost {
 
     private func move(_ name: String, from source: NodeID, to target: NodeID, _ call: HostCall) {
         let again: @Sendable () -> Void = { [self] in move(name, from: source, to: target, call) }
-        askAll(.inquire, name) { [self] reports, failures in
+        connections.askAll(.inquire, name) { [self] reports, failures in
             let knowledge = reports.map(\.report.knowledge)
             if EndingRules.isDeleted(reports) || failures.isEmpty && !knowledge.contains(.replica) {
                 return call.end(.failure(absent(name)))
@@ -272,7 +238,7 @@ extension GroupHost {
 
     private func delete(_ name: String, force: Bool, _ call: HostCall) {
         let again: @Sendable () -> Void = { [self] in delete(name, force: force, call) }
-        askAll(.inquire, name) { [self] reports, failures in
+        connections.askAll(.inquire, name) { [self] reports, failures in
             let knowing = reports.filter(\.report.knowsName)
             if knowing.isEmpty, EndingRules.isDeleted(reports) { return call.end(.success(())) }
             if knowing.isEmpty, failures.isEmpty { return call.end(.failure(absent(name))) }
@@ -296,9 +262,9 @@ extension GroupHost {
 
     /// Leaves a tombstone on every host that knows the name. One that does not answer learns it when its replica asks.
     private func bury(_ name: String, _ lineage: [UInt64], _ call: HostCall) {
-        askAll(.inquire, name) { [self] reports, _ in
+        connections.askAll(.inquire, name) { [self] reports, _ in
             let knowing = reports.filter(\.report.knowsName)
-            askAll(.bury(lineage), name, of: knowing.map(\.host)) { [self] buried, failures in
+            connections.askAll(.bury(lineage), name, of: knowing.map(\.host)) { [self] buried, failures in
                 // A host without a replica need not hold up the deletion.
                 let missed = knowing.filter { $0.report.knowledge == .replica }.compactMap { failures[$0.host] }.first
                 guard missed != nil || buried.isEmpty else { return call.end(.success(())) }

@@ -16,7 +16,7 @@ extension GroupHost {
         let before = progress(of: replica)
         // The old group may have moved to hosts that never call this replica.
         let lineage = report(name).lineage
-        askAll(lineage.count > 1 ? .supersede(lineage) : .inquire, name) { [self] reports, failures in
+        connections.askAll(lineage.count > 1 ? .supersede(lineage) : .inquire, name) { [self] reports, failures in
             replica.isChecking = false
             if reports.contains(where: \.report.isStarting)
                 || failures.keys.contains(where: { connections.peers[$0]?.connection?.isOpen == true })

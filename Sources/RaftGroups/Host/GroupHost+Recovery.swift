@@ -14,7 +14,7 @@ extension GroupHost {
     private func recover(_ name: String, _ call: HostCall) {
         let asking = replicas[name]
         asking?.recoveryCount += 1
-        askAll(.inquire, name) { [self] reports, failures in
+        connections.askAll(.inquire, name) { [self] reports, failures in
             asking?.recoveryCount -= 1
             func refuse(_ reason: String) {
                 call.end(.failure(RaftError(.invalidConfiguration, "recovery refused: \(reason)")))
@@ -160,7 +160,7 @@ extension GroupHost {
     }
 
     private func discard(_ name: String, _ call: HostCall) {
-        askAll(.inquire, name) { [self] reports, _ in
+        connections.askAll(.inquire, name) { [self] reports, _ in
             guard replicas[name] != nil else { return call.end(.success(())) }
             if changing[name] == nil, !isStopping {
                 let own = report(name)

@@ -480,7 +480,7 @@ package final class GroupHost<Machine: StateMachine>: HostConnectionsOwner, @unc
         if let fault = FoundingRules.fault(ofName: name) { return done(fault) }
         loop.post(
             Block { [self] in
-                askAll(.inquire, name) { [self] reports, failures in
+                connections.askAll(.inquire, name) { [self] reports, failures in
                     done(redirection(from: name, reports, silent: failures.keys.sorted()))
                 }
             })

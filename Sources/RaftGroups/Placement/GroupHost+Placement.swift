@@ -102,7 +102,7 @@ extension GroupHost {
         }
         for (index, name) in names.enumerated() {
             let answered = all.add()
-            askAll(.inquire, name) { reports, failures in
+            connections.askAll(.inquire, name) { reports, failures in
                 found.withLock {
                     $0.reports[index] = reports
                     $0.silent.formUnion(failures.keys)
