@@ -47,6 +47,8 @@ extension ClusterTiming {
     }
 
     func lengthened(toPercentage percentage: Int) -> ClusterTiming {
+        // Every step asks for the timers, and dividing durations is slow.
+        guard percentage != 100 else { return self }
         let (least, most) = (electionTimeout.lowerBound, electionTimeout.upperBound)
         return ClusterTiming(
             heartbeatInterval: heartbeatInterval, electionTimeout: least * percentage / 100...most * percentage / 100)

@@ -96,7 +96,7 @@ package final class HostShare: @unchecked Sendable {
     func avoids(_ host: NodeID) -> Bool { conditions.avoided.contains(host) }
 
     func lengthening(_ timing: ClusterTiming) -> ClusterTiming {
-        conditions.timeoutPercentage == 100 ? timing : timing.lengthened(toPercentage: conditions.timeoutPercentage)
+        timing.lengthened(toPercentage: conditions.timeoutPercentage)
     }
 
     /// Counts what a node holds after a step, and tells it what it may hold.

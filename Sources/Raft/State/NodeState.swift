@@ -304,8 +304,7 @@ struct NodeState: ~Copyable, Sendable {
     // The timers in force, and the election timer.
 
     var timing: ClusterTiming {
-        let timing = settings.timing(recorded: membership.timing, isLeader: leader == me)
-        return timeoutPercentage == 100 ? timing : timing.lengthened(toPercentage: timeoutPercentage)
+        settings.timing(recorded: membership.timing, isLeader: leader == me).lengthened(toPercentage: timeoutPercentage)
     }
 
     /// Whether the timers in force follow from measured round trips.

@@ -47,18 +47,18 @@ extension LeaderRules {
             }
     }
 
-    /// Whether this leader's write is overdue for a healthy disk, while a quorum without it keeps up. The limit at which it
-    /// steps down grows with its own writes, so a disk that gets slow by steps never reaches that.
-    func isSlowerThanQuorum(_ state: borrowing NodeState) -> Bool {
+    /// The peers that keep up, if they are a quorum while this leader's write is overdue for a healthy disk. The limit at
+    /// which it steps down grows with its own writes, so a disk that gets slow by steps never reaches that.
+    func fasterQuorum(_ state: borrowing NodeState) -> [NodeID]? {
         guard state.oldestWriteAge > state.usualLongestWrite, let configuration = state.membership.current else {
-            return false
+            return nil
         }
         let fast = progress.filter { keepsUp($0, state) }.map(\.peer)
-        return VoterQuorum(configuration).isReached(where: fast.contains)
+        return VoterQuorum(configuration).isReached(where: fast.contains) ? fast : nil
     }
 
     /// Whether a peer has stored everything promptly for as long as this leader's last writes have taken.
-    func keepsUp(_ peer: Progress, _ state: borrowing NodeState) -> Bool {
+    private func keepsUp(_ peer: Progress, _ state: borrowing NodeState) -> Bool {
         // A witness gets an entry only once this leader has stored it.
         isInContact(peer.peer, state) && !peer.cannotStore
             && (peer.isWitness || peer.presence.laggedAt.map { state.now - $0 >= state.longestWrite } ?? true)
@@ -74,9 +74,7 @@ extension LeaderRules {
             state.isConfigurationCommitted, !configuration.isJoint
         else { return }
         for learner in configuration.members where learner.isPromotedWhenReady {
-            guard let at = position(of: learner.id), let since = progress[at].contact.steadySince,
-                state.now - since >= state.settings.steadyInterval
-            else { continue }
+            guard let at = position(of: learner.id), progress[at].contact.isSteady(state) else { continue }
             let outcome = MembershipChange.outcome(
                 of: .membership(.promote(learner.id)), in: bound(configuration, state)
             ) {

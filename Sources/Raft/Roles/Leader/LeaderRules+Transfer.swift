@@ -175,8 +175,7 @@ extension LeaderRules {
             if !isWaiting { passIfPossible(.differs, includesNever: true, state, &effects) { $0.facts.isFull != true } }
             return
         }
-        if !isWaiting, isSlowerThanQuorum(state) {
-            let fast = progress.filter { keepsUp($0, state) }.map(\.peer)
+        if !isWaiting, let fast = fasterQuorum(state) {
             passIfPossible(.isSlow, includesNever: true, state, &effects) { fast.contains($0.peer) }
             if transfer != nil { return }
         }
@@ -198,7 +197,7 @@ extension LeaderRules {
             let (now, configuration) = (state.now, state.membership.current)
             passIfPossible(.isPreferred, state, &effects) { peer in
                 configuration?.preference(of: peer.peer) == .preferred && peer.facts.isFull != true
-                    && peer.contact.steadySince.map { now - $0 >= settings.steadyInterval } ?? false
+                    && peer.contact.isSteady(state)
                     && peer.presence.laggedAt.map { now - $0 >= settings.steadyInterval } ?? true
             }
         }

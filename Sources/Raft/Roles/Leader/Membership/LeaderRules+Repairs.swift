@@ -137,8 +137,7 @@ extension LeaderRules {
         } else if !configuration.isVoter(peer.peer), lackOfRoom(at: at, state) != nil {
             fault = "has lacked the room for a vote"
         } else {
-            let isSteady = peer.contact.steadySince.map { state.now - $0 >= state.settings.steadyInterval } ?? false
-            if isSteady { progress[at].presence.failingSince = nil }
+            if peer.contact.isSteady(state) { progress[at].presence.failingSince = nil }
             return nil
         }
         progress[at].presence.failingSince = peer.presence.failingSince ?? since
@@ -177,7 +176,7 @@ extension LeaderRules {
         if let error = unfitness(of: id, state) { return error.message }
         if progress[at].facts.isFull == true { return "its disk is full" }
         if isOutvoted(id, state) { return "its state differs from that of the others" }
-        guard let since = progress[at].contact.steadySince, state.now - since >= state.settings.steadyInterval,
+        guard progress[at].contact.isSteady(state),
             progress[at].isWitness == state.membership.current?.isWitness(id)
         else { return "it has not kept up for \(state.settings.steadyInterval) yet" }
         return nil

@@ -27,6 +27,11 @@ struct PeerContact: Sendable {
 
     mutating func noteSteady(_ isSteady: Bool, now: Instant) { steadySince = isSteady ? steadySince ?? now : nil }
 
+    func isSteady(_ state: borrowing NodeState) -> Bool {
+        let (now, interval) = (state.now, state.settings.steadyInterval)
+        return steadySince.map { now - $0 >= interval } ?? false
+    }
+
     /// Whether the peer has answered in this term and within `limit`. An open stream alone proves nothing: it can
     /// outlive the peer for a long time.
     func hasAnswered(within limit: Duration, now: Instant) -> Bool { hasAnswered && now - answeredAt < limit }
