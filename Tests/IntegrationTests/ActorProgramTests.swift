@@ -88,10 +88,10 @@ struct ActorProgramTests {
             try JSONDecoder().decode(
                 Bundle.self, from: Data(contentsOf: URL(filePath: service.directory.file("prod/h\(id).bundle"))))
         }
-        func start(_ id: Int, isFirst: Bool = false, data: String = "data") async throws -> RunningProgram {
+        func start(_ id: Int, first: String? = nil, data: String = "data") async throws -> RunningProgram {
             var variables = try bundle(id).settings
             (variables["RAFT_HEALTH"], variables["RAFT_DATA"]) = (nil, "\(data)-\(id)")
-            if isFirst { (variables["RAFT_BOOTSTRAP"], variables["RAFT_MEMBERS"]) = ("1", try bundle(id).members) }
+            if let first { (variables[first], variables["RAFT_MEMBERS"]) = ("1", try bundle(id).members) }
             let host = try service.start(
                 "serve --cert prod/peer-\(id).pem --key prod/peer-\(id)-key.pem --ca prod/ca.pem --backup backups --every 2s",
                 variables)
@@ -113,8 +113,8 @@ struct ActorProgramTests {
         }
         try FileManager.default.createDirectory(
             atPath: service.directory.file("backups"), withIntermediateDirectories: true)
-        for id in 2...3 { try await stop([start(id, isFirst: true)]) }
-        try await stop([start(1, isFirst: true)])
+        for id in 2...3 { try await stop([start(id, first: "RAFT_BOOTSTRAP")]) }
+        try await stop([start(1, first: "RAFT_BOOTSTRAP")])
         var hosts = try await [start(1), start(2), start(3)]
         #expect(try await count(on: hosts) == "tea: 1\n")
         try await stop(hosts)
@@ -130,13 +130,19 @@ struct ActorProgramTests {
         try await eventually("two more backups", limit: .seconds(180)) { backups().count >= before + 2 }
         try await stop(hosts)
         let file = try #require(backups().last)
-        for id in 1...3 {
+        // The third has lost its disk before its first start.
+        for id in 1...2 {
             let line = try
                 "snapshot restore \(file) --id \(id) --cluster prod --data restored-\(id) --members \(bundle(1).members)"
             try #require(try await service.admin(line).code == 0)
         }
-        hosts = try await [start(1, data: "restored"), start(2, data: "restored"), start(3, data: "restored")]
+        hosts = try await [
+            start(1, data: "restored"), start(2, data: "restored"), start(3, first: "RAFT_JOIN", data: "restored"),
+        ]
         #expect(try await count(on: hosts) == "tea: 3\n")
+        try await eventually("host 3 votes", limit: .seconds(180)) {
+            try await service.admin("member may-stop 2 --context prod").code == 0
+        }
     }
 
     @Test("A damaged host rejoins once no group needs it; version, backup and retirement take one command each", .long)

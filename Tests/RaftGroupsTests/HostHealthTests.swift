@@ -1,3 +1,4 @@
+import Logging
 import Raft
 import RaftGroups
 import TestSupport
@@ -45,6 +46,44 @@ struct HostHealthTests {
         #expect(lab.world.host(leader).host?.status.stalledGroups == ["g1"])
         try expectNoElection()
         #expect(try lab.write("g1", at: other) == 2)
+    }
+
+    @Test("A host that was paused is not ready before it has applied what it has missed")
+    func paused() throws {
+        let host = lab.world.host(3)
+        try lab.pass(seconds: 25)
+        try #require(host.host?.status.lack == nil)
+        host.hangReplicas(nanoseconds: 60_000_000_000)
+        lab.world.scheduler.pause(try #require(host.lifetime), nanoseconds: 30_000_000_000)
+        try lab.pass(seconds: 10)
+        for name in names { try lab.write(name, at: 1) }
+        try lab.pass(seconds: 25)
+        #expect(host.host?.status.lack?.contains("catching up") == true)
+        try lab.pass(seconds: 40)
+        #expect(host.host?.status.lack == nil)
+    }
+
+    @Test("A damaged host that waits to rejoin does not hold up the recovery that it waits for")
+    func damaged() throws {
+        try lab.kill(2, 3)
+        let (world, lifetime) = (lab.world, ProcessLifetime(node: 3))
+        let loop = SimulatedLoop(
+            scheduler: world.scheduler, lifetime: lifetime, clock: NodeClock(scheduler: world.scheduler, offset: 0),
+            latency: 1_000...20_000, seed: 1)
+        var template = world.template
+        template.id = 3
+        let waiting = DamagedHost(
+            GroupLayout(groupCount: 1, replicaCount: 3), template: template, hosts: world.addresses,
+            network: HostWires.Station(lifetime, loop, world.wires), on: loop, reason: "its vote is damaged",
+            logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
+        ) {}
+        waiting.start()
+        try lab.pass(seconds: 5)
+        try #require(world.host(1).host?.status.unreachableHosts.contains(3) == false)
+        try lab.recover("g1", on: 1)
+        #expect(try lab.write("g1", at: 1) == 1)
+        waiting.stop {}
+        try lab.pass(seconds: 1)
     }
 
     @Test("A host that cannot call says so, and gets no leadership")

@@ -1,7 +1,7 @@
-import Raft
 import TestSupport
 import Testing
 
+@testable import Raft
 @testable import RaftCampaigns
 @testable import RaftGroups
 @testable import RaftSimulation
@@ -102,7 +102,7 @@ struct OverloadTests {
         #expect(timeout([400, 600], at: 1) == .seconds(1))
     }
 
-    @Test("Distant hosts lengthen their election timeouts, and elect leaders")
+    @Test("Distant hosts lengthen the election timeouts of their groups")
     func distance() throws {
         let lab = try HostLab(starting: [])
         lab.world.wires.minimumDelay = 300_000_000
@@ -111,5 +111,9 @@ struct OverloadTests {
         let timeouts = lab.world.hosts.compactMap(\.host?.status.electionTimeout)
         #expect(timeouts.count == 3 && timeouts.allSatisfy { $0 > .milliseconds(1200) }, "\(timeouts)")
         try lab.create("a", on: 1, 2, 3)
+        for id in [1, 2, 3] as [NodeID] {
+            let node = try lab.node("a", on: id)
+            #expect(node.handle.timing(node.settings).electionTimeout.lowerBound > .milliseconds(1200))
+        }
     }
 }

@@ -179,6 +179,34 @@ struct KubernetesTests {
         #expect(container["volumeMounts"].elements.contains { path.hasPrefix(($0["mountPath"].string ?? "?") + "/") })
     }
 
+    @Test("restart.sh deletes a pod that is not ready, but none whose state cannot be read")
+    func restart() async throws {
+        let directory = try TemporaryDirectory()
+        let kubectl = """
+            #!/bin/sh
+            case "$*" in
+            "get pods "*) echo pod/raft-1 pod/raft-2 ;;
+            get*statefulset*) echo new ;;
+            get*pod/raft-1*Ready*) [ -e done ] && echo True ;;
+            get*pod/raft-2*Ready*) [ -e done ] && echo True || echo False ;;
+            get*pod/*) [ -e done ] && echo new || echo old ;;
+            delete*) echo "$4" >>done ;;
+            esac
+            """
+        FileManager.default.createFile(
+            atPath: directory.file("kubectl"), contents: Data(kubectl.utf8), attributes: [.posixPermissions: 0o755])
+        let script = Process()
+        (script.executableURL, script.arguments) = (URL(filePath: "/bin/sh"), [Self.folder.path + "/restart.sh"])
+        (script.currentDirectoryURL, script.standardOutput) = (URL(filePath: directory.path), FileHandle.nullDevice)
+        script.environment = ["PATH": directory.path + ":/usr/bin:/bin"]
+        let code: Int32 = try await withCheckedThrowingContinuation { continuation in
+            script.terminationHandler = { continuation.resume(returning: $0.terminationStatus) }
+            do { try script.run() } catch { continuation.resume(throwing: error) }
+        }
+        #expect(code == 0)
+        #expect(try String(contentsOfFile: directory.file("done"), encoding: .utf8) == "pod/raft-2\n")
+    }
+
     @Test("The pod for commands has a context with all members, and certificates for both roles")
     func shell() throws {
         let objects = try Self.objects("shell.yaml")
