@@ -391,28 +391,23 @@ package struct DeclaredMutant: Sendable, Hashable {
         .init(
             "48.3", "asker-before-own-commit",
             "A leader answers a voter at once before an entry of its term is committed",
-            from: "the model of reads", in: "Raft/Roles/Leader/Reads/LeaderRules+Reads",
-            scenario: "63-read-at-a-new-leader"),
+            from: "the model of reads", in: "Raft/Roles/Leader/Reads/LeaderRules+Reads"),
         .init(
             "48.4", "asker-without-quorum",
             "A leader and any one voter confirm a read",
-            from: "the model of reads", in: "Raft/Roles/Leader/Reads/LeaderRules+Reads",
-            scenario: "63-read-of-two-among-five"),
+            from: "the model of reads", in: "Raft/Roles/Leader/Reads/LeaderRules+Reads"),
         .init(
             "48.5", "learner-confirms-read",
             "A learner's request for a read index counts like a voter's",
-            from: "the model of reads", in: "Raft/Roles/Leader/Reads/LeaderRules+Reads",
-            scenario: "63-read-at-a-learner"),
+            from: "the model of reads", in: "Raft/Roles/Leader/Reads/LeaderRules+Reads"),
         .init(
             "48.6", "asker-confirms-other-reads",
             "A request for a read index confirms all waiting reads",
-            from: "the model of reads", in: "Raft/Roles/Leader/Reads/LeaderRules+Reads",
-            scenario: "63-read-in-one-round-trip"),
+            from: "the model of reads", in: "Raft/Roles/Leader/Reads/LeaderRules+Reads"),
         .init(
             "48.7", "read-index-commits-any-entry",
             "A follower commits through a read index whatever entry it holds there",
-            from: "the model of reads", in: "Raft/Reads/RemoteReads",
-            scenario: "63-read-over-a-divergent-log"),
+            from: "the model of reads", in: "Raft/Reads/RemoteReads"),
         .init(
             "49", "vote-in-one-copy", "A vote is written to one of its two copies",
             from: "Alagappan and others, 2018", in: "RaftStorage/Directory/VoteFile", profile: .disk),
@@ -549,6 +544,9 @@ package struct DeclaredMutant: Sendable, Hashable {
             "70.6", "false-old-copy", "A member that is behind counts as an old copy", from: "the rules for rejoining",
             in: "Raft/Membership/StoredIndexes", profile: .repairs),
         .init(
+            "70.7", "taken-back-without-commit", "A leader lets a member give its data up before it commits without it",
+            from: "release 0.4.0", in: "Raft/Roles/Leader/Membership/LeaderRules+Repairs", profile: .repairs),
+        .init(
             "71.1", "standby-at-once", "A standby does not wait for the delay", from: "the rules for standbys",
             in: "Raft/Roles/Leader/Membership/LeaderRules+Repairs", profile: .repairs),
         .init(
@@ -563,6 +561,9 @@ package struct DeclaredMutant: Sendable, Hashable {
         .init(
             "71.5", "dead-rejoiner-not-replaced", "A voter that dies while it rejoins is never replaced",
             from: "the rules for standbys", in: "Raft/Roles/Leader/Membership/LeaderRules+Repairs", profile: .repairs),
+        .init(
+            "71.6", "only-silence-is-failure", "A voter that answers but stores nothing is never replaced",
+            from: "release 0.4.0", in: "Raft/Roles/Leader/Membership/LeaderRules+Repairs", profile: .repairs),
     ]
 
     // MARK: Hosts
