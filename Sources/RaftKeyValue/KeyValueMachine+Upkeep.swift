@@ -66,6 +66,9 @@ extension KeyValueMachine {
         if let shortage = reserve.shortage { report(shortage) }
     }
 
+    /// How many bytes commands can still write, with the reserve.
+    package var spareBytes: Int { reserve.spareBytes }
+
     package func usage() throws -> StateUsage {
         let environment = try opened()
         var usage = StateUsage()

@@ -57,16 +57,6 @@ package enum StoreCommand: Hashable, Sendable {
         }
     }
 
-    /// Whether the command adds no key and no lease.
-    package var freesSpace: Bool {
-        switch self {
-        case .delete, .compact, .revoke: true
-        case .transaction(let transaction): transaction.nested?.onlyRemoves ?? transaction.onlyRemoves
-        case .request(_, let inner): inner.freesSpace
-        case .put, .compareAndSwap, .grant, .setQuota, .changeAccess, .raiseRevision, .checkpointLeases, .refuse: false
-        }
-    }
-
     /// The single keys that the command probably replaces.
     var writtenKeys: [[UInt8]] {
         switch self {
@@ -76,22 +66,6 @@ package enum StoreCommand: Hashable, Sendable {
                 ?? transaction.then.compactMap { if case .put(let key, _, _, _) = $0 { key } else { nil } }
         case .request(_, let inner): inner.writtenKeys
         case .compact, .grant, .revoke, .setQuota, .changeAccess, .raiseRevision, .checkpointLeases, .refuse: []
-        }
-    }
-}
-
-extension KeyValueTransaction {
-    fileprivate var onlyRemoves: Bool { (then + otherwise).allSatisfy { if case .put = $0 { false } else { true } } }
-}
-
-extension NestedTransaction {
-    fileprivate var onlyRemoves: Bool {
-        (then + otherwise).allSatisfy { step in
-            switch step.kind {
-            case .delete, .read: true
-            case .transaction(let inner): inner.onlyRemoves
-            case .put, .grant: false
-            }
         }
     }
 }

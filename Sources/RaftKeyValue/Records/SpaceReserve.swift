@@ -29,6 +29,13 @@ final class SpaceReserve {
         return stat(path, &status) == 0 ? Int(status.st_size) : 0
     }
 
+    /// What commands can still write: the rest of the reserve, and the free space.
+    var spareBytes: Int {
+        var disk = statvfs()
+        let free = statvfs(path, &disk) == 0 ? min(Double(disk.f_bavail) * Double(disk.f_frsize), 1e15) : 0
+        return max(heldBytes - Self.startBytes, 0) + Int(free)
+    }
+
     /// Sets the size, and takes the space if it can.
     func hold(_ byteCount: Int) {
         self.byteCount = byteCount + Self.startBytes
@@ -60,7 +67,10 @@ final class SpaceReserve {
     }
 
     private var fullDisk: RaftError {
-        RaftError(.outOfSpace, "no space is left to keep \(byteCount) bytes in \(path) for the commands in the log")
+        RaftError(
+            .outOfSpace,
+            "no space is left to keep \(byteCount) bytes in \(path) for the commands in the log; it accepts compactions, and deletes of as many bytes as fit into half of what is left there"
+        )
     }
 
     /// Gives up space before the state is opened.

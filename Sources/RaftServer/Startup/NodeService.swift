@@ -155,11 +155,10 @@ public final class NodeService: Sendable {
         settings.environment.past = past
         settings.environment.forwardCheck = ForwardCheck { ForwardedCallers.refusal(of: $0, $1, from: $2) }
         budget.fit(&settings)
+        let reserve = ReserveWatch()
         if !isWitness {
             try machine.limitWork(toBytes: budget.workBytes)
-            settings.environment.freesSpace = {
-                (try? StoreCommand(KeyValueCommand(decoding: $0)))?.freesSpace ?? false
-            }
+            settings.environment.freesSpace = { reserve.admits($0) }
             settings.environment.stateBudget = StateBudget(
                 capacity: UInt64(wanted.keyValue.quota ?? budget.quota), maximumBacklogBytes: budget.workBytes)
         }
@@ -167,7 +166,6 @@ public final class NodeService: Sendable {
         let (damage, relay) = (DamageResponse(logger: logger), StateEventRelay())
         machine.onDamage = { damage.note($0) }
         machine.observer = { relay.notify($0) }
-        let reserve = ReserveWatch()
         if !isWitness { machine.watchReserve { reserve.note($0) } }
         let published = machine.published
         let placement = wanted.keyValue.followsWritesAfter.map {
@@ -221,6 +219,7 @@ public final class NodeService: Sendable {
         shared.every(KeyValueFrontend.leaseInterval) { front.checkLeases() }
         shared.every(KeyValueFrontend.historyInterval) { front.checkHistory() }
         shared.every(StateKeeper.tick, atOnce: true) { keeper.check() }
+        if !isWitness { shared.every(ReserveWatch.interval, atOnce: true) { reserve.check() } }
         if let placement { shared.every(LeaderPlacement.tick) { placement.check(node, now: loop.now) } }
         return NodeService(base, node, front, loops, traces, damage)
     }
