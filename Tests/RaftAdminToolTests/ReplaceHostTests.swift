@@ -47,6 +47,16 @@ struct ReplaceHostTests {
         #expect(try obstacle { replica, _ in replica.durableZones = 2 }?.contains("copies in 2 zones") == true)
     }
 
+    @Test("A group that is only just being created keeps no host from stopping")
+    func passingGroups() throws {
+        func table(_ name: String, on ids: [NodeID] = [1, 2, 3]) -> GroupTable {
+            GroupTable(ids.map { host($0, [name: [1, 2, 3]]) })
+        }
+        #expect(try StopRules.obstacle(toStopping: 3, in: table("b"), after: table("a")) == nil)
+        #expect(try StopRules.obstacle(toStopping: 3, in: table("a"), after: table("a")) != nil)
+        #expect(try StopRules.obstacle(toStopping: 3, in: table("b", on: [1, 3]), after: table("a")) != nil)
+    }
+
     @Test("It selects lost replicas, interrupted repairs, and groups of which no replica runs")
     func selection() {
         let table = GroupTable([

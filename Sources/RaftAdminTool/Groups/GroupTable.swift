@@ -51,7 +51,8 @@ struct GroupTable {
         let missing = best.voters.filter { voter in !all.contains { $0.host == voter } }.map {
             answering.contains($0) ? "host \($0) has no replica" : "host \($0) does not answer"
         }
-        let lacking = missing.isEmpty ? nil : missing.joined(separator: "; ")
+        let copies = "; writes need copies in \(best.durableZones) zones, see `raft member copies`"
+        let lacking = missing.isEmpty ? nil : missing.joined(separator: "; ") + (best.durableZones > 1 ? copies : "")
         let namesake = all.first { ![0, best.generation].contains($0.replica.generation) && best.generation != 0 }.map {
             "host \($0.host) has another group of this name, with the voters \($0.replica.voters)"
         }

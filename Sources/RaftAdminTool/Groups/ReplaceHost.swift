@@ -28,11 +28,23 @@ struct ReplaceHost: AsyncParsableCommand {
             let names = Self.groups(from: old.id, to: new.id, in: table)
             try await Self.move(
                 names.map { ($0, new.id) }, from: old.id, at: endpoint, client, timeout: options.timeout.duration)
+            var lostCount = 0
             for row in table.rows where row.replica.learners.contains(old.id) && !names.contains(row.replica.group) {
                 let name = row.replica.group
+                let removal = "`raft member remove \(old.id) --group \(name)` removes it"
+                let held = table.lists.first { $0.host == old.id }?.replicas.contains { $0.group == name }
+                guard old.id == new.id, held == false else {
+                    Console.error("host \(old.id) is a learner of group \(name); \(removal)")
+                    continue
+                }
+                lostCount += 1
                 Console.error(
-                    "host \(old.id) is a learner of group \(name); `raft member remove \(old.id) --group \(name)` removes it"
+                    "host \(old.id) has lost its learner of group \(name), which may have been a voter; `raft group move \(name) --from \(old.id) --to \(old.id)` makes it one, and \(removal)"
                 )
+            }
+            guard lostCount == 0 else {
+                throw Failure(
+                    .refused, "\(names.count) groups are moved, and \(lostCount) need one of the commands above")
             }
             // Only the old host may be silent: groups on the others would be overlooked.
             let silent = table.hosts.filter { $0.result.failure != nil }.map(\.endpoint)

@@ -23,7 +23,17 @@ struct MemberMayStop: AsyncParsableCommand {
         let member = id.id
         let obstacle = try await options.withAdmin { client, context in
             do {
-                return try StopRules.obstacle(toStopping: member, in: try await GroupTable(client, context))
+                let table = try await GroupTable(client, context)
+                guard let obstacle = try StopRules.obstacle(toStopping: member, in: table) else {
+                    return nil as String?
+                }
+                guard client.hasTime(.seconds(3)), table.hosts.allSatisfy({ $0.result.failure == nil }) else {
+                    return obstacle
+                }
+                // Groups that were just being created, deleted or handed over are in order by then.
+                try await Task.sleep(for: .milliseconds(1500))
+                return try StopRules.obstacle(
+                    toStopping: member, in: try await GroupTable(client, context), after: table)
             } catch let error as RaftClientError where error.code == .refused {
                 return try StopRules.obstacle(toStopping: member, in: try await Status.gather(client, context))
             }
@@ -84,14 +94,30 @@ enum StopRules {
         return peer.incompatibility ?? peer.stall ?? (peer.steadyFor == nil ? "is catching up" : nil)
     }
 
-    static func obstacle(toStopping id: NodeID, in table: GroupTable) throws(Failure) -> String? {
+    /// - Parameter earlier: if the same hosts have answered then, only groups that stood in the way both times count.
+    static func obstacle(toStopping id: NodeID, in table: GroupTable, after earlier: GroupTable? = nil)
+        throws(Failure) -> String?
+    {
+        var found = try obstacles(toStopping: id, in: table)
+        if let earlier, earlier.lists.map(\.host) == table.lists.map(\.host) {
+            let names = Set(try obstacles(toStopping: id, in: earlier).map(\.group))
+            found.removeAll { !names.contains($0.group) }
+        }
+        return found.first.map {
+            "group \($0.group): \($0.reason)" + (found.count > 1 ? "; \(found.count) groups need it" : "")
+        }
+    }
+
+    private static func obstacles(toStopping id: NodeID, in table: GroupTable) throws(Failure) -> [(
+        group: String, reason: String
+    )] {
         let lists = table.lists
         let rows = table.rows.filter { $0.replica.voters.contains(id) }
         guard !rows.isEmpty || lists.contains(where: { $0.host == id }) else {
             throw Failure(.absent, "no group has a host \(id), and none answers with that id")
         }
         let replicas = Dictionary(grouping: lists.flatMap { list in list.replicas.map { (list, $0) } }, by: \.1.group)
-        let obstacles = rows.compactMap { row -> String? in
+        return rows.compactMap { row in
             let best = row.replica
             let left = (replicas[best.group] ?? []).filter { list, replica in
                 list.host != id && list.problem == nil && counts(replica, beside: best)
@@ -101,11 +127,8 @@ enum StopRules {
             if shortage == nil, best.durableZones > 1, zoneCount < best.durableZones {
                 shortage = "each write needs copies in \(best.durableZones) zones, and \(zoneCount) would be left"
             }
-            return shortage.map {
-                "group \(best.group): \($0)\(row.leader == nil ? "" : row.problem.map { "; \($0)" } ?? "")"
-            }
+            return shortage.map { (best.group, $0 + (row.leader == nil ? "" : row.problem.map { "; \($0)" } ?? "")) }
         }
-        return obstacles.first.map { $0 + (obstacles.count > 1 ? "; \(obstacles.count) groups need it" : "") }
     }
 
     private static func counts(_ replica: GroupList.Replica, beside best: GroupList.Replica) -> Bool {
