@@ -63,6 +63,45 @@ struct HostHealthTests {
         #expect(host.host?.status.lack == nil)
     }
 
+    @Test("Sound hosts stay ready while groups are created and deleted")
+    func churn() throws {
+        try lab.pass(seconds: 25)
+        let first = try #require(lab.world.host(1).host)
+        for number in 1...60 {
+            let timeout = Duration.seconds(20)
+            first.create(
+                "c\(number)", on: [1, 2, 3], within: timeout,
+                HostCall { _ in
+                    first.delete("c\(number)", force: false, within: timeout, HostCall { _ in })
+                })
+            try lab.world.run(for: .milliseconds(170))
+            for status in lab.world.hosts.compactMap(\.host?.status) {
+                try #require(status.lack == nil && status.stalledGroups.isEmpty, "\(status.lack ?? "stalled")")
+            }
+        }
+    }
+
+    @Test("A host that has lost a learner is not ready")
+    func lostLearner() throws {
+        try lab.create("a", on: 1)
+        try lab.kill(3)
+        let request = MembershipRequest.add(3, address: lab.world.addresses[3] ?? "", promotedWhenReady: false)
+        try lab.node("a", on: 1).membership.perform(request, timeout: nil) { _ in }
+        try lab.start(3)
+        try lab.pass(seconds: 30)
+        #expect(lab.world.host(3).host?.status.lack == "in group a, it has no replica")
+    }
+
+    @Test("A retired host gets no replica")
+    func retired() throws {
+        try lab.start(4)
+        try lab.call(at: 4) { $0.retire(host: 4, within: $1, $2) }
+        try lab.pass(seconds: 2)
+        for change in [{ try lab.create("a", on: 1, 2, 4) }, { try lab.move("g1", from: 3, to: 4) }] {
+            #expect(#expect(throws: RaftError.self, performing: change)?.message.contains("is retired") == true)
+        }
+    }
+
     @Test("A damaged host that waits to rejoin does not hold up the recovery that it waits for")
     func damaged() throws {
         try lab.kill(2, 3)

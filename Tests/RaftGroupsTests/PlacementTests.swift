@@ -104,6 +104,42 @@ struct PlacementTests {
         for name in names { #expect(try lab.write(name, at: 3) == 2) }
     }
 
+    @Test("Sound hosts stay ready while replicas move to a new host and back")
+    func readyDuringMoves() throws {
+        try lab.start(1, 2, 3)
+        try wait { [1, 2, 3].allSatisfy(votes) }
+        func watch(until counts: [Int]) throws {
+            for _ in 1...1500 where lab.world.hosts.map(\.groups.count) != counts {
+                try lab.world.run(for: .milliseconds(100))
+                let lacks = lab.world.hosts.prefix(3).compactMap(\.host?.status.lack)
+                try #require(lacks.isEmpty, "\(lacks)")
+            }
+            try #require(lab.world.hosts.map(\.groups.count) == counts)
+        }
+        lab.world.host(4).start()
+        try watch(until: [3, 3, 3, 3, 0])
+        try lab.call(at: 4) { $0.retire(host: 4, within: $1, $2) }
+        try watch(until: [4, 4, 4, 0, 0])
+    }
+
+    @Test("A spare replaces the only host of a zone that writes need")
+    func copies() throws {
+        lab.world.zones = [1: 0, 2: 0, 3: 1, 4: 1]
+        try lab.start(1, 2, 3)
+        try awaitLeaders()
+        try lab.call(at: 3) { $0.drain(true, within: $1, $2) }
+        try lab.pass(seconds: 10)
+        for name in names {
+            let leader = try #require(try lab.node(name, on: 1).status.leader?.id)
+            try lab.call(at: leader) { host, timeout, call in
+                host.group(name)?.node.membership.perform(.durableZones(2), timeout: timeout) { call.end($0) }
+            }
+        }
+        try lab.kill(3)
+        try lab.start(4)
+        try wait { voters.allSatisfy { $0 == [1, 2, 4] } }
+    }
+
     @Test("A fourth voter counts as trouble, and is removed")
     func surplus() throws {
         try lab.start(1, 2, 3, 4)

@@ -10,6 +10,8 @@ struct DeletedNames {
     fileprivate var list: [String] = []
     fileprivate var set: Set<String> = []
     fileprivate var copied: [NodeID: (run: UInt64?, count: Int)] = [:]
+    /// How many names each host had when it was first heard. Later ones are on their way to all hosts alike.
+    fileprivate var due: [NodeID: Int] = [:]
     fileprivate var asked: Set<NodeID> = []
 
     func contains(_ name: String) -> Bool { set.contains(name) }
@@ -35,7 +37,9 @@ extension GroupHost {
         return report
     }
 
-    var lacksDeletedNames: Bool { connections.peers.values.contains { missingPosition(at: $0) != nil } }
+    var lacksDeletedNames: Bool {
+        connections.peers.values.contains { missingPosition(at: $0) ?? .max < deletedNames.due[$0.id] ?? .max }
+    }
 
     /// The first name of another host that this one has not copied.
     private func missingPosition(at peer: HostConnections.Peer) -> Int? {
@@ -47,6 +51,9 @@ extension GroupHost {
     /// Called once per heartbeat interval.
     func copyDeletedNames() {
         for peer in connections.sortedPeers where !isStopping {
+            if peer.isReachable, deletedNames.due[peer.id] == nil {
+                deletedNames.due[peer.id] = peer.beat?.deletedCount
+            }
             guard let position = missingPosition(at: peer), deletedNames.asked.insert(peer.id).inserted else {
                 continue
             }

@@ -79,7 +79,9 @@ extension GroupHost {
         (tombstones[name], memory[claim: name]) = (kind, Claim())
         if kind == .deleted { noteDeleted(name) }
         // The group may still be short of a voter.
-        if settings.layout?.index(of: name) != nil { inventory.noteCall(about: name) }
+        if settings.layout?.index(of: name) != nil {
+            inventory.noteCall(about: name, isLikelyNeeded: replicas[name]?.soundAt == nil)
+        }
         startFailures.withLock { $0[name] = nil }
         skipped.withLock { $0[name] = nil }
         guard let replica = replicas.removeValue(forKey: name) else { return }

@@ -5,8 +5,9 @@ internal import Raft
 
 /// What a host has found out about the groups of which it has no replica.
 struct Inventory {
-    /// The names that it has to ask about, or that their leaders expect here, with the reason.
-    fileprivate var open: [String: String] = [:]
+    /// The names that it has to ask about, or that their leaders expect here, with the reason. Those without one do not
+    /// count until they are answered.
+    fileprivate var open: [String: String?] = [:]
     fileprivate var isBegun = false
     /// The beat since which this host has reached at least half of the others, and whether that has been for long enough.
     fileprivate var connectedSince: Int?
@@ -18,11 +19,11 @@ struct Inventory {
     private static let maximumCount = 100_000
 
     /// A member of a group calls the hosts that its configuration names.
-    mutating func noteCall(about name: String) {
+    mutating func noteCall(about name: String, isLikelyNeeded: Bool = true) {
         guard open[name] == nil, open.count < Self.maximumCount, FoundingRules.fault(ofName: name) == nil else {
             return
         }
-        open[name] = "it has no replica"
+        open[name] = .some(isLikelyNeeded ? "it has no replica" : nil)
     }
 }
 
@@ -31,11 +32,31 @@ extension GroupHost {
 
     /// Why a replica does not count; nil if it does.
     func lack(of replica: Replica, _ summary: ReplicaSummary) -> String? {
+        if summary.hasEnded { return nil }
+        // It has moved away, and is about to end.
+        if !summary.isMember, replica.move == nil, replica.soundAt != nil { return nil }
+        // While the source of a move runs, its group does not need the target.
+        if let source = replica.move?.source, source != id, stopReason(of: replica.name) == nil,
+            let peer = connections.peers[source], peer.isReachable, peer.beat?.isStalled == false
+        {
+            (replica.soundAt, replica.isCaughtUp, replica.transport.hasReceivedSnapshot) = (loop.now, true, false)
+            return nil
+        }
         guard summary.role != .stopped, summary.hasLeader else {
+            // Groups begin, end and change their leaders all the time on sound hosts.
+            let grace = connections.timing.electionTimeout.upperBound
+            if stopReason(of: replica.name) == nil, replica.soundAt.map({ loop.now - $0 < grace }) == true {
+                return nil
+            }
             replica.isCaughtUp = false
             return summary.role == .stopped ? "its replica does not run" : "it knows no leader"
         }
-        if summary.hasEnded { return nil }
+        let reason = lack(ofLed: replica, summary)
+        replica.soundAt = reason == nil ? loop.now : nil
+        return reason
+    }
+
+    private func lack(ofLed replica: Replica, _ summary: ReplicaSummary) -> String? {
         if replica.move != nil || summary.role == .learner && isPlanned(replica.name) {
             return "its replica is being filled"
         }
@@ -56,9 +77,9 @@ extension GroupHost {
             inventory.isBegun = true
             for name in settings.layout?.names ?? [] { inventory.noteCall(about: name) }
         }
-        for name in inventory.open.keys where replicas[name] != nil { inventory.open[name] = nil }
-        let all = (lacking.map { (name: $0.replica.name, reason: $0.reason) } + inventory.open.map { ($0, $1) })
-            .sorted { $0.name < $1.name }
+        for name in inventory.open.keys where replicas[name] != nil { inventory.open.removeValue(forKey: name) }
+        var all: [(name: String, reason: String?)] = lacking.map { ($0.replica.name, $0.reason) }
+        all = (all + inventory.open.map { ($0, $1) }).sorted { $0.name < $1.name }
         for _ in all.indices where inventory.questionCount < Self.maximumQuestionCount {
             inventory.position = (inventory.position + 1) % all.count
             let (name, reason) = all[inventory.position]
@@ -68,9 +89,9 @@ extension GroupHost {
             }
             if reason == Self.catchingUp, !isOverloaded { read(replica) }
         }
-        if let first = all.first {
-            let total = all.count > 1 ? "; \(all.count) groups lack this host" : ""
-            return (all.count, "in group \(first.name), \(first.reason)\(total)")
+        let reasons = all.compactMap { name, reason in reason.map { "in group \(name), \($0)" } }
+        if let first = reasons.first {
+            return (reasons.count, first + (reasons.count > 1 ? "; \(reasons.count) groups lack this host" : ""))
         }
         if lacksDeletedNames { return (0, "it is learning the names of deleted groups") }
         guard isStarted else { return (0, "it is starting") }
@@ -115,9 +136,10 @@ extension GroupHost {
             inventory.questionCount -= 1
             guard inventory.open[name] != nil else { return }
             let isPlaced = settings.movesActorGroups && !isDrained && !connections.beat.isRetired
-            inventory.open[name] = InventoryRules.claim(
+            let claim = InventoryRules.claim(
                 on: id, reports, isRequired: settings.layout?.index(of: name) != nil,
                 wantedCount: isPlaced ? settings.layout?.replicaCount ?? 0 : 0)
+            inventory.open[name] = claim.map(Optional.some)
         }
     }
 }
@@ -135,6 +157,7 @@ enum InventoryRules {
             return isRequired || isNamed ? "it has no replica, and finds no leader" : nil
         }
         if configuration.hasEnded { return nil }
-        return configuration.isVoter(host) || configuration.voters.count < wantedCount ? "it has no replica" : nil
+        // Also a learner: it may have been a voter whose refill was cut short.
+        return configuration.contains(host) || configuration.voters.count < wantedCount ? "it has no replica" : nil
     }
 }

@@ -76,6 +76,9 @@ extension GroupHost {
                 case .wait(let host): retry(call, because: failure?.message ?? "host \(host) has not answered", again)
                 case .exists: awaitLeader(name, call)
                 case .claim(let founding, let ballot):
+                    if founding.voters == hosts, let refusal = refusal(ofRetired: hosts) {
+                        return call.end(.failure(refusal))
+                    }
                     if let doubt = doubt(aboutCreating: name, without: failures.keys.sorted()) {
                         return retry(call, because: doubt, again)
                     }

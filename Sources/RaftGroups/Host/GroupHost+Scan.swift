@@ -91,6 +91,7 @@ extension GroupHost {
         var (isRecovered, hasBacklog, applied) = (false, false, LogIndex.zero)
         var lackOfVote: String?
         var isFull = false
+        var isMember = true
 
         init() {}
         init(_ status: NodeStatus) {
@@ -98,7 +99,9 @@ extension GroupHost {
             isRecovered = status.configuration?.followsRecovery(at: status.last) == true
             applied = status.lastApplied
             hasBacklog = role != .stopped && applied < min(status.commitIndex, status.durableIndex)
-            hasLeader = status.leader != nil
+            (hasLeader, isMember) = (
+                status.leader != nil, !isRemoved && status.configuration?.contains(status.id) != false
+            )
             (lackOfVote, isFull) = (status.lackOfVote, status.logShortage != nil)
             hasEnded = status.configuration?.hasEnded == true && status.configurationID.index <= status.commitIndex
             // A learner has no timer that would tell it that its leader is gone.

@@ -49,7 +49,9 @@ extension GroupHost {
                     "group \(name) begins with version \(founding.policy.applicationVersion), and host \(id) has \(template.applicationVersion); update its program"
                 return answer(.failure(RaftError(.invalidConfiguration, text)))
             }
-            return begin(Replica(name, incarnation, founding: founding, connections), answer)
+            let founder = Replica(name, incarnation, founding: founding, connections)
+            (founder.soundAt, founder.isCaughtUp) = (loop.now, true)
+            return begin(founder, answer)
         case .catchUp:
             guard replica == nil, tombstones[name] == nil else { break }
             let incarnation = FoundingRules.incarnation(founding: name, in: directory)
@@ -101,7 +103,7 @@ extension GroupHost {
         case .end:
             let mark = MembershipRequest.add(
                 ClusterConfiguration.endMark, address: "deleted:1", promotedWhenReady: false)
-            return change(name, mark, since: nil, answer)
+            return change(name, .membership(mark), since: nil, answer)
         }
         answer(.success(report(name)))
     }
@@ -200,7 +202,7 @@ extension GroupHost {
     }
 
     private func change(
-        _ name: String, _ request: MembershipRequest, since entry: LogID?, _ answer: @escaping HostConnections.Answer
+        _ name: String, _ request: ConfigurationRequest, since entry: LogID?, _ answer: @escaping HostConnections.Answer
     ) {
         guard let node = replicas[name]?.node else { return answer(.failure(notLeader(name))) }
         node.membership.perform(request, ifUnchangedSince: entry, timeout: longestTimeout * 2) {
@@ -223,7 +225,7 @@ extension GroupHost {
             guard current?.voterSets == [voters], kept.allSatisfy(voters.contains) else {
                 return answer(.failure(notLeader(name)))
             }
-            change(name, .replaceVoters(kept, keepingOthers: false), since: entry, answer)
+            change(name, .membership(.replaceVoters(kept, keepingOthers: false)), since: entry, answer)
         }
     }
 
@@ -239,6 +241,9 @@ extension GroupHost {
             guard voters ?? configuration.voters == configuration.voters else {
                 return answer(.failure(notLeader(name)))
             }
+            if !configuration.contains(target), let refusal = refusal(ofRetired: [target]) {
+                return answer(.failure(refusal))
+            }
             if !configuration.contains(target) { replicas[name]?.transport.deliveries[target] = nil }
             @Sendable func step(_ replica: GroupReport?) {
                 switch MoveRules.next(
@@ -250,7 +255,13 @@ extension GroupHost {
                     done.isDone = true
                     answer(.success(done))
                 case .refuse(let error): answer(.failure(error))
-                case .change(let request): change(name, request, since: entry, answer)
+                case .change(.add) where configuration.policy.durableZones > 1:
+                    // Its zone may be the only one left for a copy of the entry that adds it.
+                    let zone = (target == id ? connections.beat : connections.peers[target]?.beat)?.zone
+                    change(
+                        name, .add(target, address: address, promotedWhenReady: false, zone: zone, isWitness: false),
+                        since: entry, answer)
+                case .change(let request): change(name, .membership(request), since: entry, answer)
                 case .join(let replaced):
                     let move = Move(
                         of: confirmed.generation ?? 0, from: source,
@@ -270,6 +281,15 @@ extension GroupHost {
 
     func address(of host: NodeID) -> String? {
         host == id ? connections.beat.address : connections.peers[host]?.address
+    }
+
+    /// Nil unless one of the hosts is retired.
+    func refusal(ofRetired hosts: [NodeID]) -> RaftError? {
+        hosts.first { ($0 == id ? connections.beat : connections.peers[$0]?.beat)?.isRetired == true }.map {
+            RaftError(
+                .invalidConfiguration,
+                "host \($0) is retired, and gets no replicas; choose another, or run `raft group drain \($0) --end`")
+        }
     }
 
     func unknown(_ host: NodeID) -> RaftError {

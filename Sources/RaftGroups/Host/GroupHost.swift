@@ -58,12 +58,14 @@ package final class GroupHost<Machine: StateMachine>: HostConnectionsOwner, @unc
         var isGenerationNoted = false
         /// Whether it is known to have caught up, since it started or last had no leader.
         var isCaughtUp = false
+        /// When it last lacked nothing, or was founded; nil if neither has happened in this run.
+        var soundAt: Instant?
         /// The unfinished move that it is the target of.
         var move: Move?
         /// ``HostConnections/openedCount`` when it last told the other hosts of its recovery.
         var announcedAt: Int?
         /// The last entry that it has applied, and since which beat committed ones wait behind that.
-        var applying = (index: LogIndex.zero, since: 0)
+        var applying: (index: LogIndex, since: Int)
 
         init(
             _ name: String, _ incarnation: Incarnation, founding: ClusterConfiguration?, _ connections: HostConnections
@@ -72,7 +74,7 @@ package final class GroupHost<Machine: StateMachine>: HostConnectionsOwner, @unc
             self.incarnation = incarnation
             self.founding = founding
             transport = ReplicaTransport(connections)
-            reconciledAt = connections.loop.now
+            (reconciledAt, applying) = (connections.loop.now, (.zero, connections.beatCount))
         }
     }
 
