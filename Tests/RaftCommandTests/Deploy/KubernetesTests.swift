@@ -193,8 +193,7 @@ struct KubernetesTests {
             delete*) echo "$4" >>done ;;
             esac
             """
-        FileManager.default.createFile(
-            atPath: directory.file("kubectl"), contents: Data(kubectl.utf8), attributes: [.posixPermissions: 0o755])
+        try PlainFile.replace(directory.file("kubectl"), with: kubectl, mode: 0o755)
         let script = Process()
         (script.executableURL, script.arguments) = (URL(filePath: "/bin/sh"), [Self.folder.path + "/restart.sh"])
         (script.currentDirectoryURL, script.standardOutput) = (URL(filePath: directory.path), FileHandle.nullDevice)
