@@ -21,27 +21,36 @@ struct MemberMayStop: AsyncParsableCommand {
 
     func run() async throws {
         let member = id.id
-        let obstacle = try await options.withAdmin { client, context in
-            do {
-                let table = try await GroupTable(client, context)
-                guard let obstacle = try StopRules.obstacle(toStopping: member, in: table) else {
-                    return nil as String?
-                }
-                guard client.hasTime(.seconds(3)), table.hosts.allSatisfy({ $0.result.failure == nil }) else {
-                    return obstacle
-                }
-                // Groups that were just being created, deleted or handed over are in order by then.
-                try await Task.sleep(for: .milliseconds(1500))
-                return try StopRules.obstacle(
-                    toStopping: member, in: try await GroupTable(client, context), after: table)
-            } catch let error as RaftClientError where error.code == .refused {
-                return try StopRules.obstacle(toStopping: member, in: try await Status.gather(client, context))
-            }
-        }
+        let obstacle = try await options.withAdmin { try await Self.obstacle(toStopping: member, $0, $1) }
         if let obstacle {
             throw Failure(.refused, "member \(member) may not stop now: \(MemberText.escaped(obstacle))")
         }
         try Group.say("member \(member) may stop", options)
+    }
+
+    private static func obstacle(toStopping id: NodeID, _ client: AdminClient, _ context: ClusterContext) async throws
+        -> String?
+    {
+        guard let table = try await groups(client, context) else {
+            let status = try await Status.gather(client, context)
+            return try StopRules.obstacle(toStopping: id, in: status)
+        }
+        let obstacle = try StopRules.obstacle(toStopping: id, in: table)
+        guard obstacle != nil, client.hasTime(.seconds(3)), table.lists.count == table.hosts.count else {
+            return obstacle
+        }
+        // Groups that were just being created, deleted or handed over are in order by then.
+        try await Task.sleep(for: .milliseconds(1500))
+        let later = try await GroupTable(client, context)
+        return try StopRules.obstacle(toStopping: id, in: later, after: table)
+    }
+
+    /// Nil for single nodes.
+    @inline(never)  // Swift 6.3 crashes when it optimizes this together with its caller.
+    private static func groups(_ client: AdminClient, _ context: ClusterContext) async throws -> GroupTable? {
+        do { return try await GroupTable(client, context) } catch let error as RaftClientError
+            where error.code == .refused
+        { return nil }
     }
 }
 
