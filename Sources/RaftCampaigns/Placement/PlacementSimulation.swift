@@ -169,8 +169,12 @@ package final class PlacementSimulation: @unchecked Sendable {
         case .lost: host.crash(losingPower: true)
         case .hungDisk: host.hangDisk(nanoseconds: 100_000_000_000_000)
         case .smallDisk:
+            // A host with a full log says so. One that has room only for that looks sound, and never opens a state.
+            let isDeceptive = world.seed % 4 == 1
             host.loseDisk()
+            if isDeceptive { host.hangingStartCount = .max }
             host.start()
+            if isDeceptive { return }
             host.fileSystem.limitCapacity(host.fileSystem.byteCount + world.pick([0, 20_000]))
         }
     }

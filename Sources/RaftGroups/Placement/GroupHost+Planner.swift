@@ -102,7 +102,9 @@ extension GroupHost {
         for member in group.voters + group.learners {
             if beat(of: member)?.isStalled == true || planner.silentSince[member] != nil { group.ailing.insert(member) }
         }
-        planner.history.complete(&group, at: index, reports, limit: settings.replacesHostsAfter, now: loop.now)
+        let reachable = group.voters.filter { $0 == id || connections.peers[$0]?.isReachable == true }
+        planner.history.complete(
+            &group, at: index, reports, reachable: reachable, limit: settings.replacesHostsAfter, now: loop.now)
         return group
     }
 

@@ -45,16 +45,20 @@ struct PlacementHistory {
 
     /// Adds what is known of earlier surveys to a group.
     ///
-    /// - Parameter limit: how long a voter may be ailing although its host answers; nil for ever.
+    /// - Parameters:
+    ///   - reachable: the hosts that answer beats. One whose replica hangs in its start gives no report all the same.
+    ///   - limit: how long a voter may be ailing although its host answers; nil for ever.
     mutating func complete(
-        _ group: inout PlacementRules.Group, at index: Int, _ reports: Reports, limit: Duration?, now: Instant
+        _ group: inout PlacementRules.Group, at index: Int, _ reports: Reports, reachable: [NodeID] = [],
+        limit: Duration?, now: Instant
     ) {
-        for (host, report) in reports {
+        for host in Set(reports.map(\.host) + reachable) {
             let member = Member(group: index, host: host)
             let isAiling = group.isSettled && group.voters.contains(host) && group.ailing.contains(host)
             ailingSince[member] = isAiling ? ailingSince[member] ?? now : nil
             if let limit, let since = ailingSince[member], now - since >= limit {
-                if report.stopReason == nil { group.stuck.insert(host) } else { group.broken.insert(host) }
+                let stopReason = reports.first { $0.host == host }?.report.stopReason
+                if stopReason == nil { group.stuck.insert(host) } else { group.broken.insert(host) }
             }
         }
         for (member, failures) in ofMembers where member.group == index && now < failures.avoidedUntil {
