@@ -112,7 +112,7 @@ package struct BackupFolder: Sendable {
         _ snapshot: any BackupSource, at time: Int64, progress: () throws(RaftError) -> Void
     ) throws(RaftError) -> Backup {
         try checkSpace(for: snapshot.manifest.byteCount)
-        var (name, stage) = (Self.name(cluster, time), Stage.plain)
+        var (name, stage, named) = (Self.name(cluster, time), Stage.plain, time)
         let (unverified, index) = ("\(path)/\(name).node-\(node)", snapshot.manifest.last.index)
         do {
             if let encryption {
@@ -121,6 +121,11 @@ package struct BackupFolder: Sendable {
                 name = "\(name.dropLast(Self.suffix.count))-\(index.rawValue)-\(size)\(stage.rawValue)"
             } else {
                 try copy(snapshot, at: time, to: unverified, progress)
+                // Another member may have begun one in the same second.
+                while named < time + 10, try fileSystem.kind(of: path + "/" + name) != nil {
+                    named += 1
+                    name = Self.name(cluster, named)
+                }
             }
             guard try fileSystem.kind(of: path + "/" + name) == nil else {
                 throw RaftError(.storage, "\(path)/\(name) exists already, and is not replaced")
@@ -132,7 +137,7 @@ package struct BackupFolder: Sendable {
             try? removeIncomplete()
             throw RaftError(error, or: .storage)
         }
-        return Backup(name: name, time: time, index: index, stage: stage)
+        return Backup(name: name, time: named, index: index, stage: stage)
     }
 
     private func copy(

@@ -51,6 +51,12 @@ struct BackupFolderTests {
         #expect(try saved.all() == original.all())
     }
 
+    @Test("Two backups of one second get different names")
+    func sameSecond() throws {
+        let backups = try [write(7, at: 1_797_781_035), write(8, at: 1_797_781_035)]
+        #expect(try folder.contents().complete == backups && backups[1].name == "prod-20261220T153716Z.snapshot")
+    }
+
     @Test("A file whose name has numerals of another script is no backup")
     func numerals() throws {
         try Data().write(to: URL(filePath: directory.file("prod-\u{5146}0261220T153715Z.snapshot")))
