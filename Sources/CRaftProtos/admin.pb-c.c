@@ -412,6 +412,96 @@ void   raft__admin__v1__status_response__free_unpacked
   assert(message->base.descriptor == &raft__admin__v1__status_response__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
+void   raft__admin__v1__safeguards__init
+                     (Raft__Admin__V1__Safeguards         *message)
+{
+  static const Raft__Admin__V1__Safeguards init_value = RAFT__ADMIN__V1__SAFEGUARDS__INIT;
+  *message = init_value;
+}
+size_t raft__admin__v1__safeguards__get_packed_size
+                     (const Raft__Admin__V1__Safeguards *message)
+{
+  assert(message->base.descriptor == &raft__admin__v1__safeguards__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t raft__admin__v1__safeguards__pack
+                     (const Raft__Admin__V1__Safeguards *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &raft__admin__v1__safeguards__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t raft__admin__v1__safeguards__pack_to_buffer
+                     (const Raft__Admin__V1__Safeguards *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &raft__admin__v1__safeguards__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Raft__Admin__V1__Safeguards *
+       raft__admin__v1__safeguards__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Raft__Admin__V1__Safeguards *)
+     protobuf_c_message_unpack (&raft__admin__v1__safeguards__descriptor,
+                                allocator, len, data);
+}
+void   raft__admin__v1__safeguards__free_unpacked
+                     (Raft__Admin__V1__Safeguards *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &raft__admin__v1__safeguards__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   raft__admin__v1__add_revocations_request__init
+                     (Raft__Admin__V1__AddRevocationsRequest         *message)
+{
+  static const Raft__Admin__V1__AddRevocationsRequest init_value = RAFT__ADMIN__V1__ADD_REVOCATIONS_REQUEST__INIT;
+  *message = init_value;
+}
+size_t raft__admin__v1__add_revocations_request__get_packed_size
+                     (const Raft__Admin__V1__AddRevocationsRequest *message)
+{
+  assert(message->base.descriptor == &raft__admin__v1__add_revocations_request__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t raft__admin__v1__add_revocations_request__pack
+                     (const Raft__Admin__V1__AddRevocationsRequest *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &raft__admin__v1__add_revocations_request__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t raft__admin__v1__add_revocations_request__pack_to_buffer
+                     (const Raft__Admin__V1__AddRevocationsRequest *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &raft__admin__v1__add_revocations_request__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Raft__Admin__V1__AddRevocationsRequest *
+       raft__admin__v1__add_revocations_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Raft__Admin__V1__AddRevocationsRequest *)
+     protobuf_c_message_unpack (&raft__admin__v1__add_revocations_request__descriptor,
+                                allocator, len, data);
+}
+void   raft__admin__v1__add_revocations_request__free_unpacked
+                     (Raft__Admin__V1__AddRevocationsRequest *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &raft__admin__v1__add_revocations_request__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
 void   raft__admin__v1__reload_certificates_request__init
                      (Raft__Admin__V1__ReloadCertificatesRequest         *message)
 {
@@ -3151,7 +3241,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__copies__descriptor =
   (ProtobufCMessageInit) raft__admin__v1__copies__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__status_response__field_descriptors[38] =
+static const ProtobufCFieldDescriptor raft__admin__v1__status_response__field_descriptors[39] =
 {
   {
     "id",
@@ -3609,6 +3699,18 @@ static const ProtobufCFieldDescriptor raft__admin__v1__status_response__field_de
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "safeguards",
+    86,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__StatusResponse, safeguards),
+    &raft__admin__v1__safeguards__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__admin__v1__status_response__field_indices_by_name[] = {
   30,   /* field[30] = activity */
@@ -3641,6 +3743,7 @@ static const unsigned raft__admin__v1__status_response__field_indices_by_name[] 
   34,   /* field[34] = release */
   35,   /* field[35] = repairs */
   2,   /* field[2] = role */
+  38,   /* field[38] = safeguards */
   10,   /* field[10] = snapshot_index */
   13,   /* field[13] = stop_reason */
   29,   /* field[29] = supported_version */
@@ -3658,7 +3761,7 @@ static const ProtobufCIntRange raft__admin__v1__status_response__number_ranges[6
   { 65, 35 },
   { 80, 36 },
   { 85, 37 },
-  { 0, 38 }
+  { 0, 39 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__status_response__descriptor =
 {
@@ -3668,11 +3771,165 @@ const ProtobufCMessageDescriptor raft__admin__v1__status_response__descriptor =
   "Raft__Admin__V1__StatusResponse",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__StatusResponse),
-  38,
+  39,
   raft__admin__v1__status_response__field_descriptors,
   raft__admin__v1__status_response__field_indices_by_name,
   6,  raft__admin__v1__status_response__number_ranges,
   (ProtobufCMessageInit) raft__admin__v1__status_response__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor raft__admin__v1__safeguards__field_descriptors[7] =
+{
+  {
+    "generation",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__Safeguards, generation),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "has_generation",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__Safeguards, has_generation),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "authorities",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__Safeguards, authorities),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "revocations",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__Safeguards, revocations),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "identities",
+    5,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__Safeguards, identities),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "audit",
+    6,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__Safeguards, audit),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "backups",
+    7,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__Safeguards, backups),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned raft__admin__v1__safeguards__field_indices_by_name[] = {
+  5,   /* field[5] = audit */
+  2,   /* field[2] = authorities */
+  6,   /* field[6] = backups */
+  0,   /* field[0] = generation */
+  1,   /* field[1] = has_generation */
+  4,   /* field[4] = identities */
+  3,   /* field[3] = revocations */
+};
+static const ProtobufCIntRange raft__admin__v1__safeguards__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 7 }
+};
+const ProtobufCMessageDescriptor raft__admin__v1__safeguards__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "raft.admin.v1.Safeguards",
+  "Safeguards",
+  "Raft__Admin__V1__Safeguards",
+  "raft.admin.v1",
+  sizeof(Raft__Admin__V1__Safeguards),
+  7,
+  raft__admin__v1__safeguards__field_descriptors,
+  raft__admin__v1__safeguards__field_indices_by_name,
+  1,  raft__admin__v1__safeguards__number_ranges,
+  (ProtobufCMessageInit) raft__admin__v1__safeguards__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor raft__admin__v1__add_revocations_request__field_descriptors[1] =
+{
+  {
+    "lists",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BYTES,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__AddRevocationsRequest, lists),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned raft__admin__v1__add_revocations_request__field_indices_by_name[] = {
+  0,   /* field[0] = lists */
+};
+static const ProtobufCIntRange raft__admin__v1__add_revocations_request__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 1 }
+};
+const ProtobufCMessageDescriptor raft__admin__v1__add_revocations_request__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "raft.admin.v1.AddRevocationsRequest",
+  "AddRevocationsRequest",
+  "Raft__Admin__V1__AddRevocationsRequest",
+  "raft.admin.v1",
+  sizeof(Raft__Admin__V1__AddRevocationsRequest),
+  1,
+  raft__admin__v1__add_revocations_request__field_descriptors,
+  raft__admin__v1__add_revocations_request__field_indices_by_name,
+  1,  raft__admin__v1__add_revocations_request__number_ranges,
+  (ProtobufCMessageInit) raft__admin__v1__add_revocations_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
 #define raft__admin__v1__reload_certificates_request__field_descriptors NULL
@@ -5531,7 +5788,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__replica__descriptor =
   (ProtobufCMessageInit) raft__admin__v1__replica__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__list_groups_response__field_descriptors[11] =
+static const ProtobufCFieldDescriptor raft__admin__v1__list_groups_response__field_descriptors[13] =
 {
   {
     "host",
@@ -5654,6 +5911,30 @@ static const ProtobufCFieldDescriptor raft__admin__v1__list_groups_response__fie
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "safeguards",
+    11,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__ListGroupsResponse, safeguards),
+    &raft__admin__v1__safeguards__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "certificates",
+    12,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__ListGroupsResponse, certificates),
+    &raft__admin__v1__certificates__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "backups",
     155,
     PROTOBUF_C_LABEL_NONE,
@@ -5668,7 +5949,8 @@ static const ProtobufCFieldDescriptor raft__admin__v1__list_groups_response__fie
 };
 static const unsigned raft__admin__v1__list_groups_response__field_indices_by_name[] = {
   4,   /* field[4] = addresses */
-  10,   /* field[10] = backups */
+  12,   /* field[12] = backups */
+  11,   /* field[11] = certificates */
   3,   /* field[3] = has_more */
   0,   /* field[0] = host */
   1,   /* field[1] = is_draining */
@@ -5676,14 +5958,15 @@ static const unsigned raft__admin__v1__list_groups_response__field_indices_by_na
   8,   /* field[8] = places_groups */
   5,   /* field[5] = problem */
   2,   /* field[2] = replicas */
+  10,   /* field[10] = safeguards */
   6,   /* field[6] = set_aside */
   7,   /* field[7] = zone */
 };
 static const ProtobufCIntRange raft__admin__v1__list_groups_response__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 155, 10 },
-  { 0, 11 }
+  { 155, 12 },
+  { 0, 13 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__list_groups_response__descriptor =
 {
@@ -5693,7 +5976,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__list_groups_response__descript
   "Raft__Admin__V1__ListGroupsResponse",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__ListGroupsResponse),
-  11,
+  13,
   raft__admin__v1__list_groups_response__field_descriptors,
   raft__admin__v1__list_groups_response__field_indices_by_name,
   2,  raft__admin__v1__list_groups_response__number_ranges,

@@ -52,6 +52,51 @@ void   raft__peer__v1__hello__free_unpacked
   assert(message->base.descriptor == &raft__peer__v1__hello__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
+void   raft__peer__v1__revocations__init
+                     (Raft__Peer__V1__Revocations         *message)
+{
+  static const Raft__Peer__V1__Revocations init_value = RAFT__PEER__V1__REVOCATIONS__INIT;
+  *message = init_value;
+}
+size_t raft__peer__v1__revocations__get_packed_size
+                     (const Raft__Peer__V1__Revocations *message)
+{
+  assert(message->base.descriptor == &raft__peer__v1__revocations__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t raft__peer__v1__revocations__pack
+                     (const Raft__Peer__V1__Revocations *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &raft__peer__v1__revocations__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t raft__peer__v1__revocations__pack_to_buffer
+                     (const Raft__Peer__V1__Revocations *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &raft__peer__v1__revocations__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Raft__Peer__V1__Revocations *
+       raft__peer__v1__revocations__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Raft__Peer__V1__Revocations *)
+     protobuf_c_message_unpack (&raft__peer__v1__revocations__descriptor,
+                                allocator, len, data);
+}
+void   raft__peer__v1__revocations__free_unpacked
+                     (Raft__Peer__V1__Revocations *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &raft__peer__v1__revocations__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
 void   raft__peer__v1__vote_request__init
                      (Raft__Peer__V1__VoteRequest         *message)
 {
@@ -1037,6 +1082,70 @@ const ProtobufCMessageDescriptor raft__peer__v1__hello__descriptor =
   raft__peer__v1__hello__field_indices_by_name,
   3,  raft__peer__v1__hello__number_ranges,
   (ProtobufCMessageInit) raft__peer__v1__hello__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor raft__peer__v1__revocations__field_descriptors[3] =
+{
+  {
+    "known",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__Revocations, known),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "version",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__Revocations, version),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "lists",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BYTES,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__Revocations, lists),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned raft__peer__v1__revocations__field_indices_by_name[] = {
+  0,   /* field[0] = known */
+  2,   /* field[2] = lists */
+  1,   /* field[1] = version */
+};
+static const ProtobufCIntRange raft__peer__v1__revocations__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 3 }
+};
+const ProtobufCMessageDescriptor raft__peer__v1__revocations__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "raft.peer.v1.Revocations",
+  "Revocations",
+  "Raft__Peer__V1__Revocations",
+  "raft.peer.v1",
+  sizeof(Raft__Peer__V1__Revocations),
+  3,
+  raft__peer__v1__revocations__field_descriptors,
+  raft__peer__v1__revocations__field_indices_by_name,
+  1,  raft__peer__v1__revocations__number_ranges,
+  (ProtobufCMessageInit) raft__peer__v1__revocations__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
 static const ProtobufCFieldDescriptor raft__peer__v1__vote_request__field_descriptors[7] =

@@ -58,6 +58,8 @@ package enum ClientMethods {
 
     package static let reloadCertificates = Method(
         id: 7, name: "raft.admin.v1.Node/ReloadCertificates", purpose: .admin, roles: [.admin])
+    package static let addRevocations = Method(
+        id: 31, name: "raft.admin.v1.Node/AddRevocations", purpose: .admin, roles: [.admin])
 
     package static let inGroup = Method(
         id: 20, name: "raft.admin.v1.Host/InGroup", purpose: .admin, roles: [.admin], also: [.observer, .backup])

@@ -24,6 +24,8 @@ typedef struct Raft__Admin__V1__Activity Raft__Admin__V1__Activity;
 typedef struct Raft__Admin__V1__Backups Raft__Admin__V1__Backups;
 typedef struct Raft__Admin__V1__Copies Raft__Admin__V1__Copies;
 typedef struct Raft__Admin__V1__StatusResponse Raft__Admin__V1__StatusResponse;
+typedef struct Raft__Admin__V1__Safeguards Raft__Admin__V1__Safeguards;
+typedef struct Raft__Admin__V1__AddRevocationsRequest Raft__Admin__V1__AddRevocationsRequest;
 typedef struct Raft__Admin__V1__ReloadCertificatesRequest Raft__Admin__V1__ReloadCertificatesRequest;
 typedef struct Raft__Admin__V1__ReloadCertificatesResponse Raft__Admin__V1__ReloadCertificatesResponse;
 typedef struct Raft__Admin__V1__AddMember Raft__Admin__V1__AddMember;
@@ -488,10 +490,58 @@ struct  Raft__Admin__V1__StatusResponse
    * Why the node serves no clients. Empty while it does.
    */
   char *unavailable_reason;
+  /*
+   * Missing before 0.5.0.
+   */
+  Raft__Admin__V1__Safeguards *safeguards;
 };
 #define RAFT__ADMIN__V1__STATUS_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__status_response__descriptor) \
-    , 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, 0,NULL, 0,NULL, (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, NULL, 0,NULL, 0, (char *)protobuf_c_empty_string, NULL, 0, NULL, NULL, NULL, 0, (char *)protobuf_c_empty_string, NULL, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string }
+    , 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, 0,NULL, 0,NULL, (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, NULL, 0,NULL, 0, (char *)protobuf_c_empty_string, NULL, 0, NULL, NULL, NULL, 0, (char *)protobuf_c_empty_string, NULL, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, NULL }
+
+
+/*
+ * What should be the same on all members.
+ */
+struct  Raft__Admin__V1__Safeguards
+{
+  ProtobufCMessage base;
+  /*
+   * The id of the generation; meaningless unless has_generation, which an empty node has not.
+   */
+  uint64_t generation;
+  protobuf_c_boolean has_generation;
+  /*
+   * Each is a text for people, and equal on members that agree.
+   */
+  char *authorities;
+  char *revocations;
+  char *identities;
+  char *audit;
+  /*
+   * Empty on a witness.
+   */
+  char *backups;
+};
+#define RAFT__ADMIN__V1__SAFEGUARDS__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__safeguards__descriptor) \
+    , 0, 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string }
+
+
+/*
+ * Gives a node revocation lists, which it keeps and passes on. Every node answers, with or without a leader.
+ */
+struct  Raft__Admin__V1__AddRevocationsRequest
+{
+  ProtobufCMessage base;
+  /*
+   * PEM.
+   */
+  ProtobufCBinaryData lists;
+};
+#define RAFT__ADMIN__V1__ADD_REVOCATIONS_REQUEST__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__add_revocations_request__descriptor) \
+    , {0,NULL} }
 
 
 /*
@@ -1059,10 +1109,15 @@ struct  Raft__Admin__V1__ListGroupsResponse
    */
   protobuf_c_boolean places_groups;
   protobuf_c_boolean is_retired;
+  /*
+   * Missing before 0.5.0.
+   */
+  Raft__Admin__V1__Safeguards *safeguards;
+  Raft__Admin__V1__Certificates *certificates;
 };
 #define RAFT__ADMIN__V1__LIST_GROUPS_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__list_groups_response__descriptor) \
-    , 0, 0, 0,NULL, 0, 0,NULL, (char *)protobuf_c_empty_string, 0,NULL, NULL, (char *)protobuf_c_empty_string, 0, 0 }
+    , 0, 0, 0,NULL, 0, 0,NULL, (char *)protobuf_c_empty_string, 0,NULL, NULL, (char *)protobuf_c_empty_string, 0, 0, NULL, NULL }
 
 
 struct  Raft__Admin__V1__ChangeGroupsRequest
@@ -1360,6 +1415,44 @@ Raft__Admin__V1__StatusResponse *
                       const uint8_t       *data);
 void   raft__admin__v1__status_response__free_unpacked
                      (Raft__Admin__V1__StatusResponse *message,
+                      ProtobufCAllocator *allocator);
+/* Raft__Admin__V1__Safeguards methods */
+void   raft__admin__v1__safeguards__init
+                     (Raft__Admin__V1__Safeguards         *message);
+size_t raft__admin__v1__safeguards__get_packed_size
+                     (const Raft__Admin__V1__Safeguards   *message);
+size_t raft__admin__v1__safeguards__pack
+                     (const Raft__Admin__V1__Safeguards   *message,
+                      uint8_t             *out);
+size_t raft__admin__v1__safeguards__pack_to_buffer
+                     (const Raft__Admin__V1__Safeguards   *message,
+                      ProtobufCBuffer     *buffer);
+Raft__Admin__V1__Safeguards *
+       raft__admin__v1__safeguards__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   raft__admin__v1__safeguards__free_unpacked
+                     (Raft__Admin__V1__Safeguards *message,
+                      ProtobufCAllocator *allocator);
+/* Raft__Admin__V1__AddRevocationsRequest methods */
+void   raft__admin__v1__add_revocations_request__init
+                     (Raft__Admin__V1__AddRevocationsRequest         *message);
+size_t raft__admin__v1__add_revocations_request__get_packed_size
+                     (const Raft__Admin__V1__AddRevocationsRequest   *message);
+size_t raft__admin__v1__add_revocations_request__pack
+                     (const Raft__Admin__V1__AddRevocationsRequest   *message,
+                      uint8_t             *out);
+size_t raft__admin__v1__add_revocations_request__pack_to_buffer
+                     (const Raft__Admin__V1__AddRevocationsRequest   *message,
+                      ProtobufCBuffer     *buffer);
+Raft__Admin__V1__AddRevocationsRequest *
+       raft__admin__v1__add_revocations_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   raft__admin__v1__add_revocations_request__free_unpacked
+                     (Raft__Admin__V1__AddRevocationsRequest *message,
                       ProtobufCAllocator *allocator);
 /* Raft__Admin__V1__ReloadCertificatesRequest methods */
 void   raft__admin__v1__reload_certificates_request__init
@@ -2074,6 +2167,12 @@ typedef void (*Raft__Admin__V1__Copies_Closure)
 typedef void (*Raft__Admin__V1__StatusResponse_Closure)
                  (const Raft__Admin__V1__StatusResponse *message,
                   void *closure_data);
+typedef void (*Raft__Admin__V1__Safeguards_Closure)
+                 (const Raft__Admin__V1__Safeguards *message,
+                  void *closure_data);
+typedef void (*Raft__Admin__V1__AddRevocationsRequest_Closure)
+                 (const Raft__Admin__V1__AddRevocationsRequest *message,
+                  void *closure_data);
 typedef void (*Raft__Admin__V1__ReloadCertificatesRequest_Closure)
                  (const Raft__Admin__V1__ReloadCertificatesRequest *message,
                   void *closure_data);
@@ -2198,6 +2297,8 @@ extern const ProtobufCMessageDescriptor raft__admin__v1__activity__descriptor;
 extern const ProtobufCMessageDescriptor raft__admin__v1__backups__descriptor;
 extern const ProtobufCMessageDescriptor raft__admin__v1__copies__descriptor;
 extern const ProtobufCMessageDescriptor raft__admin__v1__status_response__descriptor;
+extern const ProtobufCMessageDescriptor raft__admin__v1__safeguards__descriptor;
+extern const ProtobufCMessageDescriptor raft__admin__v1__add_revocations_request__descriptor;
 extern const ProtobufCMessageDescriptor raft__admin__v1__reload_certificates_request__descriptor;
 extern const ProtobufCMessageDescriptor raft__admin__v1__reload_certificates_response__descriptor;
 extern const ProtobufCMessageDescriptor raft__admin__v1__add_member__descriptor;

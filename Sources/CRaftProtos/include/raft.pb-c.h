@@ -16,6 +16,7 @@ PROTOBUF_C__BEGIN_DECLS
 
 
 typedef struct Raft__Peer__V1__Hello Raft__Peer__V1__Hello;
+typedef struct Raft__Peer__V1__Revocations Raft__Peer__V1__Revocations;
 typedef struct Raft__Peer__V1__VoteRequest Raft__Peer__V1__VoteRequest;
 typedef struct Raft__Peer__V1__VoteReply Raft__Peer__V1__VoteReply;
 typedef struct Raft__Peer__V1__AppendRequest Raft__Peer__V1__AppendRequest;
@@ -120,6 +121,27 @@ struct  Raft__Peer__V1__Hello
 #define RAFT__PEER__V1__HELLO__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__peer__v1__hello__descriptor) \
     , (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, {0,NULL} }
+
+
+/*
+ * The request and the answer of method 10, between nodes and between hosts: see RevocationExchange.swift.
+ */
+struct  Raft__Peer__V1__Revocations
+{
+  ProtobufCMessage base;
+  /*
+   * The version of the other side's lists that the sender has.
+   */
+  uint64_t known;
+  uint64_t version;
+  /*
+   * The sender's revocation lists as PEM; empty if the other side has them.
+   */
+  ProtobufCBinaryData lists;
+};
+#define RAFT__PEER__V1__REVOCATIONS__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&raft__peer__v1__revocations__descriptor) \
+    , 0, 0, {0,NULL} }
 
 
 struct  Raft__Peer__V1__VoteRequest
@@ -615,6 +637,25 @@ Raft__Peer__V1__Hello *
 void   raft__peer__v1__hello__free_unpacked
                      (Raft__Peer__V1__Hello *message,
                       ProtobufCAllocator *allocator);
+/* Raft__Peer__V1__Revocations methods */
+void   raft__peer__v1__revocations__init
+                     (Raft__Peer__V1__Revocations         *message);
+size_t raft__peer__v1__revocations__get_packed_size
+                     (const Raft__Peer__V1__Revocations   *message);
+size_t raft__peer__v1__revocations__pack
+                     (const Raft__Peer__V1__Revocations   *message,
+                      uint8_t             *out);
+size_t raft__peer__v1__revocations__pack_to_buffer
+                     (const Raft__Peer__V1__Revocations   *message,
+                      ProtobufCBuffer     *buffer);
+Raft__Peer__V1__Revocations *
+       raft__peer__v1__revocations__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   raft__peer__v1__revocations__free_unpacked
+                     (Raft__Peer__V1__Revocations *message,
+                      ProtobufCAllocator *allocator);
 /* Raft__Peer__V1__VoteRequest methods */
 void   raft__peer__v1__vote_request__init
                      (Raft__Peer__V1__VoteRequest         *message);
@@ -943,6 +984,9 @@ void   raft__peer__v1__peer_reply__free_unpacked
 typedef void (*Raft__Peer__V1__Hello_Closure)
                  (const Raft__Peer__V1__Hello *message,
                   void *closure_data);
+typedef void (*Raft__Peer__V1__Revocations_Closure)
+                 (const Raft__Peer__V1__Revocations *message,
+                  void *closure_data);
 typedef void (*Raft__Peer__V1__VoteRequest_Closure)
                  (const Raft__Peer__V1__VoteRequest *message,
                   void *closure_data);
@@ -1006,6 +1050,7 @@ extern const ProtobufCEnumDescriptor    raft__peer__v1__snapshot_outcome__descri
 extern const ProtobufCEnumDescriptor    raft__peer__v1__forward_kind__descriptor;
 extern const ProtobufCEnumDescriptor    raft__peer__v1__forward_outcome__descriptor;
 extern const ProtobufCMessageDescriptor raft__peer__v1__hello__descriptor;
+extern const ProtobufCMessageDescriptor raft__peer__v1__revocations__descriptor;
 extern const ProtobufCMessageDescriptor raft__peer__v1__vote_request__descriptor;
 extern const ProtobufCMessageDescriptor raft__peer__v1__vote_reply__descriptor;
 extern const ProtobufCMessageDescriptor raft__peer__v1__append_request__descriptor;

@@ -53,6 +53,7 @@ extension MemberStatus: MappedMessage {
         field.message(&activity, &message.activity)
         field.message(&backups, &message.backups)
         field.message(&copies, &message.copies)
+        field.message(&safeguards, &message.safeguards)
         field.message(&certificates, &message.certificates)
         field.message(&application, &message.application)
         field(&comparedIndex, &message.compared_index)

@@ -84,6 +84,9 @@ package struct GroupList: Hashable, MappedMessage {
     /// Whether its groups move by themselves.
     package var placesGroups = false
     package var isRetired = false
+    /// Both are nil before 0.5.0.
+    package var safeguards: Safeguards?
+    package var certificates: MemberStatus.Certificates?
 
     package init(host: NodeID) { self.host = host }
 
@@ -102,6 +105,8 @@ package struct GroupList: Hashable, MappedMessage {
         field(&zone, &message.zone)
         field(&placesGroups, &message.places_groups)
         field(&isRetired, &message.is_retired)
+        field.message(&safeguards, &message.safeguards)
+        field.message(&certificates, &message.certificates)
     }
 }
 

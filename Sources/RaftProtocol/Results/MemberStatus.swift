@@ -185,6 +185,8 @@ public struct MemberStatus: Hashable, Sendable {
     package var activity: Activity?
     /// The node's regular backups; nil if it makes none.
     package var backups: Backups?
+    /// Nil before 0.5.0.
+    package var safeguards: Safeguards?
     /// Set only by the leader of an application.
     package var application: ApplicationStatus?
 

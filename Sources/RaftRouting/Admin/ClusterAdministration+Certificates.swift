@@ -20,4 +20,13 @@ extension ClusterAdministration {
             return (answer.certificates, answer.droppedCount)
         }
     }
+
+    /// Gives one node revocation lists in PEM, and returns once it has stored them. Safe to repeat.
+    package func addRevocations(_ lists: [UInt8], at endpoint: String) async throws(RaftClientError)
+        -> ReloadCertificatesResponse
+    {
+        try await router.ask(
+            endpoint, ClientMethods.addRevocations, AddRevocationsRequest(lists: lists).encoded(), nil,
+            decode: ReloadCertificatesResponse.init)
+    }
 }
