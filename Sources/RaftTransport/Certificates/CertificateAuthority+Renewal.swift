@@ -39,6 +39,18 @@ extension CertificateAuthority {
     public func revoke(
         _ certificates: [String], in file: String, validity: Duration = .seconds(30 * 86_400)
     ) throws(RaftError) -> RevocationSummary {
+        try revoke(certificates, serials: [], in: file, validity: validity)
+    }
+
+    /// Whether a PEM file begins with a certificate of this authority.
+    package func hasIssued(_ path: String) -> Bool {
+        (try? X509Certificate.read(path, .certificate))?[0].isIssued(by: certificate) ?? false
+    }
+
+    /// - Parameter serials: as in ``CertificateInfo/serial``.
+    package func revoke(
+        _ certificates: [String], serials: [String], in file: String, validity: Duration
+    ) throws(RaftError) -> RevocationSummary {
         guard validity > .zero else { throw RaftError(.transport, "validity \(validity) is not above zero") }
         var leaves: [X509Certificate] = []
         for path in certificates {
@@ -64,7 +76,7 @@ extension CertificateAuthority {
         }
         let own = lists.filter { $0.isSigned(by: certificate) }.max { $0.number < $1.number }
         let list = try RevocationList.make(
-            by: certificate, key, old: own, adding: leaves, validity: validity.components.seconds)
+            by: certificate, key, old: own, adding: leaves, serials: serials, validity: validity.components.seconds)
         lists.removeAll { $0.isSigned(by: certificate) }
         lists.append(list)
         var text = ""

@@ -29,6 +29,14 @@ final class RevocationList: @unchecked Sendable {
         return lists
     }
 
+    /// Returns the intact lists among other PEM data.
+    static func embedded(in bytes: [UInt8]) -> [RevocationList] {
+        let found = try? X509Certificate.readPEM(bytes, path: "") {
+            PEM_read_bio_X509_CRL($0, nil, nil, nil).map(RevocationList.init(owning:))
+        }
+        return found?.items ?? []
+    }
+
     private static func readDER(_ bytes: [UInt8]) -> (lists: [RevocationList], isWhole: Bool) {
         OpenSSLLibrary.prepare()
         defer { ERR_clear_error() }
@@ -54,12 +62,18 @@ final class RevocationList: @unchecked Sendable {
     var nextUpdate: Int64? { X509_CRL_get0_nextUpdate(pointer).map { X509Certificate.seconds($0) } }
 
     /// The serial numbers of the revoked certificates, in hex.
-    var serials: [String] {
+    var serials: [String] { serials { _ in true } }
+
+    /// The same without the certificates that are only on hold, or whose hold has ended.
+    var finalSerials: [String] {
+        serials { ![CRL_REASON_CERTIFICATE_HOLD, CRL_REASON_REMOVE_FROM_CRL].contains(raft_revocation_reason($0)) }
+    }
+
+    private func serials(where isWanted: (OpaquePointer) -> Bool) -> [String] {
         guard let entries = X509_CRL_get_REVOKED(pointer) else { return [] }
         return (0..<max(0, OPENSSL_sk_num(entries))).compactMap { position in
-            OPENSSL_sk_value(entries, position).map {
-                X509Certificate.hex(X509Certificate.octets(X509_REVOKED_get0_serialNumber(OpaquePointer($0))))
-            }
+            guard let entry = OpaquePointer(OPENSSL_sk_value(entries, position)), isWanted(entry) else { return nil }
+            return X509Certificate.hex(X509Certificate.octets(X509_REVOKED_get0_serialNumber(entry)))
         }
     }
 
@@ -81,7 +95,17 @@ final class RevocationList: @unchecked Sendable {
         return item.map { Array(X509Certificate.octets(X509_EXTENSION_get_data($0))) } ?? []
     }
 
-    /// Throws if the lists of the same authority would shut out all its callers, or are older and undo a revocation.
+    /// Whether this is a later list of the same authority, and valid. Lists for a part of its certificates renew none.
+    func renews(_ other: RevocationList, now: Int64) -> Bool {
+        issuer == other.issuer && authorityKey == other.authorityKey && lastUpdate <= now
+            && (lastUpdate, number) > (other.lastUpdate, other.number) && !isPartial && !other.isPartial
+    }
+
+    private var isPartial: Bool {
+        [NID_issuing_distribution_point, NID_delta_crl].contains { X509_CRL_get_ext_by_NID(pointer, $0, -1) >= 0 }
+    }
+
+    /// Throws if the lists of the same authority would shut out all its callers, or are older and lack a revocation.
     func checkReplacement(among lists: [RevocationList], path: String, now: Int64) throws(RaftError) {
         let same = lists.filter { $0.issuer == issuer && $0.authorityKey == authorityKey }
         guard lastUpdate <= now, let first = same.map(\.lastUpdate).min() else { return }
@@ -90,12 +114,13 @@ final class RevocationList: @unchecked Sendable {
             throw RaftError(
                 .transport, "\(name) is not valid before \(UTC.text(first)), and is loaded then; check the clocks")
         }
-        guard same.allSatisfy({ $0.lastUpdate < lastUpdate }),
+        // A stale copy that was renewed has a later date, but no higher number.
+        guard same.allSatisfy({ $0.lastUpdate < lastUpdate || $0.number > 0 && $0.number <= number }),
             let serial = Set(serials).subtracting(same.flatMap(\.serials)).min()
         else { return }
         throw RaftError(
             .transport,
-            "\(name) is older than the one in use, of \(UTC.text(lastUpdate)), and would admit serial \(serial) again; copy the newest list, or issue a new one"
+            "\(name) is older than the one in use, number \(number) of \(UTC.text(lastUpdate)), and would admit serial \(serial) again; copy the newest list"
         )
     }
 
@@ -104,7 +129,7 @@ final class RevocationList: @unchecked Sendable {
     /// - Parameter validity: how long the list is valid, from now on, in seconds.
     static func make(
         by issuer: X509Certificate, _ key: PrivateKey, old: RevocationList?, adding certificates: [X509Certificate],
-        validity: Int64
+        serials: [String] = [], validity: Int64
     ) throws(RaftError) -> RevocationList {
         func failure() -> RaftError {
             RaftError(.transport, "cannot make a revocation list: \(OpenSSLErrors.take())")
@@ -133,9 +158,11 @@ final class RevocationList: @unchecked Sendable {
             }
         }
         var known = Set(old?.serials ?? [])
-        for certificate in certificates where known.insert(certificate.serial).inserted {
+        for serial in certificates.map(\.serial) + serials where known.insert(serial).inserted {
             guard let entry = X509_REVOKED_new() else { throw failure() }
-            guard X509_REVOKED_set_serialNumber(entry, X509_get_serialNumber(certificate.pointer)) == 1,
+            let number = s2i_ASN1_INTEGER(nil, "0x" + serial)
+            defer { ASN1_INTEGER_free(number) }
+            guard number != nil, X509_REVOKED_set_serialNumber(entry, number) == 1,
                 X509_REVOKED_set_revocationDate(entry, now) == 1, X509_CRL_add0_revoked(pointer, entry) == 1
             else {
                 X509_REVOKED_free(entry)

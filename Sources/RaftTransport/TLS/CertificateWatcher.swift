@@ -48,7 +48,11 @@ public final class CertificateWatcher: Sendable {
         let stamps = tls.watched.map { FileStamp($0.path) }
         let reads = state.withLock { $0.isStopped ? nil : $0.rules.check(stamps) }
         guard let reads else { return }
-        if reads || tls.isReloadDue(now: UTC.now) { _ = read("the files changed") }
+        if reads || tls.isReloadDue(now: UTC.now) {
+            _ = read("the files changed")
+        } else if tls.hasNewLists {
+            _ = read("a revocation list has arrived")
+        }
         logNewWarnings()
         note(tls.dropExpired())
         warn()

@@ -5,6 +5,8 @@ final class LiveConnection: Sendable {
     let principal: Principal
     let leaf: X509Certificate
     let chain: [X509Certificate]
+    /// The chain that the handshake has verified, which begins with the leaf.
+    let verified: [X509Certificate]
     /// Whether the other side is the client or the server.
     let side: TrustStore.Side
     /// The earliest expiry in the other side's certificate chain, in seconds since 1970.
@@ -13,12 +15,14 @@ final class LiveConnection: Sendable {
 
     /// - Parameter drop: closes the connection; may be called from any thread.
     init(
-        _ principal: Principal, leaf: X509Certificate, chain: [X509Certificate], as side: TrustStore.Side,
+        _ principal: Principal, leaf: X509Certificate, chain: [X509Certificate], verified: [X509Certificate],
+        as side: TrustStore.Side,
         validUntil: Int64, drop: @escaping @Sendable (Expulsion) -> Void
     ) {
         self.principal = principal
         self.leaf = leaf
         self.chain = chain
+        self.verified = verified
         self.side = side
         self.validUntil = validUntil
         self.drop = drop

@@ -21,11 +21,18 @@ struct TLSContents: Sendable {
     var authorities: [X509Certificate] = []
     /// The revocation lists, and the hash of their file.
     var lists: (all: [RevocationList], hash: [UInt8])?
+    /// The lists that were found elsewhere. A later one takes the place of a list in the file.
+    var renewals: [RevocationList] = []
     var rules = IdentityRules()
+    /// See ``TLSContext/identityRules``.
+    var ruleLines: Set<String> = []
     /// The authorities of each `authority-file=`, by path.
     var authorityFiles: [String: [Authority]] = [:]
     /// The common names in ``IdentityFile/otherCA``.
     var otherNames: Set<String> = []
+
+    /// The authorities whose lists can be verified.
+    var signers: [X509Certificate] { authorities + (pair?.chain.dropFirst() ?? []) }
 
     /// Returns the parts that differ. Of two that exclude each other, the first should be loaded.
     func changes(since old: TLSContents) -> [Part] {
@@ -49,7 +56,7 @@ struct TLSContents: Sendable {
             case .lists: mixed.lists = old.lists
             case .authorities: mixed.authorities = old.authorities
             case .pair: mixed.pair = old.pair
-            case .rules: mixed.rules = old.rules
+            case .rules: (mixed.rules, mixed.ruleLines) = (old.rules, old.ruleLines)
             case .authorityFile(let path): mixed.authorityFiles[path] = old.authorityFiles[path]
             }
         }

@@ -23,15 +23,23 @@ public final class TLSContext: Sendable {
         var droppedCount = 0
         /// When the next certificate or list in the files becomes valid; nil if all were at the last load.
         var validFrom: Int64?
+        /// Whether lists have arrived since the last load, which may renew those in the file.
+        var hasNewLists = false
     }
+    let revocations: Locked<RevocationSet>
     private let state: Locked<State>
     /// Held while files are read, so that the result of the later of two reloads is kept.
     private let loading = Locked(())
     let live = LiveConnections()
 
     /// - Throws: `RaftError.Code.transport`, naming the file, what is wrong with it, and what to do.
-    public init(_ files: TLSFiles) throws(RaftError) {
-        let reading = TLSReading(files)
+    public convenience init(_ files: TLSFiles) throws(RaftError) { try self.init(files, keptLists: []) }
+
+    /// - Parameter keptLists: the revocation lists that an earlier run has known, as PEM.
+    package init(_ files: TLSFiles, keptLists: [UInt8]) throws(RaftError) {
+        var (reading, known) = (TLSReading(files), RevocationSet())
+        reading.merge(with: &known, and: RevocationList.embedded(in: keptLists))
+        revocations = Locked(known)
         let checked = try TLSCheck(reading.complete(), files, runningAs: nil)
         guard checked.problems.isEmpty else { throw RaftError(problems: checked.problems.map(\.text)) }
         let material = try TLSMaterial(files, checked)
@@ -57,16 +65,18 @@ public final class TLSContext: Sendable {
     /// The expiry times of the loaded files, and the results of reloads.
     public var status: TLSStatus {
         let state = state.withLock { $0 }
-        let trust = state.material.trust
+        let (trust, known) = (state.material.trust, revocations.withLock { $0 })
+        let incomplete = "its revocation lists are too long to keep and pass on; give each node the file, with --crl"
         return TLSStatus(
             principal: principal, notBefore: state.material.certificate.notBefore,
             notAfter: state.material.certificate.notAfter,
             authorityNotAfter: trust.authorities.map(\.notAfter).filter { $0 > UTC.now }.min() ?? 0,
             listNextUpdate: trust.lists?.compactMap(\.nextUpdate).min(),
-            revokedCount: trust.lists.map { $0.reduce(0) { $0 + $1.count } } ?? 0,
+            revokedCount: max(trust.lists?.reduce(0) { $0 + $1.count } ?? 0, known.names.count),
             reloadCount: state.reloadCount, failureCount: state.failureCount, lastFailure: state.lastFailure,
-            droppedCount: state.droppedCount, ownRevocation: state.material.ownRevocation,
-            warnings: state.material.identities.warnings,
+            droppedCount: state.droppedCount,
+            ownRevocation: state.material.ownRevocation ?? known.refusal(of: state.material.chain)?.text,
+            warnings: state.material.identities.warnings + (known.isIncomplete && files.crl == nil ? [incomplete] : []),
             validities: Validity.relevant(state.material.validities, now: UTC.now))
     }
 
@@ -89,7 +99,9 @@ public final class TLSContext: Sendable {
     func load() -> (dropped: [DroppedConnection]?, failure: RaftError?) {
         loading.withLock { _ in
             let old = current
-            let reading = TLSReading(files, after: old.contents)
+            state.withLock { $0.hasNewLists = false }
+            var reading = TLSReading(files, after: old.contents)
+            revocations.withLock { reading.merge(with: &$0) }
             let dates = (reading.contents.pair?.chain.map(\.notBefore) ?? []) + reading.listDates
             let validFrom = dates.filter { $0 >= UTC.now }.min()
             let reload = TLSReload(reading, files, replacing: old)
@@ -103,9 +115,36 @@ public final class TLSContext: Sendable {
             }
             let dropped = reload.material.map { live.drop($0.expulsion) }
             state.withLock { $0.droppedCount += dropped?.count ?? 0 }
-            return (dropped, reload.failure)
+            let revoked = dropRevoked()
+            return (dropped.map { $0 + revoked }, reload.failure)
         }
     }
+
+    /// Takes the lists that a trusted authority has signed, and closes the connections that they revoke.
+    ///
+    /// - Returns: the number of such lists, and the closed connections.
+    func learn(_ lists: [RevocationList]) -> (count: Int, dropped: [DroppedConnection]) {
+        let signers = current.contents.signers
+        let (count, isNew) = revocations.withLock { known in
+            let before = known.text
+            return (known.add(lists, signedBy: signers), known.text != before)
+        }
+        guard isNew else { return (count, []) }
+        if files.crl != nil { state.withLock { $0.hasNewLists = true } }
+        return (count, dropRevoked())
+    }
+
+    private func dropRevoked() -> [DroppedConnection] {
+        let known = revocations.withLock { $0 }
+        let dropped = live.drop { known.refusal(of: $0.verified).map { Expulsion(reason: $0.text, isSudden: true) } }
+        state.withLock { $0.droppedCount += dropped.count }
+        return dropped
+    }
+
+    /// The lines of the identities file that are in use, without comments and extra spaces.
+    package var identityRules: Set<String> { current.contents.ruleLines }
+
+    var hasNewLists: Bool { state.withLock { $0.hasNewLists } }
 
     /// Whether a certificate has become valid since it was refused. Its issuer's clock may be ahead.
     func isReloadDue(now: Int64) -> Bool { state.withLock { $0.validFrom }.map { $0 < now } ?? false }

@@ -15,16 +15,31 @@ struct TLSReading {
     /// Whether the identities file has scopes, usable or not.
     private(set) var wantsScopes = false
     /// When each list of a changed file becomes valid, loaded or not.
-    private(set) var listDates: [Int64] = []
+    var listDates: [Int64] { changedLists.map(\.lastUpdate) }
+    private var changedLists: [RevocationList] = []
+    private var listsInCAFile: [RevocationList] = []
 
     init(_ files: TLSFiles, after old: TLSContents = TLSContents(), readsPair: Bool = true) {
         contents = old
         if readsPair {
             read(files.certificate, files.key) { new throws(RaftError) in new.pair = try Self.pair(files) }
         }
-        read(files.ca) { new throws(RaftError) in new.authorities = try X509Certificate.read(files.ca, .authority) }
+        var bytes: [UInt8] = []
+        read(files.ca) { new throws(RaftError) in
+            bytes = try SecureFile.read(files.ca, .authority)
+            new.authorities = try X509Certificate.all(in: bytes, path: files.ca, .authority)
+        }
+        listsInCAFile = RevocationList.embedded(in: bytes)
         if let path = files.crl { readLists(path, after: old) }
         if let file = files.identities { readRules(file, after: old) }
+    }
+
+    /// Adds the lists in the files to those that are known, also if a file is refused, and takes the latest ones from there.
+    mutating func merge(with revocations: inout RevocationSet, and others: [RevocationList] = []) {
+        let valid = changedLists.filter { $0.lastUpdate <= UTC.now }
+        // An authority may have arrived after its list.
+        revocations.add(valid + (contents.lists?.all ?? []) + listsInCAFile + others, signedBy: contents.signers)
+        contents.renewals = revocations.lists
     }
 
     /// - Throws: ``RaftError/Code/transport`` for the first file that could not be read.
@@ -50,7 +65,7 @@ struct TLSReading {
             for inUse in old.lists?.all ?? [] { try inUse.checkReplacement(among: lists, path: path, now: UTC.now) }
             new.lists = (lists, hash)
         }
-        listDates = lists.map(\.lastUpdate)
+        changedLists = lists
     }
 
     private mutating func readRules(_ file: IdentityFile, after old: TLSContents) {
@@ -64,6 +79,10 @@ struct TLSReading {
             }
             wanted = IdentityRules.mentionsScopes(bytes)
             new.rules = try IdentityRules(bytes, of: file)
+            let lines = String(decoding: bytes, as: UTF8.self).split(whereSeparator: \.isNewline).map { line in
+                line.split { $0.isWhitespace || $0 == "\u{FEFF}" }.prefix { !$0.hasPrefix("#") }.joined(separator: " ")
+            }
+            new.ruleLines = Set(lines.filter { !$0.isEmpty })
             wanted = !new.rules.scopes.isEmpty
         }
         wantsScopes = wanted
@@ -84,7 +103,7 @@ struct TLSReading {
         }
         // A scope without its authority would restrict nothing.
         if !needed.isSubset(of: contents.authorityFiles.keys) {
-            contents.rules = old.rules
+            (contents.rules, contents.ruleLines) = (old.rules, old.ruleLines)
             problems.append("not loaded: \(file.path)")
         }
         guard let path = file.otherCA else { return }

@@ -79,19 +79,17 @@ final class TLSSession: TLSRecords, @unchecked Sendable {
     func enrol(drop: @escaping @Sendable (Expulsion) -> Void) -> Enrolment {
         guard let principal, let peer = SSL_get1_peer_certificate(ssl) else { return .refused("no identity") }
         let leaf = X509Certificate(owning: peer)
+        let verified = X509Certificate.all(in: SSL_get0_verified_chain(ssl))
         let connection = LiveConnection(
-            principal, leaf: leaf, chain: X509Certificate.all(in: SSL_get_peer_cert_chain(ssl)),
-            as: isServer ? .client : .server,
-            validUntil: X509Certificate.all(in: SSL_get0_verified_chain(ssl)).map(\.notAfter).min() ?? leaf.notAfter,
-            drop: drop)
+            principal, leaf: leaf, chain: X509Certificate.all(in: SSL_get_peer_cert_chain(ssl)), verified: verified,
+            as: isServer ? .client : .server, validUntil: verified.map(\.notAfter).min() ?? leaf.notAfter, drop: drop)
         context.live.add(connection)
         // Register the connection before checking it, so that a reload between the two steps checks it as well.
         let newest = context.current
-        if newest !== material,
-            let expulsion = newest.expulsion(of: connection)
-        {
+        let expulsion = newest === material ? nil : newest.expulsion(of: connection)
+        if let reason = expulsion?.reason ?? context.revocations.withLock({ $0.refusal(of: verified) })?.text {
             context.live.remove(connection)
-            return .refused(expulsion.reason)
+            return .refused(reason)
         }
         return .standing(connection) { [context] in context.live.remove(connection) }
     }
@@ -193,10 +191,12 @@ final class TLSSession: TLSRecords, @unchecked Sendable {
         guard let applicationProtocol, !isServer || isProtocolImplied || selected == applicationProtocol else {
             return TLSRefusal(.protocol, "the client named no protocol (ALPN)")
         }
+        let verified = X509Certificate.all(in: chain)
+        if let refusal = context.revocations.withLock({ $0.refusal(of: verified) }) {
+            return TLSRefusal(refusal.rule, refusal.text)
+        }
         do throws(RaftError) {
-            let principal = try material.identities.identify(certificate) {
-                Array(X509Certificate.all(in: chain).dropFirst())
-            }.principal
+            let principal = try material.identities.identify(certificate) { Array(verified.dropFirst()) }.principal
             if let refusal = policy.judge(principal, applicationProtocol) { return refusal }
             self.principal = principal
             return nil

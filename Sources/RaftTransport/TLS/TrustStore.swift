@@ -177,6 +177,8 @@ final class TrustStore: @unchecked Sendable {
         }
     }
 
+    static func revocation(of certificate: X509Certificate) -> Refusal { explain(X509_V_ERR_CERT_REVOKED, certificate) }
+
     /// Describes an OpenSSL error, the certificate it concerns, and what to do.
     static func explain(_ code: Int32, _ certificate: X509Certificate) -> Refusal {
         let reason = String(cString: X509_verify_cert_error_string(Int(code)))

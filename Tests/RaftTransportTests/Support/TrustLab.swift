@@ -65,7 +65,8 @@ struct TrustLab {
     func verdict(_ tls: TLSContext, _ caller: Forged) async throws -> String {
         let chain = try Self.chain(caller)
         let (refusal, issuers) = tls.current.trust.verify(chain[0], chain: chain, as: .client, ignoresTime: false)
-        var (problem, uri) = (refusal?.text, "")
+        let revocation = tls.revocations.withLock { $0.refusal(of: [chain[0]] + issuers) }
+        var (problem, uri) = ((refusal ?? revocation)?.text, "")
         do throws(RaftError) { uri = try tls.current.identities.identify(chain[0]) { issuers }.principal.uri } catch {
             problem = problem ?? error.message
         }
@@ -104,6 +105,7 @@ struct TrustLab {
     static func connection(_ caller: Forged) throws -> LiveConnection {
         let chain = try chain(caller)
         return LiveConnection(
-            try chain[0].principal(), leaf: chain[0], chain: chain, as: .client, validUntil: .max, drop: { _ in })
+            try chain[0].principal(), leaf: chain[0], chain: chain, verified: chain, as: .client, validUntil: .max,
+            drop: { _ in })
     }
 }

@@ -40,10 +40,12 @@ struct TLSReloadTests {
         let now = tls.current.contents
         let loaded = [
             "own.pem": tls.certificate.fingerprint != before, "ca.pem": now.authorities.count == 2,
-            "crl": tls.status.droppedCount == 1, "rules": now.rules.rules.count == 1,
+            "crl": now.lists?.all.contains { $0.count > 0 } == true, "rules": now.rules.rules.count == 1,
             "platform.pem": now.authorityFiles[lab.directory.file("platform.pem")]?.count == 2,
         ]
         #expect(loaded.filter { !$0.value }.map(\.key) == [bad])
+        // An outdated list revokes all the same.
+        #expect(tls.status.droppedCount == (bad == "crl" && isDamaged ? 0 : 1))
         #expect(throws: RaftError.self) { try lab.start() }
     }
 
