@@ -44,6 +44,7 @@ package final class HostWire: Sendable {
     package func start(accepting: @escaping @Sendable (NodeID, Session) -> any Listener) {
         var table = ServiceTable()
         HostMoves.offer(&table)
+        routes.revocations?.offer(in: &table)
         for (method, handler) in calls.withLock({ exchange(&$0, with: []) }) {
             table.register(method) { [admitted] call in
                 guard let host = call.principal.node, admitted?.contains(host) == false else { return handler(call) }

@@ -9,6 +9,8 @@ package struct PeerRoutes: Sendable {
     package let peers: TLSContext?
     /// Whether members use only their own listeners.
     package let isSeparate: Bool
+    /// Nil if revocation lists are not passed on.
+    package var revocations: RevocationExchange?
 
     package init(_ main: TLSContext, peers: TLSContext? = nil, isSeparate: Bool = false) {
         (self.main, self.peers, self.isSeparate) = (main, peers, isSeparate)
@@ -25,9 +27,10 @@ package struct PeerRoutes: Sendable {
         completion: @escaping @Sendable (Result<RPCConnection, RPCStatus>) -> Void
     ) -> Dial {
         let tls = MemberAddress(address).peer == nil ? nil : peers
-        let dial = Dial(
-            to: endpoint(of: address), tls: tls ?? main, purpose: purpose, on: eventLoop, limits: limits,
-            completion: completion)
+        let dial = Dial(to: endpoint(of: address), tls: tls ?? main, purpose: purpose, on: eventLoop, limits: limits) {
+            if purpose == .peer { revocations?.dialled(address, $0) }
+            completion($0)
+        }
         // Otherwise the clients' authority could issue a member at one of its earlier addresses.
         if isSeparate, tls == nil { dial.refuse("it names no listener for members; add one after a +") }
         return dial

@@ -90,9 +90,10 @@ public final class TLSTransport: Transport, @unchecked Sendable {
         }
         for connections in [connections, bulkConnections] {
             connections.receiver = receiver
-            let table = PeerService.table(receiver, connections.purpose) { [weak server] in
+            var table = PeerService.table(receiver, connections.purpose) { [weak server] in
                 server?.passedOnEntry(named: $0)
             }
+            if connections.purpose == .peer { routes.revocations?.offer(in: &table) }
             for listener in memberServers { listener.serve(connections.purpose, table, on: connections.eventLoop) }
         }
         startServers()

@@ -1,5 +1,6 @@
 internal import NIOCore
 internal import NIOPosix
+internal import Raft
 
 /// Sits above the TLS handler of an accepted connection until the handshake has determined its purpose. Then it adds
 /// the connection's own handler, on the event loop that serves this purpose.
@@ -14,6 +15,9 @@ final class AcceptHandler: ChannelInboundHandler, RemovableChannelHandler {
     private var isForeign = false
     private var isQuiescing = false
     private let hasMoved: Bool
+    /// What has arrived while the server holds its clients; nil while it does not.
+    private var early: ByteBuffer?
+    private static let maximumEarlyBytes = 8 << 20
 
     /// - Parameter hasMoved: whether this is the channel that the connection was moved to.
     init(_ server: RPCServer, _ tls: TLSHandler, _ place: ConnectionRegistry.Place, hasMoved: Bool = false) {
@@ -32,6 +36,10 @@ final class AcceptHandler: ChannelInboundHandler, RemovableChannelHandler {
             return move(to: eventLoop, context)
         }
         isSettled = true
+        if !established.applicationProtocol.isBetweenMembers, server.holds(until: resumption(established, context)) {
+            early = ByteBuffer()
+            return
+        }
         if let page = service.page { return serve(page, established, context) }
         if let open = service.open { return serve(open, established, context) }
         let isPeer = established.applicationProtocol.isBetweenMembers
@@ -54,6 +62,30 @@ final class AcceptHandler: ChannelInboundHandler, RemovableChannelHandler {
                 "no room for another connection: \(refusal); reuse an open one, or try another node",
                 code: .resourceExhausted)
         }
+    }
+
+    private func resumption(_ established: TLSEstablished, _ context: ChannelHandlerContext) -> Block {
+        let (eventLoop, bound) = (
+            context.eventLoop,
+            NIOLoopBoundBox<(AcceptHandler, ChannelHandlerContext)?>((self, context), eventLoop: context.eventLoop)
+        )
+        context.channel.closeFuture.whenComplete { _ in bound.value = nil }
+        return Block {
+            eventLoop.execute {
+                guard let (handler, context) = bound.value, context.channel.isActive, let bytes = handler.early.take()
+                else { return }
+                handler.userInboundEventTriggered(context: context, event: established)
+                guard bytes.readableBytes > 0 else { return }
+                context.fireChannelRead(NIOAny(bytes))
+                context.fireChannelReadComplete()
+            }
+        }
+    }
+
+    func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+        guard early != nil else { return context.fireChannelRead(data) }
+        early?.writeImmutableBuffer(unwrapInboundIn(data))
+        if early?.readableBytes ?? 0 > Self.maximumEarlyBytes { context.close(promise: nil) }
     }
 
     private func serve(_ page: RPCServer.Page, _ established: TLSEstablished, _ context: ChannelHandlerContext) {

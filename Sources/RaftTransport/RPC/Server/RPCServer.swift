@@ -36,6 +36,8 @@ public final class RPCServer: Sendable {
         var onRefusal: (@Sendable (_ address: String, _ reason: String) -> Void)?
         var listener: (any Channel)?
         var refusesMembers = false
+        /// The connections of clients that wait; nil while they are served at once.
+        var held: [Block]?
         var isStarted = false
         var isStopped = false
         var refusals = RefusalLog()
@@ -153,6 +155,14 @@ public final class RPCServer: Sendable {
         }
     }
 
+    /// Lets the connections of all but members wait after their handshake, until ``releaseClients()``.
+    package func holdClients() { state.withLock { $0.held = $0.held ?? [] } }
+
+    package func releaseClients() { for block in state.withLock({ $0.held.take() }) ?? [] { block.activate() } }
+
+    /// Returns false if clients are not held. Otherwise `resume` is called later, on any thread.
+    func holds(until resume: @autoclosure () -> Block) -> Bool { state.withLock { $0.held?.append(resume()) != nil } }
+
     private func offer(_ service: Service, for name: ApplicationProtocol) {
         state.withLock {
             $0.services[name] = service
@@ -248,7 +258,7 @@ public final class RPCServer: Sendable {
         let (listener, wasIdle) = state.withLock { state -> ((any Channel)?, Bool) in
             let wasIdle = !state.isStarted && !state.isStopped
             state.isStopped = true
-            state.services = [:]
+            (state.services, state.held) = ([:], nil)
             defer { state.listener = nil }
             return (state.listener, wasIdle)
         }

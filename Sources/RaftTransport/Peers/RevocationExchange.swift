@@ -1,0 +1,188 @@
+internal import CProtobufC
+internal import CRaftProtos
+package import Logging
+package import NIOCore
+package import Raft
+
+/// Passes revocation lists between members. They are signed, so that needs neither a leader nor trust in the sender.
+///
+/// Whoever dials a member sends its lists before anything else, so no entry or vote overtakes them. It then asks once a
+/// second, and either side sends its lists again if they have changed.
+package final class RevocationExchange: Sendable {
+    /// `raft.peer.v1.Revocations`.
+    private struct Message {
+        /// The version of the other side that the sender has.
+        var known: UInt64 = 0
+        var version: UInt64
+        var lists: [UInt8] = []
+
+        var encoded: [UInt8] {
+            var message = Raft__Peer__V1__Revocations()
+            raft__peer__v1__revocations__init(&message)
+            (message.known, message.version) = (known, version)
+            return ProtobufCodec.lending(lists) { lists in
+                message.lists = lists
+                return ProtobufCodec.encode(message)
+            }
+        }
+
+        static func decode(_ bytes: [UInt8]) throws(RPCStatus) -> Message {
+            try ProtobufCodec.decode(bytes, budget: 4 << 20, unpack: raft__peer__v1__revocations__unpack) {
+                Message(
+                    known: $0.pointee.known, version: $0.pointee.version, lists: ProtobufCodec.bytes($0.pointee.lists))
+            }
+        }
+    }
+
+    /// The lists of this process. The version also changes with its authorities, which decide what it takes.
+    private struct Own {
+        var parts: [[UInt8]] = []
+        var version: UInt64 = 0
+        var lists: [UInt8] = []
+    }
+
+    private static let method = Method(id: 10, name: "raft.peer.v1.Peer/Revocations", purpose: .peer, roles: [.peer])
+    private static let interval = TimeAmount.seconds(1)
+    /// How long clients wait at a start for members that do not answer.
+    private static let patience = Duration.seconds(2)
+
+    private let contexts: [TLSContext]
+    private let logger: Logger
+    private let cached = Locked(Own())
+    private let start = Locked<(rules: FirstExchangeRules, done: Block?)>((FirstExchangeRules(), nil))
+
+    package init(_ main: TLSContext, peers: TLSContext?, logger: Logger) {
+        contexts = [main] + (peers.map { $0 === main ? [] : [$0] } ?? [])
+        self.logger = logger
+    }
+
+    private var own: Own {
+        let texts = contexts.map { context in context.revocations.withLock { $0.text } }
+        let parts = texts + contexts.map { Array($0.current.contents.signers.flatMap(\.fingerprint.utf8)) }
+        return cached.withLock { own in
+            guard own.parts != parts else { return own }
+            let lists = Array((Set(texts).count == 1 ? [texts[0]] : texts).joined())
+            own = Own(parts: parts, version: StableHash.fnv(Array(parts.joined())) | 1, lists: lists)
+            return own
+        }
+    }
+
+    /// All lists, as PEM.
+    package var lists: [UInt8] { own.lists }
+
+    /// The keys of the trusted authorities, and the revoked certificates: equal on members that agree.
+    package var summary: (authorities: Set<String>, revoked: Set<String>) {
+        let authorities = contexts.flatMap { $0.current.contents.authorities.map(\.keyHash) }
+        return (Set(authorities), Set(contexts.flatMap { context in context.revocations.withLock { $0 }.names }))
+    }
+
+    /// Takes lists in PEM, and ends the connections that they revoke.
+    ///
+    /// - Returns: the closed connections; nil if no trusted authority has signed any list.
+    @discardableResult
+    package func learn(_ text: [UInt8], from sender: Principal) -> [DroppedConnection]? {
+        guard !text.isEmpty else { return nil }
+        let before = lists
+        guard text != before else { return [] }
+        let found = RevocationList.embedded(in: text)
+        let results = contexts.map { $0.learn(found) }
+        let dropped = results.flatMap(\.dropped)
+        if lists != before {
+            logger.notice(
+                "took a revocation list from \(sender): \(summary.revoked.count) revoked, \(dropped.count) connections ended"
+            )
+        }
+        return results.contains { $0.count > 0 } ? dropped : nil
+    }
+
+    // MARK: Connections
+
+    func offer(in table: inout ServiceTable) {
+        table.register(Self.method) { [self] call in
+            do throws(RPCStatus) {
+                let request = try Message.decode(call.request)
+                learn(request.lists, from: call.principal)
+                noteStart { $0.heard(call.principal.node) }
+                let own = own
+                call.respond(
+                    Message(version: own.version, lists: request.known == own.version ? [] : own.lists).encoded)
+            } catch {
+                call.fail(error)
+            }
+        }
+    }
+
+    /// Call it for each attempt to connect to a member, before any other call.
+    func dialled(_ address: String, _ result: Result<RPCConnection, RPCStatus>) {
+        switch result {
+        case .success(let connection): ask(connection.sockets, known: 0, sent: 0)
+        case .failure: noteStart { $0.failed(address) }
+        }
+    }
+
+    /// - Parameter sent: the own version that the other side has.
+    private func ask(_ sockets: SocketSeries, known: UInt64, sent: UInt64) {
+        let (own, socket, server) = (own, sockets.current, sockets.server)
+        let isNew = own.version != sent
+        let request = Message(known: isNew ? 0 : known, version: own.version, lists: isNew ? own.lists : [])
+        let call = ClientCall(Self.method, request.encoded, deadline: .now() + .seconds(30), endsInDoubt: false)
+        call.onCompletion { [self, weak sockets, eventLoop = socket.channel.eventLoop] result in
+            let answer = try? Message.decode(result.get())
+            // Earlier releases have no such method.
+            let isOld = result.failure?.code == .unimplemented
+            if let answer { learn(answer.lists, from: server) }
+            if answer != nil || isOld { noteStart { $0.heard(server.node) } }
+            guard !isOld else { return }
+            // After a change there, it may take lists that it has ignored before.
+            let hasTaken = answer.map { isNew || $0.version == known } ?? false
+            eventLoop.scheduleTask(in: Self.interval) { [self, weak sockets] in
+                guard let sockets else { return }
+                ask(sockets, known: answer?.version ?? 0, sent: hasTaken ? own.version : 0)
+            }
+        }
+        _ = socket.outbox.post(.call(call))
+    }
+
+    // MARK: A start
+
+    /// Calls `done` once this process has the lists of the other members, or cannot get them.
+    package func awaitLists(of otherCount: Int, on eventLoop: any EventLoop, _ done: @escaping @Sendable () -> Void) {
+        start.withLock { $0.done = Block(done) }
+        noteStart { $0.otherCount = otherCount }
+        eventLoop.scheduleTask(in: Self.patience.timeAmount) { [weak self] in self?.noteStart { $0.otherCount = 0 } }
+    }
+
+    /// Connects to members only for their lists. A follower would otherwise wait for its leader's call.
+    package func fetch(
+        from members: [NodeID: String], _ routes: PeerRoutes, on loop: any EventLoop, limits: TransportLimits
+    ) {
+        for (id, address) in members {
+            let dial = routes.dial(to: address, purpose: .peer, on: loop, limits: limits) { result in
+                loop.scheduleTask(in: Self.patience.timeAmount) { withExtendedLifetime(result) {} }
+            }
+            dial.begin(timeout: Self.patience) { $0.node == id ? nil : "it is not node \(id)" }
+        }
+    }
+
+    private func noteStart(_ change: (inout FirstExchangeRules) -> Void) {
+        let done = start.withLock { start in
+            change(&start.rules)
+            return start.rules.isComplete ? start.done.take() : nil
+        }
+        done?.activate()
+    }
+}
+
+/// Decides when a process that starts has heard enough members: those that make a majority with it, or all that it can
+/// reach. Pure.
+struct FirstExchangeRules {
+    /// Nil until it is known.
+    var otherCount: Int?
+    private var heard: Set<NodeID> = []
+    private var failed: Set<String> = []
+
+    var isComplete: Bool { otherCount.map { heard.count * 2 >= $0 || heard.count + failed.count >= $0 } ?? false }
+
+    mutating func heard(_ member: NodeID?) { if let member, !isComplete { heard.insert(member) } }
+    mutating func failed(_ address: String) { if !isComplete { failed.insert(address) } }
+}
