@@ -112,7 +112,7 @@ public struct RecoveryPlan: Hashable, Sendable {
         self.survivor = survivor
         self.others = others
         self.incarnation = incarnation
-        self.mark = mark
+        self.mark = succession?.generation(from: mark) ?? mark
         self.id = id
         var removed = Self.removed(survivor, others, parent)
         if let succession {

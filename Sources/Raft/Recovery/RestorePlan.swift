@@ -76,7 +76,7 @@ public struct RestorePlan: Hashable, Sendable {
         self.id = id
         // Include the entry, so that a release which chooses another one creates a different cluster.
         for number in [id.index.rawValue, succession.revisionFloor] + configuration.ancestors { origin.put(number) }
-        mark = StableHash.fnv(origin)
+        mark = succession.generation(from: StableHash.fnv(origin))
     }
 
     /// The term and vote with which the member begins.

@@ -12,7 +12,21 @@ package struct Succession: Hashable, Sendable {
     /// The new revisions of a key-value store are above this one.
     package var revisionFloor: UInt64 = 0
 
+    /// Whether the new generation is only for practice.
+    package var isDrill = false
+
+    /// The last digits of a drill's generation id. So the mark reaches every member, status and backup of the drill.
+    private static let drillMark: UInt64 = 0xD11_1D11
+    private static let markBits: UInt64 = 0xFFF_FFFF
+
     package init(supersedesSource: Bool) { self.supersedesSource = supersedesSource }
+
+    package static func isDrill(_ generation: UInt64) -> Bool { generation & markBits == drillMark }
+
+    /// Returns the id of the new generation, given a hash or a random number.
+    package func generation(from number: UInt64) -> UInt64 {
+        isDrill ? number & ~Self.markBits | Self.drillMark : number
+    }
 
     /// The records of the generations that stop, oldest first.
     func ancestors(after old: ClusterConfiguration, of generation: UInt64?) -> [ClusterConfiguration.Removed] {

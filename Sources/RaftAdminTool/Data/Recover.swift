@@ -30,7 +30,10 @@ struct RecoverOptions: ParsableArguments {
     @Flag(help: "Without --compare, recover what is intact even if the end of the log is damaged.")
     var acceptLoss = false
 
-    @Flag(help: "Recover a copy for practice or to read it: the old cluster does not stop when it meets the result.")
+    @Flag(
+        help:
+            "Recover a copy for practice or to read it: the old cluster does not stop when it meets the result, which makes no regular backups."
+    )
     var drill = false
 
     @OptionGroup var generation: SuccessionOptions
@@ -42,7 +45,7 @@ struct RecoverOptions: ParsableArguments {
     }
 
     func load(isKeyValue: Bool) throws(Failure) -> OfflineRecovery {
-        let succession = generation.succession(supersedesSource: !drill, isKeyValue: isKeyValue)
+        let succession = generation.succession(supersedesSource: !drill, isDrill: drill, isKeyValue: isKeyValue)
         if let address { try MembersArgument.checkMemberAddress(address, "--address") }
         guard !compare.contains(where: { PlainFile.absolute($0) == PlainFile.absolute(data) }) else {
             throw Failure(.usage, "--compare names the same directory as --data; name those of other members, or none")
@@ -157,7 +160,8 @@ struct RecoverApply<Server: ServerData>: ParsableCommand {
         var order = RecoveryOrder(
             from: PlainFile.absolute(options.data), into: PlainFile.absolute(into), address: options.address,
             copies: copies.map(PlainFile.absolute), acceptsLoss: options.acceptLoss)
-        order.succession = options.generation.succession(supersedesSource: !options.drill, isKeyValue: false)
+        order.succession = options.generation.succession(
+            supersedesSource: !options.drill, isDrill: options.drill, isKeyValue: false)
         do throws(RaftError) { try order.write() } catch { throw Failure(error) }
         try Console.out(
             """

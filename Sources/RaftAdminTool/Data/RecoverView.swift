@@ -38,11 +38,8 @@ struct RecoverView {
             rows.append(("may appear", "writes in these \(uncertainCount) entries that were never acknowledged"))
         }
         let lost = plan.lost.map { "node \($0.id) (\(Self.life($0.incarnation)))" }
-        rows.append(
-            (
-                "never start again",
-                "\((lost + ["node \(survivor.node) in \(data)"]).joined(separator: ", ")), on their old data"
-            ))
+        let ended = (Succession.isDrill(plan.mark) ? [] : lost) + ["node \(survivor.node) in \(data)"]
+        rows.append(("never start again", "\(ended.joined(separator: ", ")), on their old data"))
         return Table(rows: rows.map { [$0, $1] }).text(color: false)
     }
 

@@ -52,11 +52,24 @@ struct SnapshotRestore<Server: ServerData>: ParsableCommand {
     @Flag(help: "Make the members of the original cluster stop when they meet the new one. Never use it for a drill.")
     var supersede = false
 
+    @Flag(help: "Restore for practice or to read the data: the new cluster stops nobody, and makes no regular backups.")
+    var drill = false
+
     @OptionGroup var generation: SuccessionOptions
 
     func validate() throws {
         if id == 0 { throw ValidationError("--id 0; ids begin at 1") }
         if attempt == 0 { throw ValidationError("--attempt 0; attempts begin at 1") }
+        if drill, supersede || !generation.supersedeGeneration.isEmpty {
+            throw ValidationError("--drill stops no generation; leave out --drill, or the options that supersede")
+        }
+    }
+
+    private func warnIfUndecided() {
+        guard !drill, !supersede, generation.supersedeGeneration.isEmpty else { return }
+        Console.error(
+            "the original cluster keeps serving if it runs, and this one makes backups wherever its settings say. To replace the original, restore with --supersede; to practise, with --drill"
+        )
     }
 
     func run() throws {
@@ -76,7 +89,7 @@ struct SnapshotRestore<Server: ServerData>: ParsableCommand {
             isKeyValue = try Server.isKeyValue(SavedSnapshot(path).reader)
             let restore = try OfflineRestore(
                 path, cluster: cluster, node: NodeID(id), members: members, attempt: attempt,
-                succession: generation.succession(supersedesSource: supersede, isKeyValue: isKeyValue),
+                succession: generation.succession(supersedesSource: supersede, isDrill: drill, isKeyValue: isKeyValue),
                 using: &generator)
             plan = restore.plan
             let show = { @Sendable (step: OfflineRestore.Progress) in
@@ -109,12 +122,13 @@ struct SnapshotRestore<Server: ServerData>: ParsableCommand {
             When all members are restored, start this one: \(start)
 
             """, orExitWith: .unwritten)
+        warnIfUndecided()
     }
 
     private func restore(_ backup: HostBackup, from file: BackupFile, on hosts: ClusterConfiguration) throws {
         let restore = HostRestore(
             backup, cluster: cluster, hosts: hosts, attempt: attempt,
-            generation.succession(supersedesSource: supersede, isKeyValue: false))
+            generation.succession(supersedesSource: supersede, isDrill: drill, isKeyValue: false))
         var generator = SystemRandomNumberGenerator()
         let count: Int
         do { count = try restore.apply(for: NodeID(id), into: data, using: &generator) } catch {
@@ -132,5 +146,6 @@ struct SnapshotRestore<Server: ServerData>: ParsableCommand {
             When all hosts are restored, run your program on \(data), with these hosts
 
             """, orExitWith: .unwritten)
+        warnIfUndecided()
     }
 }

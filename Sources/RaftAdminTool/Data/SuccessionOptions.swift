@@ -21,12 +21,14 @@ struct SuccessionOptions: ParsableArguments {
         }
         for id in supersedeGeneration where UInt64(id, radix: 16) ?? 0 == 0 {
             throw ValidationError(
-                "--supersede-generation \(id); give the hexadecimal id that its restore or recovery has printed")
+                "--supersede-generation \(id); give the hexadecimal id that `raft status` or `raft snapshot inspect` shows"
+            )
         }
     }
 
-    func succession(supersedesSource: Bool, isKeyValue: Bool) -> Succession {
+    func succession(supersedesSource: Bool, isDrill: Bool, isKeyValue: Bool) -> Succession {
         var succession = Succession(supersedesSource: supersedesSource)
+        succession.isDrill = isDrill
         succession.others = supersedeGeneration.compactMap { UInt64($0, radix: 16) }
         if isKeyValue { succession.revisionFloor = revisionFloor } else { succession.indexFloor = revisionFloor }
         return succession

@@ -23,7 +23,7 @@ package struct HostRestore {
             return step.next()
         }
         let rank = min((backup.file.manifest.bootstrap ?? 0) >> 48 + min(max(attempt, 1), 100), 0x7FFF)
-        generation = HostGeneration(id: rank << 48 | hash >> 16, superseded: superseded)
+        generation = HostGeneration(id: succession.generation(from: rank << 48 | hash >> 16), superseded: superseded)
     }
 
     /// Returns the number of groups that the host has got.

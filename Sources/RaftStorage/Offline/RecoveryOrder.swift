@@ -59,7 +59,7 @@ package struct RecoveryOrder {
                 guard let floor = words.first.flatMap({ UInt64($0) }) else { return nil }
                 succession.indexFloor = floor
             } else if line.hasPrefix(supersedeMark) {
-                succession.supersedesSource = words.first == "source"
+                (succession.supersedesSource, succession.isDrill) = (words.first == "source", words.first == "drill")
                 succession.others = words.dropFirst().compactMap { UInt64($0, radix: 16) }
                 guard succession.others.count == words.count - 1 else { return nil }
             }
@@ -76,7 +76,8 @@ package struct RecoveryOrder {
         if acceptsLoss { lines.append(Self.lossMark) }
         // Always both: an earlier release then refuses the order, and takes neither line for an address.
         if succession != Succession(supersedesSource: true) {
-            let words = [succession.supersedesSource ? "source" : "-"] + succession.others.map { String($0, radix: 16) }
+            let kind = succession.supersedesSource ? "source" : succession.isDrill ? "drill" : "-"
+            let words = [kind] + succession.others.map { String($0, radix: 16) }
             lines += [Self.floorMark + "\(succession.indexFloor)", Self.supersedeMark + words.joined(separator: " ")]
         }
         try fileSystem.replace(path, with: Array((lines.joined(separator: "\n") + "\n").utf8))
