@@ -14,7 +14,9 @@ final class HostBackupService<Machine: StateMachine>: BackupOrigin {
 
     init(_ host: GroupHost<Machine>, _ wire: HostWire) { (self.host, self.wire) = (host, wire) }
 
-    func isCurrent(_ index: LogIndex) -> Bool { host.generation.backupIndexes.contains(index) }
+    var generation: UInt64? { host.generation.id }
+
+    func isCurrent(_ index: LogIndex, generation: UInt64?) -> Bool { host.generation.backupIndexes.contains(index) }
 
     func prepare(through: LogIndex, _ done: @escaping @Sendable (@escaping BackupJob.Open) -> Void) {
         done { try GroupCollector(self, $0) }

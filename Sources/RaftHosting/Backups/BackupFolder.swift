@@ -28,6 +28,8 @@ package struct BackupFolder: Sendable {
         /// The last entry that it includes.
         package let index: LogIndex
         let stage: Stage
+        /// Nil unless it was read from the file.
+        var generation: UInt64?
 
         func moved(to stage: Stage) -> Backup {
             let name = String(name.dropLast(self.stage.rawValue.count)) + stage.rawValue
@@ -43,8 +45,8 @@ package struct BackupFolder: Sendable {
     /// The command that encrypts backups.
     var encryption: [String]?
     var upload: BackupUpload?
-    /// See ``BackupOrigin/isCurrent(_:)``.
-    var isCurrent: @Sendable (LogIndex) -> Bool = { _ in true }
+    /// See ``BackupOrigin/isCurrent(_:generation:)``.
+    var isCurrent: @Sendable (Backup) -> Bool = { _ in true }
 
     /// A backup is not begun if it would leave less than this many bytes, or a tenth of a smaller disk: the node's own
     /// data may be on the same one.
@@ -79,8 +81,9 @@ package struct BackupFolder: Sendable {
     /// Nil if the name is not that of a backup of this cluster.
     private func backup(named name: String) throws(RaftError) -> Backup? {
         if let time = time(in: name) {
-            let last = try SavedSnapshot(path + "/" + name, fileSystem: fileSystem).manifest.last
-            return Backup(name: name, time: time, index: last.index, stage: .plain)
+            let manifest = try SavedSnapshot(path + "/" + name, fileSystem: fileSystem).manifest
+            return Backup(
+                name: name, time: time, index: manifest.last.index, stage: .plain, generation: manifest.bootstrap)
         }
         guard let stage = Stage.allCases.first(where: { name.hasSuffix($0.rawValue) }), stage != .plain else {
             return nil
@@ -98,7 +101,7 @@ package struct BackupFolder: Sendable {
 
     /// Whether a backup is encrypted and uploaded, as far as this member must do that.
     func counts(_ backup: Backup) -> Bool {
-        guard isCurrent(backup.index) else { return false }
+        guard isCurrent(backup) else { return false }
         return upload != nil ? backup.stage == .sent : encryption == nil || backup.stage != .plain
     }
 
@@ -137,7 +140,8 @@ package struct BackupFolder: Sendable {
             try? removeIncomplete()
             throw RaftError(error, or: .storage)
         }
-        return Backup(name: name, time: named, index: index, stage: stage)
+        let generation = stage == .plain ? snapshot.manifest.bootstrap : nil
+        return Backup(name: name, time: named, index: index, stage: stage, generation: generation)
     }
 
     private func copy(
@@ -197,7 +201,7 @@ package struct BackupFolder: Sendable {
 
     /// Removes all complete backups but the newest ones. Call it only after the newest one was verified.
     ///
-    /// - Parameter new: always stays. Backups of later entries, as an earlier generation may have left them, are counted
+    /// - Parameter new: always stays. Backups of later entries, which a cluster that was bootstrapped anew may find, are counted
     ///   separately: this one may never reach their indexes, and they may be all that is left of that one.
     func prune(keeping count: Int, and new: Backup? = nil) throws(RaftError) {
         let all = try removable()
@@ -205,7 +209,7 @@ package struct BackupFolder: Sendable {
         for part in [all[..<end], all[end...]] { try remove(part.dropLast(count).filter { $0 != new }) }
     }
 
-    private func removable() throws(RaftError) -> [Backup] { try contents().complete.filter { isCurrent($0.index) } }
+    private func removable() throws(RaftError) -> [Backup] { try contents().complete.filter(isCurrent) }
 
     private func remove(_ old: [Backup]) throws(RaftError) {
         for backup in old { try fileSystem.remove(path + "/" + backup.name) }

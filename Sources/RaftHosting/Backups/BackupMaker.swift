@@ -45,7 +45,9 @@ final class BackupMaker: Sendable {
     ) {
         self.settings = settings
         var folder = folder
-        (folder.encryption, folder.isCurrent) = (settings.encrypt, { origin.isCurrent($0) })
+        (folder.encryption, folder.isCurrent) = (
+            settings.encrypt, { origin.isCurrent($0.index, generation: $0.generation) }
+        )
         if let upload = settings.upload, let fetch = settings.fetch {
             folder.upload = BackupUpload(upload: upload, fetch: fetch)
         }
@@ -58,6 +60,7 @@ final class BackupMaker: Sendable {
 
     /// Looks into the folder, reports to the leader, and makes a backup if it is this member's turn.
     func check() {
+        guard !isDrill else { return state.withLock { $0.folderProblem = Self.drillProblem } }
         guard begin(writing: false) else { return report() }
         loop.post(
             Block { [self] in
@@ -67,12 +70,17 @@ final class BackupMaker: Sendable {
             })
     }
 
+    /// A drill may have the folder and the bucket of production.
+    private var isDrill: Bool { origin.generation.map(Succession.isDrill) ?? false }
+    private static let drillProblem = "it belongs to a drill"
+
     /// Makes a backup out of turn, after the work that is under way.
     ///
     /// - Parameters:
     ///   - isWanted: whether the caller still waits.
     ///   - done: gets the path of the file.
     func makeNow(while isWanted: @escaping @Sendable () -> Bool, _ done: @escaping Completion) {
+        guard !isDrill else { return done(.failure(RaftError(.invalidConfiguration, Self.drillProblem))) }
         guard isWanted(), !state.withLock(\.isStopped) else {
             return done(.failure(RaftError(.unavailable, "another backup is under way, or the process is stopping")))
         }

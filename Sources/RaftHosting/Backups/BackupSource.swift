@@ -3,9 +3,13 @@ package import RaftProtocol
 
 /// What regular backups need of a store: of a node's log, or of the shared log of a host.
 package protocol BackupOrigin: Sendable {
-    /// Whether a backup with this index is of the running generation. No other is counted or removed: it may be one of the
-    /// cluster that really serves, because a drill has a later generation.
-    func isCurrent(_ index: LogIndex) -> Bool
+    /// The id of the running generation; nil while the store is empty.
+    var generation: UInt64? { get }
+    /// Whether a backup is of the running generation. No other is counted or removed: it may be one of the cluster that
+    /// really serves.
+    ///
+    /// - Parameter generation: nil if the file is encrypted.
+    func isCurrent(_ index: LogIndex, generation: UInt64?) -> Bool
     /// Reports to whoever gives the turns. The result is the entry that a backup must include, or nil if this member must
     /// not begin one.
     func requestTurn(

@@ -14,8 +14,20 @@ struct NodeBackups<Machine: StateMachine>: BackupOrigin {
     /// How long a member may need to apply what the leader had committed when it gave the turn.
     private static var patience: Duration { .seconds(600) }
 
-    /// The index of a node's backup does not tell its generation.
-    func isCurrent(_ index: LogIndex) -> Bool { true }
+    /// Generations begin at random in a range of 2^42 entries. No member is further behind than the first of these distances,
+    /// and no backup that is still kept is further back than the second.
+    private static var reach: (ahead: UInt64, back: UInt64) { (1 << 30, 1 << 36) }
+
+    var generation: UInt64? { node?.clusterGenerationID }
+
+    func isCurrent(_ index: LogIndex, generation: UInt64?) -> Bool {
+        if let generation { return generation == self.generation }
+        guard let status = node?.status else { return false }
+        let (index, last) = (index.rawValue, status.last.index.rawValue)
+        guard IndexGap.isBefore(status.last.index) else { return !IndexGap.isBefore(LogIndex(index)) }
+        return index >= status.configuration?.generationStart?.index.rawValue ?? last - Self.reach.back
+            && index <= last + Self.reach.ahead
+    }
 
     func requestTurn(
         _ report: RequestBackupTurnRequest, _ done: @escaping @Sendable (Result<LogIndex?, RaftError>) -> Void

@@ -129,7 +129,7 @@ struct BackupFolderTests {
     @Test("Hosts remove no backup of an earlier or a later generation")
     func otherGenerations() throws {
         var drill = folder
-        drill.isCurrent = { (10..<20).contains($0.rawValue) }
+        drill.isCurrent = { (10..<20).contains($0.index.rawValue) }
         let backups = try [1, 2, 11, 12, 21, 22].map { (index: UInt64) in try write(index, at: Int64(index)) }
         try drill.prune(keeping: 1, and: backups[3])
         #expect(try folder.contents().complete.map(\.index) == [1, 2, 12, 21, 22])

@@ -31,7 +31,8 @@ struct BackupMakerTests {
                 clock: { [unowned self] in time })
         }
 
-        func isCurrent(_ index: LogIndex) -> Bool { true }
+        var generation: UInt64? { nil }
+        func isCurrent(_ index: LogIndex, generation: UInt64?) -> Bool { true }
 
         func requestTurn(
             _ report: RequestBackupTurnRequest, _ done: @escaping @Sendable (Result<LogIndex?, RaftError>) -> Void
