@@ -131,7 +131,8 @@ package final class AuditLog: Sendable {
         let records = waiting.withLock { $0 }
         guard !records.isEmpty else { return }
         let isInFile =
-            file.write(records.flatMap(\.line.utf8)) && (!records.contains(where: \.needsSync) || file.sync())
+            file.ensureExists() && file.write(records.flatMap(\.line.utf8))
+            && (!records.contains(where: \.needsSync) || file.sync())
         waiting.withLock { $0.removeFirst(records.count) }
         for record in records { record.written(isInFile) }
     }

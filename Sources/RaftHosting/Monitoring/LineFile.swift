@@ -64,6 +64,15 @@ package final class LineFile: @unchecked Sendable {
         return !hasFailed
     }
 
+    /// Creates the file again if somebody has deleted it. Returns false if lines would still go nowhere.
+    func ensureExists() -> Bool {
+        var status = stat()
+        guard fstat(file, &status) == 0, status.st_mode & S_IFMT == S_IFREG, status.st_nlink == 0 else { return true }
+        guard (try? openAgain()) != nil else { return false }
+        logger.warning("\(path) was deleted; \(contents) go to a new file")
+        return true
+    }
+
     /// - Returns: whether the lines are durable, or have gone to a pipe or terminal.
     func sync() -> Bool {
         guard raft_sync_data(file) == 0 else { return errno == EINVAL }
