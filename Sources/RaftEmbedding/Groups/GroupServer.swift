@@ -133,7 +133,11 @@ final class GroupServer<Node: ServingNode>: Sendable {
             thread.post(Block { replays.flush(for: log) })
         }
         shared.serve(admin: GroupService(host, replicas, shared).table)
-        await withCheckedContinuation { started in host.start { started.resume() } }
+        await withCheckedContinuation { started in
+            host.start { started.resume() }
+            // By then it has recalled the other hosts.
+            shared.loop.post(Block { [host, shared] in shared.releaseClients(afterHearing: host.knownHosts.count) })
+        }
         shared.maintain(HostStore(host: host, replicas: replicas, disk: disk, backups: backupService))
     }
 

@@ -24,7 +24,7 @@ final class GroupService<Node: ServingNode>: Sendable {
             shared.worker.post(Block { [self] in call.respond(list(after: request.after).encoded()) })
         }
         table.register(ClientMethods.backUp) { [shared] in shared.backUp(for: $0) }
-        table.registerReload(shared)
+        table.registerCertificates(shared)
         for method in [
             ClientMethods.status, ClientMethods.changeMembership, ClientMethods.triggerSnapshot,
             ClientMethods.pushSnapshot,
@@ -117,6 +117,9 @@ final class GroupService<Node: ServingNode>: Sendable {
         )
         (list.problem, list.backups) = (status.problem, shared.backupStatus)
         (list.zone, list.placesGroups, list.isRetired) = (host.template.zone, host.placesGroups, status.isRetired)
+        (list.safeguards, list.certificates) = (
+            shared.safeguards(generation: host.generation.id), shared.certificateStatus
+        )
         // A disk that hangs must not hold up the answer that says so.
         if !list.hasMore, after != ListGroupsRequest.afterAll, status.problem == nil {
             list.setAside = ((try? host.listAside()) ?? []).prefix(1000).map { "\($0.path): \($0.reason)" }

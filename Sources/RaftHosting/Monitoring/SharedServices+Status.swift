@@ -9,10 +9,25 @@ extension SharedServices {
     /// Nil if this process makes no regular backups.
     package var backupStatus: MemberStatus.Backups? { backups.withLock { $0 }?.status }
 
+    package var certificateStatus: MemberStatus.Certificates { .init(certificates.status) }
+
+    package func safeguards(generation: UInt64?, isWitness: Bool = false) -> Safeguards {
+        func text(_ names: Set<String>) -> String {
+            let digest = StableHash.fnv(Array(names.sorted().joined(separator: "\n").utf8)) >> 32
+            return names.isEmpty ? "none" : "\(names.count) (digest \(String(digest, radix: 16)))"
+        }
+        let (authorities, revoked) = revocations.exchange.summary
+        var guards = Safeguards()
+        (guards.generation, guards.authorities, guards.revocations) = (generation, text(authorities), text(revoked))
+        (guards.identities, guards.audit) = (text(routes.main.identityRules), settings.audit == nil ? "off" : "on")
+        guards.backups = isWitness ? nil : settings.backup?.summary ?? "none"
+        return guards
+    }
+
     /// Adds the status of this process to that of a node or a replica.
     func answer(_ call: ServerCall, with status: MemberStatus, access: (any AccessSource)?) {
         var status = status
-        status.certificates = MemberStatus.Certificates(certificates.status)
+        status.certificates = certificateStatus
         (status.release, status.backups) = (Release.description, backupStatus)
         status.activity = activity.report(server)
         status.activity?.encodedPermissions = access?.encoded() ?? []
@@ -34,6 +49,13 @@ extension SharedServices {
             logBytes: try? directory.logBytes(), disk: DiskSpace(of: directory.path), backups: backupStatus,
             now: TLSContext.now)
         return page + (store.access.map(ServerMetrics.text) ?? "")
+    }
+}
+
+extension BackupSettings {
+    fileprivate var summary: String {
+        "\(maximumCount) kept, one every \(interval.components.seconds) s" + (encrypt == nil ? "" : ", encrypted")
+            + (upload == nil ? "" : ", uploaded")
     }
 }
 

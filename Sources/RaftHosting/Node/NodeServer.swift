@@ -133,6 +133,12 @@ package final class NodeServer: Sendable {
         } else {
             rejoiner.forgetMembers()
         }
+        let newest = try? ClusterConfiguration.newest(recovered.configurations, snapshot: snapshot)
+        var others = newest?.addresses.merging(configuration.addresses) { $1 } ?? [:]
+        others[configuration.id] = nil
+        shared.revocations.exchange.fetch(
+            from: others, shared.routes, on: shared.loop.eventLoop, limits: shared.settings.limits)
+        shared.releaseClients(afterHearing: others.count)
         shared.server.serve(.client, own.clients)
         shared.serve(admin: admin.table) { [weak node] in node?.announceCertificates($0, isUsed: $1) }
         let backups = NodeBackups(

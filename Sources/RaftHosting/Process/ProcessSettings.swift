@@ -45,7 +45,7 @@ package struct ProcessSettings: Sendable {
 
     /// Reads the certificates, and checks that they are those of this node in this cluster.
     package func loadCertificates(_ logger: Logger) throws(RaftError) -> TLSContext {
-        let context = try TLSContext(tls.beside(peerListener))
+        let context = try TLSContext(tls.beside(peerListener), keptLists: RevocationFile(in: directory).read())
         let principal = context.principal
         func refuse(_ reason: String, _ advice: String) -> RaftError {
             RaftError(.transport, "\(tls.certificate) names \(principal.uri): \(reason); \(advice)")
@@ -77,8 +77,8 @@ package struct ProcessSettings: Sendable {
                 "members are also accepted at \(listen), by the clients' authorities; remove \(bothOption) once all addresses have a part for members"
             )
         }
-        return PeerRoutes(
-            tls, peers: try peerListener.context(beside: tls), isSeparate: !peerListener.acceptsMembersOnBoth)
+        let peers = try peerListener.context(beside: tls, keptLists: RevocationFile(in: directory).read())
+        return PeerRoutes(tls, peers: peers, isSeparate: !peerListener.acceptsMembersOnBoth)
     }
 
     /// Checks that this node and the others can call each other, so that a rolling restart stops at its first node.

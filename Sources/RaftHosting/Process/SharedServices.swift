@@ -29,6 +29,7 @@ package final class SharedServices: Sendable {
     package let routes: PeerRoutes
     let listeners: Listeners
     let certificates: NodeCertificates
+    let revocations: KeptRevocations
     let activity = NodeActivity()
     package let logger: Logger
     let backups = Locked<BackupMaker?>(nil)
@@ -67,7 +68,9 @@ package final class SharedServices: Sendable {
         let founders = mode == .create ? start.initialMembers : nil
         try settings.backup?.validate()
         if let path = settings.audit { try LineFile.check(path, of: AuditLog.contents) }
-        let routes = try settings.routes(tls, logger)
+        var routes = try settings.routes(tls, logger)
+        let exchange = RevocationExchange(tls, peers: routes.peers, logger: logger)
+        routes.revocations = exchange
         if let addresses = settings.kind == .host ? settings.hosts : founders?.addresses {
             try settings.check(addresses: addresses, areGiven: true, logger)
         }
@@ -95,6 +98,8 @@ package final class SharedServices: Sendable {
             let audit = try AuditLog(settings.audit, node: id, logger: logger, timers: loop)
             resources.keep(audit)
             listeners.onRefusal(audit.recordRefusal(ofConnectionFrom:_:))
+            // A new directory holds nothing before a member has called, and sent its lists.
+            if !directory.isNew { listeners.server.holdClients() }
             (self.listeners, self.directory, self.audit) = (listeners, directory, audit)
         } catch {
             await bound?.stop()
@@ -104,6 +109,7 @@ package final class SharedServices: Sendable {
         (self.resources, self.loop, self.routes, self.logger) = (resources, loop, routes, logger)
         (self.settings, generation) = (settings, GenerationGuard(settings))
         certificates = NodeCertificates(routes, on: worker, logger: logger)
+        revocations = KeptRevocations(exchange, in: directory.path, logger: logger)
         if let warning = TLSTransport.warning(for: start.settings) { logger.warning("\(warning)") }
     }
 
@@ -111,6 +117,8 @@ package final class SharedServices: Sendable {
     package func serve(admin: ServiceTable, onReload: (@Sendable (_ text: String, _ isUsed: Bool) -> Void)? = nil) {
         server.serve(.admin, admin)
         every(AuditLog.tick) { [audit] in audit.check() }
+        every(.seconds(1), atOnce: true) { [preparation, revocations] in preparation.post(Block { revocations.save() })
+        }
         certificates.start { [audit, own = certificates.principal] in
             audit.recordReload(by: own, $0, isUsed: $1)
             onReload?($0, $1)
@@ -202,6 +210,7 @@ package final class SharedServices: Sendable {
         stopTasks()
         certificates.stop()
         await listeners.stop()
+        revocations.stop()
         await resources.close(last)
     }
 }

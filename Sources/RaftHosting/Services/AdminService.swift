@@ -41,6 +41,7 @@ package struct AdminService<Machine: StateMachine>: Sendable {
                 node.unavailableReason, !node.settings.raisesClusterVersion
             )
             status.application = own.application?()
+            status.safeguards = shared.safeguards(generation: node.clusterGenerationID, isWitness: isWitness)
             shared.answer(call, with: status, access: own.access)
         }
         // Members forward it for clients of etcd, which do not look for the leader.
@@ -77,7 +78,7 @@ package struct AdminService<Machine: StateMachine>: Sendable {
             guard audit.isNew(action, by: call.principal) || request.offset == 0 else { return read(request, call) }
             audit.serve(call, .backup, action) { read(request, $0) }
         }
-        table.registerReload(shared)
+        table.registerCertificates(shared)
         table.register(ClientMethods.listSessions, ListSessionsRequest.init(decoding:)) { call, _ in
             let status = node.status
             node.listSessions { sessions in
@@ -110,7 +111,8 @@ package struct AdminService<Machine: StateMachine>: Sendable {
 }
 
 extension ServiceTable {
-    package mutating func registerReload(_ shared: SharedServices) {
+    package mutating func registerCertificates(_ shared: SharedServices) {
+        register(ClientMethods.addRevocations, AddRevocationsRequest.init(decoding:)) { shared.addRevocations($0, $1) }
         let (certificates, audit) = (shared.certificates, shared.audit)
         register(ClientMethods.reloadCertificates, ReloadCertificatesRequest.init(decoding:)) { call, _ in
             audit.serve(call, .certificates, "reload the certificates, lists and rules") { call in

@@ -16,7 +16,7 @@ struct AuthorisationTests {
     /// confirmed here. (etcd served MemberList, Alarm and others without a check: CVE-2026-33413.)
     static let rules: [String: Set<Role>] = [
         "raft.peer.v1.Peer/Hello": [.peer], "raft.peer.v1.Peer/Link": [.peer],
-        "raft.peer.v1.Peer/ForwardToLeader": [.peer],
+        "raft.peer.v1.Peer/ForwardToLeader": [.peer], "raft.peer.v1.Peer/Revocations": [.peer],
         "raft.client.v1.KeyValue/Put": [.client], "raft.client.v1.KeyValue/Delete": [.client],
         "raft.client.v1.KeyValue/CompareAndSwap": [.client], "raft.client.v1.KeyValue/Get": [.client, .clientRead],
         "raft.client.v1.KeyValue/Range": [.client, .clientRead], "raft.client.v1.KeyValue/RegisterSession": [.client],
@@ -34,6 +34,7 @@ struct AuthorisationTests {
         "raft.admin.v1.Node/Status": [.admin], "raft.admin.v1.Node/ChangeMembership": [.admin],
         "raft.admin.v1.Node/TriggerSnapshot": [.admin], "raft.admin.v1.Node/PushSnapshot": [.admin],
         "raft.admin.v1.Node/TransferLeadership": [.admin], "raft.admin.v1.Node/ReadSnapshot": [.admin],
+        "raft.admin.v1.Node/AddRevocations": [.admin],
         "raft.admin.v1.Node/ReloadCertificates": [.admin], "raft.admin.v1.Node/ListSessions": [.admin],
         "raft.admin.v1.Node/RequestBackupTurn": [.peer], "raft.client.v1.KeyValue/RaiseRevision": [.client],
         "raft.admin.v1.Node/ReadAccess": [.admin], "raft.admin.v1.Node/ChangeAccess": [.admin],
