@@ -50,13 +50,13 @@ struct OutputTests {
             SnapshotInspect<KeyValueData>.json("f", .success(manifest)).text == head
                 + #"{"id":1,"address":"a:1","voter":true,"incarnation":"000000000000000a","preference":"preferred","promotedWhenReady":false},"#
                 + #"{"id":2,"address":"b:1","voter":false,"incarnation":null,"preference":"ordinary","promotedWhenReady":true}"#
-                + #"],"leaseMilliseconds":900}"#)
+                + #"],"leaseMilliseconds":900,"generation":"5"}"#)
         #expect(
             SnapshotInspect<KeyValueData>.table([("f", .success(manifest))]).text(color: false)
                 == "THROUGH  BYTES  MEMBERS  FILE\n40@3     10     1, 2     f\n")
         manifest.configuration = try ClusterConfiguration(voters: [.init(id: 1, address: "a:1")])
         #expect(
-            SnapshotInspect<KeyValueData>.json("f", .success(manifest)).text.hasSuffix(#"],"leaseMilliseconds":null}"#))
+            SnapshotInspect<KeyValueData>.json("f", .success(manifest)).text.hasSuffix(#"],"leaseMilliseconds":null,"generation":"5"}"#))
         #expect(
             SnapshotInspect<KeyValueData>.json("f", .failure(RaftError(.corrupt, "bad"))).text
                 == #"{"file":"f","damage":"bad"}"#)

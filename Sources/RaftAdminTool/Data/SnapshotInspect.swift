@@ -75,6 +75,7 @@ struct SnapshotInspect<Server: ServerData>: ParsableCommand {
             let table = Table(
                 rows: [
                     ["date", Self.date(time, of: file)], ["through", "\(manifest.last)"],
+                    ["generation", manifest.bootstrap.map(SafeguardView.text(ofGeneration:)) ?? "not recorded"],
                     ["members", "\(manifest.configuration)"],
                 ]
                     + (contents ?? [["bytes", "\(manifest.byteCount), of a program's own state machine"]]))
@@ -107,7 +108,8 @@ struct SnapshotInspect<Server: ServerData>: ParsableCommand {
             return try Console.out(all.text + "\n")
         }
         let head = Table(rows: [
-            ["date", Self.date(backup.file.time, of: file)], ["generation", generation],
+            ["date", Self.date(backup.file.time, of: file)],
+            ["generation", SafeguardView.text(ofGeneration: backup.file.manifest.bootstrap ?? 0)],
             ["groups", "\(backup.groups.count), and \(backup.deleted.count) deleted"],
         ])
         var table = Table(["GROUP", "THROUGH", "BYTES", "VOTERS"])
@@ -180,6 +182,7 @@ struct SnapshotInspect<Server: ServerData>: ParsableCommand {
                             ])
                         })),
                 .init("leaseMilliseconds", .number(configuration.leaseWindow.map(\.milliseconds))),
+                .init("generation", SafeguardView.json(ofGeneration: manifest.bootstrap)),
             ]
     }
 }

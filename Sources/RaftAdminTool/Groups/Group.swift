@@ -69,7 +69,10 @@ struct GroupListCommand: AsyncParsableCommand {
     @OptionGroup var options: ClientOptions
 
     func run() async throws {
-        let table = try await options.withAdmin { try await GroupTable($0, $1) }
+        let table = try await options.withAdmin { client, context in
+            context.warnOfExpiry()
+            return try await GroupTable(client, context)
+        }
         let count = Int(limit ?? (options.output == .table ? 50 : 0))
         switch options.output {
         case .table: try Console.out(table.text(limit: count == 0 ? .max : count, color: Console.usesColor))

@@ -187,10 +187,21 @@ struct GroupTable {
         let counts = "groups: \(rows.count), in trouble: \(rows.count { $0.problem != nil })\(more)"
         let aside = lists.flatMap { list in list.setAside.map { "set aside on host \(list.host) in \($0)\n" } }
         let parts = [
-            top.text(color: color), backupNotes, aside.prefix(limit).joined(),
+            top.text(color: color), backupNotes + trustNotes, aside.prefix(limit).joined(),
             (rows.isEmpty ? "" : table.text(color: color)) + counts,
         ]
         return parts.filter { !$0.isEmpty }.joined(separator: "\n") + "\n"
+    }
+
+    private var safeguards: SafeguardView { SafeguardView(members: lists.map { ($0.host, $0.safeguards) }) }
+
+    private var trustNotes: String {
+        let problems = lists.compactMap { list in
+            list.certificates?.problem.map { "host \(list.host): \(MemberText.escaped($0))" }
+        }
+        // Hosts that were never restored have none.
+        let generation = lists.contains { $0.safeguards?.generation ?? 0 != 0 } ? safeguards.generationLine : nil
+        return (problems + safeguards.notes + [generation].compactMap(\.self)).map { $0 + "\n" }.joined()
     }
 
     private var backupNotes: String {
@@ -220,6 +231,8 @@ struct GroupTable {
                     .number(list?.backups?.newest.map { UInt64(clamping: $0.age.components.seconds) })),
                 .init("backupProblem", .string(list?.backups?.problem)),
                 .init("setAside", .array((list?.setAside ?? []).map { .string($0) })),
+                .init("generation", SafeguardView.json(ofGeneration: list?.safeguards?.generation)),
+                .init("certificateProblem", .string(list?.certificates?.problem)),
             ])
         }
         let groups = rows.prefix(limit).map { row in
@@ -231,7 +244,10 @@ struct GroupTable {
                 .init("resting", .bool(row.replica.isResting)), .init("problem", .string(row.problem)),
             ])
         }
-        return .object([.init("hosts", .array(hosts)), .init("groups", .array(groups))])
+        let differences = JSON.array(safeguards.notes.map { .string($0) })
+        return .object([
+            .init("hosts", .array(hosts)), .init("groups", .array(groups)), .init("differences", differences),
+        ])
     }
 }
 

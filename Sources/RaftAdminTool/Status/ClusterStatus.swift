@@ -99,6 +99,8 @@ package struct ClusterStatus: Hashable {
         return "the programs differ: \(parts.joined(separator: "; "))"
     }
 
+    var safeguards: SafeguardView { SafeguardView(members: nodes.compactMap(\.status).map { ($0.id, $0.safeguards) }) }
+
     /// The members that raise the versions only on request.
     var holders: [NodeID] { nodes.compactMap(\.status).filter(\.holdsVersion).map(\.id) }
 
@@ -132,6 +134,7 @@ package struct ClusterStatus: Hashable {
             .init("mayFail", .number(mayFail)),
             .init("differing", .array(differing.map { .number($0) })),
             .init("nodes", .array(nodes.map(Self.json(of:)))),
+            .init("differences", .array(safeguards.notes.map { .string($0) })),
             .init("repairs", .array(repairs.map { .string($0) })),
             .init("space", space?.json ?? .null),
             .init("permissions", permissions?.json ?? .null),
@@ -164,6 +167,7 @@ package struct ClusterStatus: Hashable {
             .init("noLeaderReason", .string(node.status?.noLeaderReason)),
             .init("unavailableReason", .string(node.status?.unavailableReason)),
             .init("release", .string(node.status?.release)),
+            .init("generation", SafeguardView.json(ofGeneration: node.status?.safeguards?.generation)),
         ])
     }
 

@@ -15,6 +15,7 @@ package struct Status: AsyncParsableCommand {
 
     package func run() async throws {
         let (status, warnings) = try await options.withAdmin { client, context in
+            context.warnOfExpiry()
             var status = try await Self.gather(client, context)
             if let count = status.failureTolerance, count < 0, client.hasTime(.seconds(2)) {
                 // A leader that has just been elected has not heard from its followers yet: look again.
@@ -28,7 +29,10 @@ package struct Status: AsyncParsableCommand {
             try Console.out(
                 "cluster \(status.cluster)\(options.group.map { ", group \($0)" } ?? ""), term \(status.term)\n")
             try Console.out(status.table.text(color: Console.usesColor))
-            for note in status.notes { try Console.out("\(note)\n") }
+            let safeguards = status.safeguards
+            for note in status.notes + safeguards.notes + [safeguards.generationLine].compactMap(\.self) {
+                try Console.out("\(note)\n")
+            }
         case .json: try Console.out(status.json.text + "\n")
         }
         for warning in warnings { Console.error(warning) }

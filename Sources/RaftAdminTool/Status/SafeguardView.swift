@@ -1,0 +1,51 @@
+internal import RaftProtocol
+
+/// Compares what should be the same on all members.
+struct SafeguardView {
+    /// Those that have answered. Before 0.5.0 they report no safeguards.
+    let members: [(id: NodeID, safeguards: Safeguards?)]
+
+    /// `generation ID`; nil unless all members that have one agree.
+    var generationLine: String? {
+        let ids = Set(members.compactMap(\.safeguards?.generation))
+        return ids.count == 1 ? ids.first.map { "generation \(Self.text(ofGeneration: $0))" } : nil
+    }
+
+    static func text(ofGeneration id: UInt64) -> String {
+        String(id, radix: 16) + (Succession.isDrill(id) ? ", a drill" : "")
+    }
+
+    static func json(ofGeneration id: UInt64?) -> JSON { .string(id.map { String($0, radix: 16) }) }
+
+    var notes: [String] {
+        let subjects: [(name: String, value: (Safeguards) -> String?)] = [
+            ("generations", { $0.generation.map(Self.text(ofGeneration:)) }), ("trusted authorities", \.authorities),
+            ("revocations", \.revocations), ("identity rules", \.identities), ("audit files", \.audit),
+            ("backups", \.backups),
+        ]
+        var notes = subjects.compactMap { name, value -> String? in
+            var holders: [String: [NodeID]] = [:]
+            for (id, safeguards) in members {
+                if let text = safeguards.flatMap(value) { holders[text, default: []].append(id) }
+            }
+            guard holders.count > 1 else { return nil }
+            let parts = holders.sorted { $0.value[0] < $1.value[0] }.map { "\($0.key) on \($0.value.named)" }
+            return "the \(name) differ: \(parts.joined(separator: "; "))"
+        }
+        let old = members.filter { $0.safeguards == nil }.map(\.id)
+        if !old.isEmpty {
+            notes.append(
+                "\(old.named): a release before 0.5.0 checks only the revocations in its own --crl, makes backups also in a drill, and is not compared with the other members"
+            )
+        }
+        return notes.map { MemberText.escaped($0) }
+    }
+}
+
+extension ClusterContext {
+    /// Prints a warning if the administrator's own certificate, or its authority, expires soon.
+    func warnOfExpiry() {
+        guard let tls = try? tls(.admin).context, let problem = tls.status.problem(now: TLSContext.now) else { return }
+        Console.error("\(tls.principal), the administrator in the context file: \(problem)")
+    }
+}
