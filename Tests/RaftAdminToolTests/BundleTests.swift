@@ -139,6 +139,63 @@ struct BundleTests {
         #expect(try CertificateInfo.inspect(#require(context.admin).certificate).uris == ["raft://prod/admin/ops"])
     }
 
+    private func revoke(_ arguments: String...) async throws {
+        let files = [
+            "--ca", folder.file("ca.pem"), "--ca-key", folder.file("ca-key.pem"), "--crl", folder.file("crl.pem"),
+        ]
+        try await CertRevoke.parse(arguments + files).run()
+    }
+
+    @Test("Bundles get each revocation, and an installed node takes it without losing its own changes")
+    func revocations() async throws {
+        try install("a", .bootstrap)
+        try write("etc/raft/raft.env", try text("etc/raft/raft.env") + "RAFT_QUOTA=1GiB\n")
+        try await revoke("--name", "metrics/prometheus", "--serial", "0A:1b")
+        #expect(try RevocationSummary.inspect(folder.file("crl.pem"))[0].serials.contains("0a1b"))
+        _ = try folder.add("d=10.0.0.4", id: nil, isWitness: false, days: 1)
+        #expect(try ["a", "d"].allSatisfy { try bundle($0).trust.lists == text("prod/crl.pem") })
+        try install("a")
+        let etc = directory.file("etc/raft/")
+        let tls = try TLSContext(TLSFiles(certificate: etc + "node.pem", key: etc + "node-key.pem", ca: etc + "ca.pem"))
+        #expect(try tls.status.revokedCount == 2 && text("etc/raft/raft.env").contains("RAFT_QUOTA"))
+    }
+
+    @Test("An update writes the folder's certificates, rules and settings into every bundle")
+    func update() async throws {
+        let before = try bundle("a")
+        try await revoke("--name", "peer/1")
+        #expect(refusal { _ = try folder.update(settings: [], renewingFor: nil) }.contains("--renew"))
+        try write("prod/identities.txt", "# none yet\n")
+        _ = try folder.update(settings: ["RAFT_QUOTA=1GiB", "RAFT_BACKUP="], renewingFor: 400)
+        let after = try bundle("a")
+        #expect(
+            try after.files["node.pem"] == text("prod/peer-1.pem")
+                && after.files["node.pem"] != before.files["node.pem"])
+        #expect(after.members == before.members && after.files["identities.txt"] != nil)
+        #expect(after.settings?["RAFT_QUOTA"] == "1GiB" && after.settings?["RAFT_BACKUP"] == nil)
+        #expect(try bundle("operator").files["admin-ops.pem"] == text("prod/admin-ops.pem"))
+
+        let current = try CertificateInfo.inspect(folder.file("peer-2.pem")).serial
+        try await revoke(folder.file("peer-2.pem"), "--earlier")
+        let serials = try RevocationSummary.inspect(folder.file("crl.pem"))[0].serials
+        #expect(serials.count == 2 && !serials.contains(current))
+    }
+
+    @Test("A removed machine leaves the context, stays revocable, and its id is not used again")
+    func removal() async throws {
+        #expect(try folder.remove("c").machine.id == 3)
+        #expect(try ClusterContext.load(folder.path).endpoints == ["10.0.0.1:7001", "b.example:8001"])
+        #expect(!FileManager.default.fileExists(atPath: folder.file("c.bundle")))
+        try await revoke("--name", "peer/3")
+        #expect(try folder.add("c=10.0.0.4", id: nil, isWitness: false, days: 1).machine.id == 4)
+    }
+
+    @Test("Members at a private address listen only there")
+    func privateListener() throws {
+        let plan = try BundlePlan(cluster: "x", machines: ["a=a.example:7001+10.0.0.1:7002", "b=b:7001+b:7002"])
+        #expect(plan.machines.map { plan.variables(of: $0)["RAFT_PEER_LISTEN"] } == ["10.0.0.1:7002", "0.0.0.0:7002"])
+    }
+
     @Test("Mistakes are refused before anything is written")
     func mistakes() throws {
         for machines in [["a"], ["../a=h"], ["operator=h"], ["a=h@"], ["a=h", "a=i"], ["a=h", "b=h:7001"]] {

@@ -4,7 +4,7 @@ struct BundleCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "bundle",
         abstract: "Deploy a cluster: write one file for each machine, and install it there.",
-        subcommands: [BundleCreate.self, BundleAdd.self, BundleInstall.self])
+        subcommands: [BundleCreate.self, BundleAdd.self, BundleUpdate.self, BundleRemove.self, BundleInstall.self])
 
     /// Runs local work, and converts its errors to a ``Failure``.
     static func local<Value>(_ body: () throws -> Value) throws -> Value {
@@ -95,6 +95,79 @@ struct BundleAdd: ParsableCommand {
             \(folder.file(added.name + ".bundle")) is for node \(added.id)
             On its machine, as root: raft bundle install \(added.name).bundle --join
             Then here: raft \(next) --context \(folder.path)
+
+            """, orExitWith: .unwritten)
+    }
+}
+
+struct BundleUpdate: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "update",
+        abstract: "Write every bundle again, with the current files of the folder.",
+        discussion: """
+            The bundles get the folder's certificates, ca.pem, crl.pem and identities.txt, and the settings in cluster.json. \
+            A machine takes its bundle with `raft bundle install --replace`. It loads new certificates by itself, and new \
+            settings at its next start.
+
+              raft bundle update --folder prod --renew
+
+            \(Failure.exitCodeHelp)
+            """)
+
+    @Option(help: ArgumentHelp("The folder that `raft bundle create` wrote.", valueName: "dir")) var folder: String
+    @Flag(help: "First replace the certificates and keys of all machines and of the operator.") var renew = false
+    @Option(help: "With --renew: their validity in days. Default: 365.") var days: Int?
+    @Option(
+        name: .customLong("set"),
+        help: ArgumentHelp(
+            "Change a variable for every node, or remove it with an empty value; may be given more than once.",
+            valueName: "name=value"))
+    var settings: [String] = []
+
+    func validate() throws {
+        guard let days else { return }
+        guard renew else { throw ValidationError("--days needs --renew") }
+        try CertIssue.checkDays(days)
+    }
+
+    func run() throws {
+        let folder = BundleFolder(path: folder)
+        let written = try BundleCommand.local {
+            try folder.update(settings: settings, renewingFor: renew ? days ?? 365 : nil)
+        }
+        var table = Table(["ID", "BUNDLE", "VALID UNTIL"])
+        for (machine, end) in written {
+            table.add(
+                ["\(machine.id)", folder.file(machine.name + ".bundle"), CertInspect.time(end)].map { .init($0) })
+        }
+        try Console.out(
+            table.text(color: Console.usesColor)
+                + "On each machine, as root: raft bundle install NAME.bundle --replace\n",
+            orExitWith: .unwritten)
+    }
+}
+
+struct BundleRemove: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "remove",
+        abstract: "Remove a machine from the folder.",
+        discussion: """
+            Deletes its bundle and its key, and takes its address out of the context file. The cluster does not change; \
+            the command prints how to remove the member and revoke its certificate.
+
+            \(Failure.exitCodeHelp)
+            """)
+
+    @Argument(help: "The machine's name.") var machine: String
+    @Option(help: ArgumentHelp("The folder that `raft bundle create` wrote.", valueName: "dir")) var folder: String
+
+    func run() throws {
+        let (removed, isHost) = try BundleCommand.local { try BundleFolder(path: folder).remove(machine) }
+        try Console.out(
+            """
+            node \(removed.id) is removed from \(folder)
+            If it is still a member: raft \(isHost ? "group replace-host" : "member remove") \(removed.id) --context \(folder)
+            Then, in \(folder): raft cert revoke --name peer/\(removed.id) --context .
 
             """, orExitWith: .unwritten)
     }

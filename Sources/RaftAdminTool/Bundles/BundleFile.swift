@@ -7,6 +7,8 @@
 /// All that one machine needs, as a JSON file. It contains private keys.
 struct BundleFile: Codable, Hashable {
     static let nodeFiles = ["ca.pem", "node-key.pem", "node.pem"]
+    /// A node has it if the folder has.
+    static let identities = "identities.txt"
     static let operatorFiles = [
         "ca.pem", "admin-ops-key.pem", "admin-ops.pem", "client-app-key.pem", "client-app.pem", "context.json",
     ]
@@ -25,7 +27,22 @@ struct BundleFile: Codable, Hashable {
     var hosts: String?
 
     /// The files, in the order in which to write them.
-    var names: [String] { settings == nil ? Self.operatorFiles : Self.nodeFiles }
+    var names: [String] {
+        settings == nil ? Self.operatorFiles : Self.nodeFiles + [Self.identities].filter(files.keys.contains)
+    }
+
+    /// The two parts of `ca.pem`. Revocation lists follow the authorities, where earlier releases ignore them.
+    var trust: (authorities: String, lists: String) {
+        get {
+            let text = files["ca.pem"] ?? ""
+            let split = text.firstRange(of: "-----BEGIN X509 CRL-----")?.lowerBound ?? text.endIndex
+            return (String(text[..<split]), String(text[split...]))
+        }
+        set {
+            let needsBreak = !newValue.lists.isEmpty && newValue.authorities.last?.isNewline == false
+            files["ca.pem"] = newValue.authorities + (needsBreak ? "\n" : "") + newValue.lists
+        }
+    }
 
     static func decode(_ text: String, from source: String) throws(Failure) -> BundleFile {
         guard let bundle = try? JSONDecoder().decode(Self.self, from: Data(text.utf8)),

@@ -16,7 +16,19 @@ struct BundlePlan: Codable, Hashable {
             Set(endpoints.map { String($0.dropLast(Self.port($0).count + 1).filter { $0 != "[" && $0 != "]" }) })
                 .sorted()
         }
-        var listeners: [String] { endpoints.map { "\($0.hasPrefix("[") ? "[::]" : "0.0.0.0"):\(Self.port($0))" } }
+        var listeners: [String] {
+            endpoints.enumerated().map { place, endpoint in
+                // Members at a private address are not to be heard on the other interfaces.
+                if place == 1, Self.isPrivate(endpoint) { return endpoint }
+                return "\(endpoint.hasPrefix("[") ? "[::]" : "0.0.0.0"):\(Self.port(endpoint))"
+            }
+        }
+
+        private static func isPrivate(_ endpoint: String) -> Bool {
+            let parts = endpoint.prefix { $0 != ":" }.split(separator: ".").map { UInt8($0) }
+            guard parts.count == 4, !parts.contains(nil), let second = parts[1] else { return false }
+            return parts[0] == 10 || parts[0] == 192 && second == 168 || parts[0] == 172 && (16...31).contains(second)
+        }
 
         private static func port(_ endpoint: String) -> Substring { endpoint.split(separator: ":").last ?? "" }
 
@@ -55,6 +67,8 @@ struct BundlePlan: Codable, Hashable {
     private(set) var machines: [Machine] = []
     /// Further variables for every machine.
     private(set) var settings: [String: String] = [:]
+    /// The highest id of a removed machine, which no other gets.
+    private var lastRemovedID: UInt64?
 
     var members: String { machines.map { "\($0.id)=\($0.address)" }.joined(separator: ",") }
 
@@ -63,17 +77,7 @@ struct BundlePlan: Codable, Hashable {
     {
         (self.cluster, self.program) = (cluster, program)
         if let program { try ServiceUnit.check(program: program) }
-        for setting in settings {
-            let sides = setting.split(separator: "=", maxSplits: 1).map(String.init)
-            guard sides.count == 2 else { throw Failure(.usage, "--set \(setting): write NAME=VALUE") }
-            guard !Self.ownVariables.contains(sides[0]) else {
-                throw Failure(.usage, "--set \(sides[0]): the bundle sets this variable; leave it out")
-            }
-            self.settings[sides[0]] = sides[1]
-        }
-        if let problem = SettingValues.misspelled(self.settings.keys, for: kind, program: program ?? "raft").first {
-            throw Failure(.usage, "--set \(problem)")
-        }
+        try set(settings)
         for text in machines { try add(text, isWitness: witnesses.contains { text.hasPrefix($0 + "=") }) }
         for name in witnesses where !self.machines.contains(where: { $0.name == name }) {
             throw Failure(.usage, "--witness \(name): no machine has this name")
@@ -84,12 +88,40 @@ struct BundlePlan: Codable, Hashable {
         _ = try MembersArgument.parse(members)
     }
 
+    /// Changes variables for every machine. An empty value removes one.
+    mutating func set(_ changes: [String]) throws(Failure) {
+        for change in changes {
+            let sides = change.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
+            guard sides.count == 2, !sides[1].isEmpty || settings[sides[0]] != nil else {
+                throw Failure(.usage, "--set \(change): write NAME=VALUE")
+            }
+            guard !Self.ownVariables.contains(sides[0]) else {
+                throw Failure(.usage, "--set \(sides[0]): the bundle sets this variable; leave it out")
+            }
+            settings[sides[0]] = sides[1].isEmpty ? nil : sides[1]
+        }
+        if let problem = SettingValues.misspelled(settings.keys, for: kind, program: program ?? "raft").first {
+            throw Failure(.usage, "--set \(problem)")
+        }
+        for machine in machines { try check(machine) }
+    }
+
+    mutating func remove(_ name: String) throws(Failure) -> Machine {
+        guard let place = machines.firstIndex(where: { $0.name == name }) else {
+            throw Failure(
+                .absent, "there is no machine \(name); there are \(machines.map(\.name).joined(separator: ", "))")
+        }
+        guard machines.count > 1 else { throw Failure(.refused, "\(name) is the last machine; add another one first") }
+        lastRemovedID = max(lastRemovedID ?? 0, machines[place].id)
+        return machines.remove(at: place)
+    }
+
     /// Adds a machine, and checks its settings as its `serve` command will.
     ///
     /// - Parameter id: nil for the next one.
     @discardableResult
     mutating func add(_ text: String, id: UInt64? = nil, isWitness: Bool) throws(Failure) -> Machine {
-        var machine = try Machine(text, id: id ?? (machines.map(\.id).max() ?? 0) &+ 1)
+        var machine = try Machine(text, id: id ?? max(machines.map(\.id).max() ?? 0, lastRemovedID ?? 0) &+ 1)
         guard program == nil || !isWitness else {
             throw Failure(.usage, "a service of actors has no witnesses; leave out --witness")
         }
@@ -97,11 +129,15 @@ struct BundlePlan: Codable, Hashable {
         if let other = machines.first(where: { $0.name == machine.name || $0.id == machine.id }) {
             throw Failure(.usage, "machine \(other.name) is node \(other.id) already; choose another name and id")
         }
+        try check(machine)
+        machines.append(machine)
+        return machine
+    }
+
+    private func check(_ machine: Machine) throws(Failure) {
         let variables = variables(of: machine)
         for (name, value) in variables { try EnvironmentFile.check(name, value) }
         _ = try ServePlan(kind, SettingValues { variables[$0] ?? ($0 == "RAFT_DATA" ? Installation.data : nil) })
-        machines.append(machine)
-        return machine
     }
 
     func variables(of machine: Machine) -> [String: String] {

@@ -1,37 +1,146 @@
-struct CertRevoke: ParsableCommand {
+struct CertRevoke: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "revoke",
-        abstract: "Add certificates to an authority's revocation list, or renew the list.",
+        abstract: "Revoke certificates in the whole cluster, or renew the revocation list.",
         discussion: """
-            Creates the list if it does not exist; lists of other authorities in the file are kept. Copy the file to every \
-            node: each node loads it within a second, and closes the connections of revoked certificates. Renew the list \
-            before --days have passed, by running this command without a certificate.
+            Adds the certificates to the authority's list, and prints each. It creates the list if there is none, and keeps \
+            the lists of other authorities in the file. With --context it sends the list to the members, which keep it, pass it \
+            on, and end the connections of the holders. In a folder of bundles, those get the list too. A revocation cannot be undone.
 
-              raft cert revoke client-app.pem
-              raft cert revoke
+              raft cert revoke client-app.pem --context .
+              raft cert revoke --name admin/ops --earlier --context .
+
+            The exit code is 4 if a member did not answer; it gets the list from the others when it returns.
 
             \(Failure.exitCodeHelp)
             """)
 
-    @Argument(help: "The certificates to revoke, as PEM files. Without any, the list is renewed.") var certificates:
-        [String] = []
+    @Argument(
+        help:
+            "The certificates to revoke, as PEM files, together with those that they have replaced. Without any, the list is renewed."
+    ) var certificates: [String] = []
+    @Option(
+        help: ArgumentHelp(
+            "Revoke all certificates of this holder that are beside the authority's key; may be given more than once.",
+            valueName: "role/name"))
+    var name: [String] = []
+    @Option(
+        help: ArgumentHelp(
+            "Revoke the certificate with this serial number, as in the audit log; may be given more than once.",
+            valueName: "hex"), transform: CertRevoke.serial)
+    var serial: [String] = []
+    @Flag(help: "Revoke only the certificates that `raft cert rotate` has replaced, and not the current ones.")
+    var earlier = false
+    @Option(help: ArgumentHelp("Send the list to the members of this context file or folder.", valueName: "file"))
+    var context: String?
     @Option(help: ArgumentHelp("The file with the revocation lists.", valueName: "file")) var crl = "crl.pem"
     @Option(help: ArgumentHelp("The authority's certificate.", valueName: "file")) var ca = "ca.pem"
     @Option(help: ArgumentHelp("The authority's key.", valueName: "file")) var caKey = "ca-key.pem"
-    @Option(help: "The validity of the list in days.") var days = 30
+    @Option(help: "The validity of the list in days. Only nodes with --crl need a valid one.") var days = 30
 
-    func validate() throws { try CertIssue.checkDays(days) }
+    func validate() throws {
+        try CertIssue.checkDays(days)
+        if earlier, certificates.isEmpty, name.isEmpty { throw ValidationError("--earlier needs a file or --name") }
+    }
 
-    func run() throws {
-        let list: RevocationSummary
-        do throws(RaftError) {
-            let authority = try CertificateAuthority(certificate: ca, key: caKey)
-            list = try authority.revoke(certificates, in: crl, validity: .seconds(days * 86_400))
-        } catch {
-            throw Failure(error)
+    /// Converts a serial number as OpenSSL or a browser shows it.
+    @Sendable static func serial(_ text: String) throws -> String {
+        let plain = text.lowercased().filter { $0 != ":" && $0 != " " }
+        let digits = plain.dropFirst(plain.hasPrefix("0x") ? 2 : 0).drop { $0 == "0" }
+        guard (1...40).contains(digits.count), digits.allSatisfy({ $0.isASCII && $0.isHexDigit }) else {
+            throw ValidationError("a serial number has 1 to 40 hexadecimal digits")
         }
+        return (digits.count % 2 == 0 ? "" : "0") + digits
+    }
+
+    func run() async throws {
+        let options = try context.map { try ClientOptions.parse(["--context=\($0)"]) }
+        let own = try options?.loadContext().tls(.admin).context.certificate.serial
+        let (folder, chosen, list) = try BundleCommand.local {
+            let folder = try AuthorityFolder(certificate: ca, key: caKey)
+            let chosen = try choose(in: folder)
+            if let own, serial.contains(own) || chosen.contains(where: { $0.info.serial == own }) {
+                throw Failure(
+                    .refused,
+                    "the context's own certificate would be revoked, and nothing was changed; run `raft cert rotate` on it, and then revoke with --earlier"
+                )
+            }
+            let list = try folder.authority.revoke(
+                chosen.map(\.path), serials: serial, in: crl, validity: .seconds(days * 86_400))
+            return (folder, chosen, list)
+        }
+        let due = list.nextUpdate.map(CertInspect.time) ?? "never"
         try Console.out(
-            "\(crl): list \(list.number) of \(list.issuer), \(list.serials.count) revoked, renewal due \(list.nextUpdate.map(CertInspect.time) ?? "never")\n",
+            "\(crl): list \(list.number) of \(list.issuer), \(list.serials.count) revoked, renewal due \(due)\n",
             orExitWith: .unwritten)
+        for issued in chosen {
+            let age = issued.isReplaced ? "an earlier" : "the current"
+            Console.error("revoked \(age) certificate of \(issued.holder), serial \(issued.info.serial)", prefix: "")
+        }
+        updateBundles(in: BundleFolder(path: folder.path))
+        if let options { return try await send(options) }
+        guard !chosen.isEmpty || !serial.isEmpty else { return }
+        Console.error("no member has the list yet; send it with `raft cert revoke --context FILE`")
+    }
+
+    private func choose(in folder: AuthorityFolder) throws -> [AuthorityFolder.Issued] {
+        let all = certificates.isEmpty && name.isEmpty ? [] : folder.issued()
+        var chosen: [AuthorityFolder.Issued] = []
+        func add(_ found: [AuthorityFolder.Issued], of holder: String) throws(Failure) {
+            let wanted = found.filter { $0.isReplaced || !earlier }
+            guard !wanted.isEmpty else {
+                throw Failure(
+                    .absent,
+                    "\(folder.path) has no valid \(earlier ? "earlier " : "")certificate of \(holder); name a holder such as client/app, a file, or --serial"
+                )
+            }
+            for issued in wanted where !chosen.contains(where: { $0.info.serial == issued.info.serial }) {
+                chosen.append(issued)
+            }
+        }
+        for path in certificates {
+            let info = try CertificateInfo.inspect(path)
+            let isReplaced = all.contains { $0.isReplaced && $0.info.serial == info.serial }
+            let given = AuthorityFolder.Issued(path: path, info: info, isReplaced: isReplaced)
+            let before = all.filter {
+                $0.isReplaced && $0.holder == given.holder && $0.info.notBefore <= info.notBefore
+            }
+            try add([given] + before, of: given.holder)
+        }
+        for holder in name {
+            try add(
+                all.filter {
+                    $0.holder == holder || $0.holder.split(separator: "/").dropFirst(2).joined(separator: "/") == holder
+                },
+                of: holder)
+        }
+        return chosen
+    }
+
+    /// Without the list, a cluster that is restored on new machines would admit the revoked certificates.
+    private func updateBundles(in folder: BundleFolder) {
+        guard folder.exists, PlainFile.absolute(crl) == PlainFile.absolute(folder.file("crl.pem")) else { return }
+        do { try BundleCommand.local { try folder.addLists() } } catch {
+            Console.error("the bundles lack the list: \(error). Then run `raft bundle update`")
+        }
+    }
+
+    private func send(_ options: ClientOptions) async throws {
+        let lists = Array(try PlainFile.text(crl).utf8)
+        let answers = try await options.withAdmin { client, context in
+            await client.askEach(context.endpoints) { try await client.addRevocations(lists, at: $0) }
+        }
+        for (endpoint, result) in answers {
+            let answer = CertReload.Answer(
+                endpoint: endpoint, result: result.map { ($0.certificates, $0.droppedCount) })
+            try Console.out(answer.line + "\n", orExitWith: .unwritten)
+        }
+        guard let error = answers.compactMap(\.result.failure).first else { return }
+        let failure = Failure(error)
+        let advice =
+            answers.allSatisfy { $0.result.failure != nil }
+            ? "no member has the list; repeat the command"
+            : "the others pass the list on, but a member before 0.5.0 needs the file and --crl"
+        throw Failure(failure.code, "\(failure.message); \(advice)")
     }
 }

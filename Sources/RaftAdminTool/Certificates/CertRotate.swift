@@ -4,7 +4,9 @@ struct CertRotate: ParsableCommand {
         abstract: "Replace a certificate and its key with a new pair.",
         discussion: """
             The new certificate has the same identity and hosts as the old one, which may have expired. A running node loads \
-            it within a second. If anything is wrong with it, the node keeps the old one and `raft status` shows the problem.
+            it within a second. If anything is wrong with it, the node keeps the old one and `raft status` shows the problem. \
+            The old certificate stays valid, and is kept in the folder `replaced` beside the authority's key. If its key has \
+            leaked, hand out the new pair, and then run `raft cert revoke FILE --earlier`.
 
               raft cert rotate --cert node-1.pem --key node-1-key.pem
 
@@ -21,14 +23,10 @@ struct CertRotate: ParsableCommand {
     func validate() throws { try CertIssue.checkDays(days) }
 
     func run() throws {
-        let new: CertificateInfo
-        do throws(RaftError) {
-            let authority = try CertificateAuthority(certificate: ca, key: caKey)
-            new = try authority.renew(certificate: cert, key: key, validity: .seconds(days * 86_400))
-        } catch {
-            throw Failure(error)
+        let (old, new, problem) = try BundleCommand.local {
+            try AuthorityFolder(certificate: ca, key: caKey).rotate(certificate: cert, key: key, days: days)
         }
-        try Console.out(
-            "\(new.uris.first ?? "") until \(CertInspect.time(new.notAfter))\n", orExitWith: .unwritten)
+        try Console.out("\(new.uris.first ?? "") until \(CertInspect.time(new.notAfter))\n", orExitWith: .unwritten)
+        if let problem { Console.error("the old certificate is not kept: \(problem); its serial is \(old.serial)") }
     }
 }

@@ -58,7 +58,8 @@ struct Installation {
             )
         }
         // Certificates may have been renewed since, and settings corrected.
-        let isKept = try isSame && !replacing && trusts(bundle) && bundle.names.allSatisfy { try text($0) != nil }
+        let isKept =
+            try isSame && !replacing && trusts(bundle) && BundleFile.nodeFiles.allSatisfy { try text($0) != nil }
         if !isKept {
             for name in Set(BundlePlan.ownVariables + settings.keys).sorted() { variables[name] = settings[name] }
             if variables["RAFT_DATA"] == nil { variables["RAFT_DATA"] = Self.data }
@@ -81,6 +82,7 @@ struct Installation {
             try write(bundle, keysFor: service, replacing: replacing)
             try PlainFile.replace(file("raft.env"), with: variables.text, mode: 0o640)
         }
+        try addLists(of: bundle)
         if let program = bundle.program { try installUnit(of: program, for: service, replacing: replacing) }
         // A folder elsewhere may be a disk that is not mounted.
         if let folder = variables["RAFT_BACKUP"], folder.split(separator: "/").dropLast() == ["var", "lib", "raft"],
@@ -137,8 +139,14 @@ struct Installation {
     }
 
     private func trusts(_ bundle: BundleFile) throws(Failure) -> Bool {
-        guard let authority = bundle.files["ca.pem"] else { return false }
-        return try text("ca.pem")?.contains(authority) == true
+        try text("ca.pem")?.contains(bundle.trust.authorities) == true
+    }
+
+    /// Lists only revoke, so they are added even to files that are kept.
+    private func addLists(of bundle: BundleFile) throws(Failure) {
+        guard case let lists = bundle.trust.lists, !lists.isEmpty, let old = try text("ca.pem"), !old.contains(lists)
+        else { return }
+        try PlainFile.replace(file("ca.pem"), with: old + "\n" + lists, mode: 0o644)
     }
 
     private func write(_ bundle: BundleFile, keysFor owner: FileOwner?, replacing: Bool) throws {

@@ -1,0 +1,73 @@
+internal import RaftPlatform
+
+#if canImport(FoundationEssentials)
+    internal import FoundationEssentials
+#else
+    internal import Foundation
+#endif
+
+/// The folder of an authority's key. It has the certificates in use, and in `replaced` the earlier ones: they stay valid until
+/// they expire, so they must stay revocable.
+struct AuthorityFolder {
+    struct Issued {
+        let path: String
+        let info: CertificateInfo
+        let isReplaced: Bool
+
+        var holder: String { info.uris.first ?? info.subject }
+    }
+
+    let authority: CertificateAuthority
+    let path: String
+    private var replaced: String { path + "/replaced" }
+
+    init(certificate: String, key: String) throws(RaftError) {
+        authority = try CertificateAuthority(certificate: certificate, key: key)
+        path = URL(fileURLWithPath: key).deletingLastPathComponent().path
+    }
+
+    /// The authority's certificates that have not expired.
+    func issued() -> [Issued] {
+        [path, replaced].flatMap { folder in
+            let names = (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []
+            return names.sorted().filter { $0.hasSuffix(".pem") }.compactMap { name -> Issued? in
+                let file = "\(folder)/\(name)"
+                guard authority.hasIssued(file), let info = try? CertificateInfo.inspect(file),
+                    info.notAfter >= TLSContext.now
+                else { return nil }
+                return Issued(path: file, info: info, isReplaced: folder == replaced)
+            }
+        }
+    }
+
+    /// Replaces a certificate and its key, after it has copied the certificate.
+    ///
+    /// - Returns: also why there is no copy, if the folder cannot be written.
+    func rotate(certificate: String, key: String, days: Int) throws(RaftError) -> (
+        old: CertificateInfo, new: CertificateInfo, problem: String?
+    ) {
+        let old = try CertificateInfo.inspect(certificate)
+        var problem: String?
+        do { try keep(certificate, old) } catch { problem = error.message }
+        return (
+            old, try authority.renew(certificate: certificate, key: key, validity: .seconds(days * 86_400)), problem
+        )
+    }
+
+    private func keep(_ file: String, _ info: CertificateInfo) throws(Failure) {
+        guard info.notAfter >= TLSContext.now else { return }
+        guard mkdir(replaced, 0o755) == 0 || errno == EEXIST else { throw .system("create", replaced) }
+        // Without a key that the file may hold.
+        let end = "-----END CERTIFICATE-----"
+        let lines = try PlainFile.text(file).split(whereSeparator: \.isNewline)
+            .drop { !$0.contains("-----BEGIN CERTIFICATE-----") }.prefix { !$0.contains(end) }
+        try PlainFile.replace(
+            "\(replaced)/\(info.serial).pem", with: lines.joined(separator: "\n") + "\n\(end)\n", mode: 0o644)
+        for name in (try? FileManager.default.contentsOfDirectory(atPath: replaced)) ?? [] {
+            guard let other = try? CertificateInfo.inspect("\(replaced)/\(name)"), name == other.serial + ".pem",
+                other.notAfter < TLSContext.now - 30 * 86_400
+            else { continue }
+            unlink("\(replaced)/\(name)")
+        }
+    }
+}

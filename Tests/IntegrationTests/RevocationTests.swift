@@ -1,0 +1,103 @@
+import Foundation
+import TestSupport
+import Testing
+
+@Suite("A revocation reaches every member", .long, .processes, .serialized)
+struct RevocationTests {
+    /// Whether the first key of the administrator, which has leaked, works at one member.
+    private func isAdmitted(at id: Int, _ cluster: ServedCluster, _ command: [String]) async throws -> Bool {
+        let context = """
+            {"cluster": "test", "endpoints": ["\(cluster.addresses[id] ?? "")"], "ca": "ca.pem",
+             "admin": {"certificate": "thief.crt", "key": "thief.key"}}
+            """
+        try context.write(toFile: cluster.file("thief.json"), atomically: true, encoding: .utf8)
+        let ending = try await RaftProgram.run(
+            command + ["--context", "thief.json", "--timeout", "20s"], in: cluster.directory.path)
+        return ending.code == 0
+    }
+
+    @Test(
+        "It is sent to one, and holds on a member that was down, on a new one, and after restarts",
+        arguments: ["raft", "CounterExample"])
+    func everywhere(program: String) async throws {
+        let (cluster, files) = (try await ServedCluster(4), FileManager.default)
+        cluster.program = program
+        let (probe, isServer) = (["cert", "reload"], program == "raft")
+        try await cluster.bootstrap([1, 2, 3])
+        try files.copyItem(atPath: cluster.file("admin-ops.pem"), toPath: cluster.file("thief.crt"))
+        try files.copyItem(atPath: cluster.file("admin-ops-key.pem"), toPath: cluster.file("thief.key"))
+        if isServer { try await cluster.putUntilDone("a", "1") }
+        try await eventually("all are ready") {
+            isServer || (1...3).allSatisfy { cluster.log(of: $0).contains("ready: ") }
+        }
+        #expect(try await isAdmitted(at: 3, cluster, probe))
+        try await cluster.stop(3)
+
+        let own = try await cluster.run("cert", "revoke", "admin-ops.pem", "--context", "only-2.json")
+        #expect(own.code == 1 && own.errors.contains("--earlier") && !files.fileExists(atPath: cluster.file("crl.pem")))
+        try await cluster.require("cert", "rotate", "--cert", "admin-ops.pem", "--key", "admin-ops-key.pem")
+        let sent = try await cluster.require(
+            "cert", "revoke", "--name", "admin/ops", "--earlier", "--context", "only-2.json")
+        #expect(sent.components(separatedBy: "1 revoked").count == 3, "\(sent)")
+        #expect(try await !isAdmitted(at: 2, cluster, probe))
+        try await eventually("node 1 has stored the list") {
+            files.fileExists(atPath: cluster.file("data-1/revocations"))
+        }
+        let hosts = isServer ? [] : ["--members", cluster.members]
+        try await cluster.start(3, data: "data-3", options: hosts)
+        for id in [3, 1] { #expect(try await !isAdmitted(at: id, cluster, probe)) }
+
+        try await cluster.start(
+            4, data: "data-4", options: ["--join"] + hosts)
+        if isServer { try await cluster.require("member", "add", "4", cluster.addresses[4] ?? "", "--wait") }
+        try await eventually("node 4 has stored the list") {
+            files.fileExists(atPath: cluster.file("data-4/revocations"))
+        }
+        for id in 1...4 { try await cluster.stop(id) }
+        try await cluster.start(4, data: "data-4", options: hosts)
+        #expect(try await !isAdmitted(at: 4, cluster, probe))
+        try await cluster.require("cert", "reload", "--context", "only-4.json")
+    }
+
+    @Test("The status names members whose safeguards differ, and the generation")
+    func differences() async throws {
+        let cluster = try await ServedCluster(2)
+        try await cluster.start(1, data: "data-1", "--bootstrap", "--members", cluster.members, "--audit", "audit")
+        try await cluster.start(2, data: "data-2", "--bootstrap", "--members", cluster.members)
+        try await cluster.putUntilDone("a", "1")
+        let status = try await cluster.require("status")
+        #expect(status.contains("the audit files differ: on on node 1; off on node 2\ngeneration "), "\(status)")
+
+        try FileManager.default.removeItem(atPath: cluster.file("audit"))
+        try await cluster.require("cert", "reload")
+        #expect(try String(contentsOfFile: cluster.file("audit"), encoding: .utf8).contains("reload"))
+    }
+
+    @Test("A restored cluster removes no backup of the original, and a drill makes none", arguments: [false, true])
+    func drill(isMarked: Bool) async throws {
+        let (cluster, files) = (try await ServedCluster(2), FileManager.default)
+        try files.createDirectory(atPath: cluster.file("backups"), withIntermediateDirectories: true)
+        func backups() throws -> Set<String> {
+            Set(try files.contentsOfDirectory(atPath: cluster.file("backups")).filter { $0.hasSuffix(".snapshot") })
+        }
+        let settings = ["--backup", "backups", "--every", "1s", "--keep", "1"]
+        try await cluster.start(1, data: "data-1", options: ["--bootstrap", "--members", cluster.list([1])] + settings)
+        try await eventually("a backup") { try !backups().isEmpty }
+        try await cluster.stop(1)
+        let original = try backups()
+        let restore = try await RaftProgram.run(
+            ["snapshot", "restore", "backups/\(try #require(original.first))", "--id", "2", "--cluster", "test"]
+                + ["--data", "data-2", "--members", cluster.list([2])] + (isMarked ? ["--drill"] : []),
+            in: cluster.directory.path)
+        #expect(restore.code == 0 && restore.errors.contains("keeps serving") != isMarked, "\(restore.errors)")
+        let generation = try #require(restore.text.firstMatch(of: /generation id (\w+)/)).1
+        try await cluster.start(2, data: "data-2", options: settings)
+        try await eventually("the status shows the generation, and two backups or the reason for none") {
+            let status = try await cluster.require("status", "--context", "only-2.json")
+            let madeCount = cluster.log(of: 2).components(separatedBy: "is complete and verified").count - 1
+            return status.hasSuffix("generation \(generation)\(isMarked ? ", a drill" : "")\n")
+                && (isMarked ? status.contains("makes no backups: it belongs to a drill") : madeCount >= 2)
+        }
+        #expect(try isMarked ? backups() == original : backups().isStrictSuperset(of: original))
+    }
+}
