@@ -29,7 +29,8 @@ struct CallerTests {
             .filter { !$0.hasPrefix("Auth/") }
         }
         let seen: Set<Substring> = ["MemberList", "Check", "Alarm", "Status"]
-        for (role, expected) in [CertificateRole.observer: seen, .backup: seen.union(["Snapshot"])] {
+        let permissions: Set<Substring> = ["AuthStatus", "UserList", "UserGet", "RoleList", "RoleGet"]
+        for (role, expected) in [CertificateRole.observer: seen.union(permissions), .backup: seen.union(["Snapshot"])] {
             let allowed = methods.filter { $0.callers.contains(role) }.compactMap { $0.name.split(separator: "/").last }
             #expect(Set(allowed) == expected)
         }

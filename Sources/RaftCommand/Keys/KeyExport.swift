@@ -37,6 +37,7 @@ struct KeyExport: AsyncParsableCommand, TakesBytes {
     }
 
     private func exportCluster() async throws {
+        var leasedCount = 0
         let exported: Int? = try await options.withClient(.client) { client, _ in
             var rest = range
             var count = 0
@@ -45,11 +46,17 @@ struct KeyExport: AsyncParsableCommand, TakesBytes {
                 let lines = page.entries.map { KeyLines.text($0, namesLease: past.revision != nil) }
                 guard try Console.outPart(lines.joined()) else { return nil }
                 count += page.entries.count
+                if past.revision == nil { leasedCount += page.entries.count { $0.lease != nil } }
                 guard page.hasMore, let last = page.entries.last else { return count }
                 rest.from = last.key + [0]
             }
         }
-        if let exported { report(exported, of: past.revision) }
+        guard let exported else { return }
+        report(exported, of: past.revision)
+        guard leasedCount > 0 else { return }
+        Console.error(
+            "\(leasedCount) keys have a lease, and an import would make them permanent; with --revision the lines name the leases"
+        )
     }
 
     private func page(of range: KeyRange, _ client: KeyValueClient) async throws -> KeyValuePage {

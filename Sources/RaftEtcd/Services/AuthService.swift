@@ -26,15 +26,15 @@ struct AuthService {
             isOwn: IsOwn? = nil, _ write: @escaping Write
         ) {
             calls.register(
-                "etcdserverpb.Auth/\(method)", isOwn == nil ? Callers.administrators : Callers.all,
-                pages: ["auth/\(page)"],
-                request, response,
+                "etcdserverpb.Auth/\(method)", isOwn == nil ? Callers.administrators : Callers.all, also: [.observer],
+                pages: ["auth/\(page)"], request, response,
                 .unary { [backend] call in
                     backend.accessRules(for: call.caller) { result in
                         call.answering { () throws(RPCStatus) in
                             let (rules, name) = (try result.get(), try AuthRequest.names(call.request).first)
                             let principal = call.caller.principal
-                            guard principal.role == .admin || isOwn?(rules, name, principal.name) == true else {
+                            let seesAll = principal.role == .admin || principal.certificateRole == .observer
+                            guard seesAll || isOwn?(rules, name, principal.name) == true else {
                                 throw backend.refusal(of: principal, "reading the permissions of others")
                             }
                             var fields = WireWriter()
