@@ -56,7 +56,8 @@ struct OutputTests {
                 == "THROUGH  BYTES  MEMBERS  FILE\n40@3     10     1, 2     f\n")
         manifest.configuration = try ClusterConfiguration(voters: [.init(id: 1, address: "a:1")])
         #expect(
-            SnapshotInspect<KeyValueData>.json("f", .success(manifest)).text.hasSuffix(#"],"leaseMilliseconds":null,"generation":"5"}"#))
+            SnapshotInspect<KeyValueData>.json("f", .success(manifest)).text.hasSuffix(
+                #"],"leaseMilliseconds":null,"generation":"5"}"#))
         #expect(
             SnapshotInspect<KeyValueData>.json("f", .failure(RaftError(.corrupt, "bad"))).text
                 == #"{"file":"f","damage":"bad"}"#)

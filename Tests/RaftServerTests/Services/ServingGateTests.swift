@@ -14,7 +14,9 @@ import Testing
 @Suite("A member that must not serve", .live, .timeLimit(.minutes(20)))
 struct ServingGateTests {
     /// Every other method of the node's tables must be refused, so a new one is either behind the gate or listed here.
-    static let served: Set = ["Status", "ChangeMembership", "TransferLeadership", "ReloadCertificates", "AddRevocations", "PushSnapshot"]
+    static let served: Set = [
+        "Status", "ChangeMembership", "TransferLeadership", "ReloadCertificates", "AddRevocations", "PushSnapshot",
+    ]
 
     let lab: ServiceLab
     init() throws { lab = try ServiceLab() }
