@@ -5,6 +5,11 @@ internal import Raft
 
 /// What a host has found out about the groups of which it has no replica.
 struct Inventory {
+    struct Item {
+        let name: String
+        let reason: String?
+    }
+
     /// The names that it has to ask about, or that their leaders expect here, with the reason. Those without one do not
     /// count until they are answered.
     fileprivate var open: [String: String?] = [:]
@@ -31,7 +36,9 @@ extension GroupHost {
     private static var maximumQuestionCount: Int { 256 }
 
     /// Why a replica does not count; nil if it does.
-    func lack(of replica: Replica, _ summary: ReplicaSummary) -> String? {
+    ///
+    /// - Parameter grace: how long a sound replica may be without a leader.
+    func lack(of replica: Replica, _ summary: ReplicaSummary, now: Instant, grace: Duration) -> String? {
         if summary.hasEnded { return nil }
         // It has moved away, and is about to end.
         if !summary.isMember, replica.move == nil, replica.soundAt != nil { return nil }
@@ -39,20 +46,17 @@ extension GroupHost {
         if let source = replica.move?.source, source != id, stopReason(of: replica.name) == nil,
             let peer = connections.peers[source], peer.isReachable, peer.beat?.isStalled == false
         {
-            (replica.soundAt, replica.isCaughtUp, replica.transport.hasReceivedSnapshot) = (loop.now, true, false)
+            (replica.soundAt, replica.isCaughtUp, replica.transport.hasReceivedSnapshot) = (now, true, false)
             return nil
         }
         guard summary.role != .stopped, summary.hasLeader else {
             // Groups begin, end and change their leaders all the time on sound hosts.
-            let grace = connections.timing.electionTimeout.upperBound
-            if stopReason(of: replica.name) == nil, replica.soundAt.map({ loop.now - $0 < grace }) == true {
-                return nil
-            }
+            if let soundAt = replica.soundAt, now - soundAt < grace, stopReason(of: replica.name) == nil { return nil }
             replica.isCaughtUp = false
             return summary.role == .stopped ? "its replica does not run" : "it knows no leader"
         }
         let reason = lack(ofLed: replica, summary)
-        replica.soundAt = reason == nil ? loop.now : nil
+        replica.soundAt = reason == nil ? now : nil
         return reason
     }
 
@@ -71,32 +75,38 @@ extension GroupHost {
     private static var catchingUp: String { "its replica is catching up" }
 
     /// Asks about what is in doubt, and returns in how many groups this host lacks something, and why it is not ready.
-    func takeInventory(_ lacking: [(replica: Replica, reason: String)]) -> (count: Int, reason: String?) {
+    func takeInventory(_ lacking: [Inventory.Item]) -> (count: Int, reason: String?) {
         noteConnections()
         if !inventory.isBegun {
             inventory.isBegun = true
             for name in settings.layout?.names ?? [] { inventory.noteCall(about: name) }
         }
         for name in inventory.open.keys where replicas[name] != nil { inventory.open.removeValue(forKey: name) }
-        var all: [(name: String, reason: String?)] = lacking.map { ($0.replica.name, $0.reason) }
-        all = (all + inventory.open.map { ($0, $1) }).sorted { $0.name < $1.name }
-        for _ in all.indices where inventory.questionCount < Self.maximumQuestionCount {
-            inventory.position = (inventory.position + 1) % all.count
-            let (name, reason) = all[inventory.position]
-            guard let replica = replicas[name] else {
-                ask(about: name)
-                continue
-            }
-            if reason == Self.catchingUp, !isOverloaded { read(replica) }
+        let all = lacking + inventory.open.map(Inventory.Item.init)
+        if !inventory.open.isEmpty || !isOverloaded && lacking.contains(where: { $0.reason == Self.catchingUp }) {
+            inquire(all.sorted { $0.name < $1.name })
         }
-        let reasons = all.compactMap { name, reason in reason.map { "in group \(name), \($0)" } }
-        if let first = reasons.first {
-            return (reasons.count, first + (reasons.count > 1 ? "; \(reasons.count) groups lack this host" : ""))
+        let counted = all.lazy.filter { $0.reason != nil }
+        if let first = counted.min(by: { $0.name < $1.name }), let reason = first.reason, case let count = counted.count
+        {
+            return (count, "in group \(first.name), \(reason)" + (count > 1 ? "; \(count) groups lack this host" : ""))
         }
         if lacksDeletedNames { return (0, "it is learning the names of deleted groups") }
         guard isStarted else { return (0, "it is starting") }
         guard settings.layout == nil, !inventory.isHeard else { return (0, nil) }
         return (0, inventory.connectedSince == nil ? "it reaches too few other hosts" : "it is starting")
+    }
+
+    private func inquire(_ all: [Inventory.Item]) {
+        for _ in all.indices where inventory.questionCount < Self.maximumQuestionCount {
+            inventory.position = (inventory.position + 1) % all.count
+            let item = all[inventory.position]
+            guard let replica = replicas[item.name] else {
+                ask(about: item.name)
+                continue
+            }
+            if item.reason == Self.catchingUp, !isOverloaded { read(replica) }
+        }
     }
 
     /// Without a layout, only their calls tell this host of the groups that it has lost.

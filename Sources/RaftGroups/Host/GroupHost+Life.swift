@@ -122,7 +122,7 @@ extension GroupHost {
         _ founding: ClusterConfiguration, _ name: String, ballot: UInt64, of hosts: [NodeID], isPromised: Bool = false,
         _ done: @escaping @Sendable (String?) -> Void
     ) {
-        let writing = hosts.filter { ($0 == id ? connections.beat : connections.peers[$0]?.beat)?.isStalled != true }
+        let writing = hosts.filter { beat(of: $0)?.isStalled != true }
         connections.askAll(.claim(ballot: ballot, isPromised ? founding : nil), name, of: writing) {
             [self] reports, _ in
             let obstacle = FoundingRules.obstacle(

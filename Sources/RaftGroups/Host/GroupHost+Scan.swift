@@ -19,13 +19,16 @@ extension GroupHost {
     /// Returns the replicas that lead.
     @discardableResult
     func scanReplicas() -> [Replica] {
-        var (counted, leading, troubled): (HostStatus, [Replica], [Replica]) = (HostStatus(), [], [])
-        let (now, patience) = (loop.now, patience)
+        var (counted, leading): (HostStatus, [Replica]) = (HostStatus(), [])
+        var troubled = LongestWaiting(limit: Self.maximumActionCount)
+        let (now, patience, grace) = (loop.now, patience, longestTimeout)
         var (arrived, joined): ([Replica], [Replica]) = ([], [])
-        var lacking: [(replica: Replica, reason: String)] = []
+        var lacking: [Inventory.Item] = []
         for replica in replicas.values {
             let summary = replica.node?.withStatus { ReplicaSummary($0) } ?? ReplicaSummary()
-            if let reason = lack(of: replica, summary) { lacking.append((replica, reason)) }
+            if let reason = lack(of: replica, summary, now: now, grace: grace) {
+                lacking.append(Inventory.Item(name: replica.name, reason: reason))
+            }
             if summary.isResting { counted.restingCount += 1 }
             if summary.role == .stopped {
                 counted.stoppedCount += 1
@@ -56,7 +59,7 @@ extension GroupHost {
             let isDue =
                 summary.hasEnded || summary.isRemoved || replica.isUrgent || hasNews
                 || now - replica.reconciledAt >= patience * (1 << min(replica.vainCheck.count, 2))
-            if isDue, !replica.isChecking { troubled.append(replica) }
+            if isDue, !replica.isChecking { troubled.offer(replica.name, since: replica.reconciledAt) }
         }
         (counted.groupCount, counted.leaderCount, counted.isDraining) = (replicas.count, leading.count, isDrained)
         (counted.misplaced, counted.isRetired) = (misplacedGroups(among: leading), connections.beat.isRetired)
@@ -66,7 +69,7 @@ extension GroupHost {
         (counted.liveLogBytes, counted.memoryBytes) = (log.liveBytes, budget.usedByteCount)
         counted.problem = problem
         (counted.missingCount, counted.lack) = takeInventory(lacking)
-        counted.lackingGroups = Set(lacking.map(\.replica.name))
+        counted.lackingGroups = Set(lacking.lazy.map { $0.name })
         published.withLock { $0 = counted }
         (connections.beat.leaderCount, connections.beat.isDraining) = (
             leading.count, isDrained || isStopping || connections.beat.isStalled || connections.beat.isRetired
@@ -76,8 +79,9 @@ extension GroupHost {
             (memory[generationOf: replica.incarnation], replica.isGenerationNoted) = (generation, true)
         }
         for replica in arrived.sorted(by: { $0.name < $1.name }) { endMove(of: replica) }
-        troubled.sort { ($0.reconciledAt, $0.name) < ($1.reconciledAt, $1.name) }
-        for replica in troubled.prefix(isOverloaded ? 4 : Self.maximumActionCount) { reconcile(replica) }
+        for name in troubled.names.prefix(isOverloaded ? 4 : Self.maximumActionCount) {
+            if let replica = replicas[name] { reconcile(replica) }
+        }
         avoidUnfitHosts(leading)
         handOver(stalled: counted.stalledGroups)
         balance(&leading)

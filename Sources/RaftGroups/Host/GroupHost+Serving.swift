@@ -257,7 +257,7 @@ extension GroupHost {
                 case .refuse(let error): answer(.failure(error))
                 case .change(.add) where configuration.policy.durableZones > 1:
                     // Its zone may be the only one left for a copy of the entry that adds it.
-                    let zone = (target == id ? connections.beat : connections.peers[target]?.beat)?.zone
+                    let zone = beat(of: target)?.zone
                     change(
                         name, .add(target, address: address, promotedWhenReady: false, zone: zone, isWitness: false),
                         since: entry, answer)
@@ -285,7 +285,7 @@ extension GroupHost {
 
     /// Nil unless one of the hosts is retired.
     func refusal(ofRetired hosts: [NodeID]) -> RaftError? {
-        hosts.first { ($0 == id ? connections.beat : connections.peers[$0]?.beat)?.isRetired == true }.map {
+        hosts.first { beat(of: $0)?.isRetired == true }.map {
             RaftError(
                 .invalidConfiguration,
                 "host \($0) is retired, and gets no replicas; choose another, or run `raft group drain \($0) --end`")

@@ -94,7 +94,7 @@ extension GroupHost {
         for step in steps { make(step, layout.names[step.group], voters: groups[step.group].voters, all) }
     }
 
-    private func beat(of host: NodeID) -> HostBeat? { host == id ? connections.beat : connections.peers[host]?.beat }
+    func beat(of host: NodeID) -> HostBeat? { host == id ? connections.beat : connections.peers[host]?.beat }
 
     private func observe(_ index: Int) -> PlacementRules.Group {
         let reports = planner.reports[index]
