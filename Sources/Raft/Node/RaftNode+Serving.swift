@@ -33,6 +33,7 @@ extension RaftNode {
 
     /// See ``Hello/bootstrap``.
     package var clusterGenerationID: UInt64? { handle.hello.bootstrap }
+    package var generation: ClusterGeneration { handle.generation }
 
     /// Makes the node stop when it meets a member of a generation that has superseded its own.
     ///

@@ -16,7 +16,9 @@ package struct GenerationStart: Hashable, Sendable {
 extension ClusterConfiguration.Removed {
     fileprivate var isStart: Bool { id == GenerationStart.restoreMark || id == GenerationStart.recoveryMark }
     /// Whether this describes the generation, and no member.
-    var isOfGeneration: Bool { isStart || id == ClusterConfiguration.ancestorMark }
+    var isOfGeneration: Bool {
+        isStart || id == ClusterConfiguration.ancestorMark || id == ClusterConfiguration.rankMark
+    }
 }
 
 extension [ClusterConfiguration.Removed] {

@@ -116,7 +116,7 @@ public struct RecoveryPlan: Hashable, Sendable {
         self.id = id
         var removed = Self.removed(survivor, others, parent)
         if let succession {
-            removed = removed.filter { !$0.isOfGeneration } + succession.ancestors(after: old, of: survivor.generation)
+            removed = removed.filter { !$0.isOfGeneration } + succession.records(after: old, of: survivor.generation)
         }
         configuration = try ClusterConfiguration(
             voterSets: [[me]],

@@ -71,11 +71,12 @@ public struct RestorePlan: Hashable, Sendable {
         // What the state holds may need them.
         configuration = try ClusterConfiguration(
             voterSets: members.voterSets, members: members.members,
-            removed: succession.ancestors(after: source.configuration, of: source.bootstrap),
+            removed: succession.records(after: source.configuration, of: source.bootstrap, attempt: attempt),
             policy: source.configuration.policy.versions)
         self.id = id
         // Include the entry, so that a release which chooses another one creates a different cluster.
         for number in [id.index.rawValue, succession.revisionFloor] + configuration.ancestors { origin.put(number) }
+        if let rank = configuration.recordedRank { origin.put(rank) }
         mark = succession.generation(from: StableHash.fnv(origin))
     }
 

@@ -28,13 +28,17 @@ package struct Succession: Hashable, Sendable {
         isDrill ? number & ~Self.markBits | Self.drillMark : number
     }
 
-    /// The records of the generations that stop, oldest first.
-    func ancestors(after old: ClusterConfiguration, of generation: UInt64?) -> [ClusterConfiguration.Removed] {
+    /// The records of the generations that stop, oldest first, and of the new one's rank.
+    func records(
+        after old: ClusterConfiguration, of generation: UInt64?, attempt: UInt64 = 1
+    ) -> [ClusterConfiguration.Removed] {
         let inherited: [UInt64] = supersedesSource ? old.ancestors.reversed() + [generation ?? 0] : []
         var seen: Set<UInt64> = [0]
-        return (inherited + others.sorted()).filter { seen.insert($0).inserted }.suffix(Self.maximumNamedCount).map {
-            .init(id: ClusterConfiguration.ancestorMark, incarnation: Incarnation(rawValue: $0))
-        }
+        let ids = (inherited + others.sorted()).filter { seen.insert($0).inserted }.suffix(Self.maximumNamedCount)
+        var records = ids.map { (ClusterConfiguration.ancestorMark, $0) }
+        let rank = old.rank + min(max(attempt, 1), .max - old.rank)
+        if !ids.isEmpty, rank != ids.count { records.append((ClusterConfiguration.rankMark, rank)) }
+        return records.map { .init(id: $0, incarnation: Incarnation(rawValue: $1)) }
     }
 
     /// Widens a gap after `last`, so that it counts from the floor.
@@ -46,7 +50,7 @@ package struct Succession: Hashable, Sendable {
 
 /// A node that tells peers which generations its cluster has superseded, and learns the same of theirs.
 package protocol SuccessionReceiver: PeerReceiver {
-    var supersededGenerations: [UInt64] { get }
+    var generation: ClusterGeneration { get }
     /// Called on any thread, for a peer whose certificate names this cluster and `peer`.
-    func meet(_ peer: NodeID, superseding generations: [UInt64])
+    func meet(_ peer: NodeID, of generation: ClusterGeneration)
 }

@@ -214,7 +214,7 @@ final class NodeHandle: PeerReceiver, KnowsMembers, Sendable {
         }
         if let theirs = hello.bootstrap, let ours = mine.bootstrap, theirs != ours {
             return .refused(
-                "node \(hello.node) belongs to another cluster of the name \(mine.cluster): one of the two was bootstrapped with other members, restored from another snapshot, or recovered; to join this one, a node needs an empty data directory (its generation is \(String(theirs, radix: 16)), here \(String(ours, radix: 16)))"
+                "node \(hello.node) belongs to another cluster of the name \(mine.cluster): one of the two was bootstrapped with other members, restored from another snapshot, or recovered; to join this one, a node needs an empty data directory (its generation is \(String(theirs, radix: 16)), here \(String(ours, radix: 16))). To replace both, restore every member with --supersede and a higher --attempt"
             )
         }
         if let theirs = hello.history, let ours = mine.history, theirs.isCommitted, ours.isCommitted,
@@ -286,8 +286,14 @@ final class NodeHandle: PeerReceiver, KnowsMembers, Sendable {
 
     private static func otherHistory(_ hello: Hello, than ours: ClusterHistory) -> Admission {
         func hex(_ id: UInt64?) -> String { id.map { String($0, radix: 16) } ?? "none" }
+        let difference = "(\(hex(hello.history?.id)), here \(hex(ours.id)))"
+        guard !IndexGap.isBefore(hello.configuration.index) else {
+            return .refused(
+                "the data of node \(hello.node) is of another history of cluster \(hello.cluster) \(difference): one backup was restored twice with the same options, and each history may have acknowledged writes that the other lacks. To begin at the backup, stop all members and restore each with --supersede and a higher --attempt. To keep one history, use `raft recover` on one of its members"
+            )
+        }
         return .refused(
-            "the data of node \(hello.node) is of another history of cluster \(hello.cluster) (\(hex(hello.history?.id)), here \(hex(ours.id))): some members were bootstrapped a second time with the same list, and each history has acknowledged writes that the other lacks. Keep one of the two: remove each node of the other one and add it again with an empty data directory. To keep a history that has lost its majority, stop all nodes and use `raft recover` on the data of one of its members"
+            "the data of node \(hello.node) is of another history of cluster \(hello.cluster) \(difference): some members were bootstrapped a second time with the same list, and each history has acknowledged writes that the other lacks. Keep one of the two: remove each node of the other one and add it again with an empty data directory. To keep a history that has lost its majority, stop all nodes and use `raft recover` on the data of one of its members"
         )
     }
 
@@ -370,14 +376,15 @@ extension NodeHandle: RejoinAuthority {
 }
 
 extension NodeHandle: SuccessionReceiver {
-    var supersededGenerations: [UInt64] { published.withLock { $0.configuration }?.ancestors ?? [] }
+    var generation: ClusterGeneration {
+        let (id, configuration) = published.withLock { ($0.hello.bootstrap, $0.configuration) }
+        return ClusterGeneration(
+            id: id ?? 0, rank: configuration?.rank ?? 0, superseded: configuration?.ancestors ?? [])
+    }
 
     /// Only a member with data counts. Witnesses and removed members are trusted less, and no recovery begins with them.
-    func meet(_ peer: NodeID, superseding generations: [UInt64]) {
-        let isSuperseded = published.withLock { published in
-            guard !published.hasEnded, let own = published.hello.bootstrap else { return false }
-            return generations.contains(own) && published.configuration?.member(peer)?.isWitness == false
-        }
-        if isSuperseded { successors(peer) }
+    func meet(_ peer: NodeID, of other: ClusterGeneration) {
+        let isTrusted = published.withLock { !$0.hasEnded && $0.configuration?.member(peer)?.isWitness == false }
+        if isTrusted, other.supersedes(generation) { successors(peer) }
     }
 }

@@ -40,6 +40,7 @@ extension ClusterConfiguration {
     var successionText: String {
         guard !ancestors.isEmpty else { return "no generation: the old cluster keeps serving if it runs" }
         let ids = ancestors.map { String($0, radix: 16) }.joined(separator: ", ")
-        return "generation \(ids): old members stop when they meet the new cluster; fence those that cannot reach it"
+        return
+            "generation \(ids), and lower attempts to replace it: old members stop when they meet the new cluster; fence those that cannot reach it"
     }
 }

@@ -72,6 +72,7 @@ extension GroupHost {
 
     /// Can be read on any thread.
     package var generation: HostGeneration { publishedGeneration.withLock { $0 } }
+    package var clusterGeneration: ClusterGeneration { generation.of(directory) }
 
     func heard(of other: HostGeneration, from host: NodeID, mayJoin: Bool) -> Bool {
         guard !isStopping else { return false }

@@ -15,10 +15,14 @@ package struct HostGeneration: Hashable, Sendable {
         (self.id, self.superseded) = (id, Array(superseded.prefix(ClusterConfiguration.maximumMemberCount)))
     }
 
-    /// Whether a host of an earlier generation must stop: this one names it, or is a later attempt to replace the same hosts.
+    /// The generation of the host with this directory.
+    func of(_ directory: Incarnation) -> ClusterGeneration {
+        ClusterGeneration(id: id == 0 ? directory.rawValue : id, rank: id >> 48, superseded: superseded)
+    }
+
+    /// Whether a host of an earlier generation must stop.
     func supersedes(_ earlier: HostGeneration, on directory: Incarnation) -> Bool {
-        superseded.contains(earlier.id == 0 ? directory.rawValue : earlier.id)
-            || id >> 48 > earlier.id >> 48 && superseded.contains(where: earlier.superseded.contains)
+        ClusterGeneration(id: id, rank: id >> 48, superseded: superseded).supersedes(earlier.of(directory))
     }
 
     /// The numbers of this generation's backups, which tell them from others in a folder even if they are encrypted.

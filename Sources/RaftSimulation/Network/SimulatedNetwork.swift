@@ -230,8 +230,8 @@ package final class SimulatedNetwork: @unchecked Sendable {
                 if let caller = own.receiver as? any SuccessionReceiver,
                     let callee = peer.receiver as? any SuccessionReceiver
                 {
-                    callee.meet(link.from.node, superseding: caller.supersededGenerations)
-                    caller.meet(link.to, superseding: callee.supersededGenerations)
+                    callee.meet(link.from.node, of: caller.generation)
+                    caller.meet(link.to, of: callee.generation)
                 }
                 return sever(link, reason)
             case .removed(let reason): return sever(link, reason, isRemoval: true)

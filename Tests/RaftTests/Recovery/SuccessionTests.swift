@@ -54,6 +54,36 @@ struct SuccessionTests {
         #expect(Set(try all.map { try restore($0).mark }).count == 5)
     }
 
+    @Test("A higher attempt supersedes earlier restores and recoveries that it does not know")
+    func attempts() throws {
+        func generation(_ id: UInt64, _ configuration: ClusterConfiguration) -> ClusterGeneration {
+            ClusterGeneration(id: id, rank: configuration.rank, superseded: configuration.ancestors)
+        }
+        func restored(_ succession: Succession, attempt: UInt64) throws -> ClusterGeneration {
+            let plan = try restore(succession, attempt: attempt)
+            return generation(plan.mark, plan.configuration)
+        }
+        var replacing = Succession(supersedesSource: true)
+        let (first, second) = (try restored(replacing, attempt: 1), try restored(replacing, attempt: 2))
+        let recovered = generation(6, try recover(replacing).configuration)
+        #expect(second.supersedes(first) && second.supersedes(recovered) && !second.supersedes(second))
+        #expect(!first.supersedes(second) && !first.supersedes(recovered) && !recovered.supersedes(first))
+        let aside = try restored(Succession(supersedesSource: false), attempt: 3)
+        #expect(!aside.supersedes(first) && !second.supersedes(aside))
+        replacing.others = [second.id]
+        let naming = try restored(replacing, attempt: 1)
+        #expect(naming.supersedes(second) && !second.supersedes(naming))
+    }
+
+    @Test("Release 0.4.0 finds only superseded generations in the bytes of one, and its own bytes are understood")
+    func bytes() throws {
+        let generation = ClusterGeneration(id: 9, rank: 2, superseded: [5, 4])
+        #expect(ClusterGeneration(decoding: generation.encoded) == generation)
+        var reader = ByteReader(generation.encoded.dropFirst(10), of: "generations")
+        while let number = try? reader.take(UInt64.self) { #expect(number != generation.id) }
+        #expect(ClusterGeneration(decoding: generation.encoded.dropLast(24)) == .init(id: 0, superseded: [5, 4]))
+    }
+
     @Test("A log begins above the earlier attempts, and above its floor")
     func indexes() throws {
         var succession = Succession(supersedesSource: false)
@@ -77,8 +107,8 @@ struct SuccessionTests {
         handle.publish(status, configurationID: last, clusterGenerationID: 5)
         let met = Locked<[NodeID]>([])
         handle.successors.set { peer in met.withLock { $0.append(peer) } }
-        handle.meet(2, superseding: [4])
-        for peer: NodeID in [2, 3, 9] { handle.meet(peer, superseding: [4, 5]) }
+        handle.meet(2, of: ClusterGeneration(id: 6, superseded: [4]))
+        for peer: NodeID in [2, 3, 9] { handle.meet(peer, of: ClusterGeneration(id: 6, superseded: [4, 5])) }
         #expect(met.withLock { $0 } == [2])
     }
 

@@ -57,8 +57,10 @@ enum PartTargets {
     private static let superseded = Reader([SupersededList.of(Successor([5, 6]))]) { input in
         let receiver = Successor([])
         SupersededList.deliver(input, from: try Principal(uri: "raft://prod/peer/1"), to: receiver)
-        _ = try accepted(receiver.supersededGenerations.first)
-        require(input.starts(with: SupersededList.of(receiver)), "read as \(receiver.supersededGenerations)")
+        let read = receiver.generation
+        _ = try accepted(read.superseded.first)
+        let isWhole = read.superseded.count <= Succession.maximumNamedCount
+        require(!isWhole || ClusterGeneration(decoding: SupersededList.of(receiver)) == read, "read as \(read)")
     }
 
     /// An append whose entries are compressed, if the system has the library.
@@ -91,12 +93,12 @@ enum PartTargets {
 private final class Successor: SuccessionReceiver {
     let hello = Hello(
         cluster: "prod", node: 2, incarnation: Incarnation(rawValue: 7), bootstrap: 5, configuration: .zero)
-    private let generations: Locked<[UInt64]>
+    private let generations: Locked<ClusterGeneration>
 
-    init(_ generations: [UInt64]) { self.generations = Locked(generations) }
+    init(_ ids: [UInt64]) { generations = Locked(ClusterGeneration(id: 5, rank: 2, superseded: ids)) }
 
-    var supersededGenerations: [UInt64] { generations.withLock { $0 } }
-    func meet(_ peer: NodeID, superseding generations: [UInt64]) { self.generations.withLock { $0 = generations } }
+    var generation: ClusterGeneration { generations.withLock { $0 } }
+    func meet(_ peer: NodeID, of generation: ClusterGeneration) { generations.withLock { $0 = generation } }
     func admit(_ hello: Hello) -> Admission { .accepted }
     func receive(_ request: PeerRequest, reply: any ReplyPath) {}
 }
