@@ -125,6 +125,7 @@ final class GroupServer<Node: ServingNode>: Sendable {
 
     /// Returns once all replicas have started. Call ``close()`` in the end.
     func start() async {
+        shared.server.announce { [weak host] in host?.clusterGeneration }
         shared.server.serve(.client, clients.table)
         wire.serve(HostWire.inGroup, clients.serveHost)
         let backupService = HostBackupService(host, wire)

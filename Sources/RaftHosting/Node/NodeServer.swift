@@ -138,6 +138,7 @@ package final class NodeServer: Sendable {
         others[configuration.id] = nil
         shared.revocations.exchange.fetch(
             from: others, shared.routes, on: shared.loop.eventLoop, limits: shared.settings.limits)
+        shared.server.announce { [weak node] in node?.generation }
         shared.releaseClients(afterHearing: others.count)
         shared.server.serve(.client, own.clients)
         shared.serve(admin: admin.table) { [weak node] in node?.announceCertificates($0, isUsed: $1) }

@@ -29,7 +29,8 @@ package final class CallRouter: Sendable {
         options: RaftClientOptions
     ) {
         var connector: any Connector = TLSConnector(
-            tls: tls, group: group ?? MultiThreadedEventLoopGroup.singleton, reloads: options.reloadsCertificates)
+            tls: tls, group: group ?? MultiThreadedEventLoopGroup.singleton, reloads: options.reloadsCertificates,
+            generations: GenerationWatch(endpoints: endpoints))
         if let name { connector = GroupConnector(group: name, base: connector) }
         self.init(
             endpoints: endpoints, connector: connector, options: options, clock: SystemClock(),

@@ -66,15 +66,23 @@ struct TLSConnector: Connector {
     let tls: TLSContext
     let group: any EventLoopGroup
     var reloads = false
+    var generations: GenerationWatch?
 
     func connect(
         to endpoint: String, purpose: Purpose, timeout: Duration
     ) async throws(RPCStatus) -> any Channel {
         if reloads { tls.reloadIfChanged() }
-        let connection = try await RPCConnection.connectEagerly(
-            to: endpoint, tls: tls, purpose: purpose, on: group, timeout: timeout)
-        connection.moveBeforeExpiry(reloads: reloads)
-        return connection
+        // An administrator must see every generation.
+        let generations = purpose == .client ? generations : nil
+        do {
+            let connection = try await RPCConnection.connectEagerly(
+                to: endpoint, tls: tls, purpose: purpose, on: group, timeout: timeout, generations: generations)
+            connection.moveBeforeExpiry(reloads: reloads)
+            return connection
+        } catch {
+            generations?.failed(at: endpoint)
+            throw error
+        }
     }
 }
 

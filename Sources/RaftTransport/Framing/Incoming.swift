@@ -23,9 +23,13 @@ struct PeerSettings: Hashable {
     /// The sender's cluster; empty between members, and from releases before 0.3.0.
     var cluster: [UInt8] = []
 
-    /// Three limits, the length of the cluster's name, and that name.
+    /// See ``GenerationDemand``; empty between members, and from releases before 0.5.0.
+    var generation: [UInt8] = []
+
+    /// Three limits, the length of the cluster's name, and that name. If there is a generation, its length and bytes.
     var head: [UInt8] {
         [maximumMessageBytes, maximumCalls, streamCredit, UInt32(cluster.count)].flatMap { Wire.bytes($0) } + cluster
+            + (generation.isEmpty ? [] : Wire.bytes(UInt32(generation.count)) + generation)
     }
 }
 

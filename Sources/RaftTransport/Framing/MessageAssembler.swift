@@ -148,6 +148,8 @@ struct MessageAssembler {
                 streamCredit: try word(UInt32.self))
             if let count: UInt32 = payload.readInteger(endianness: .little), count <= Principal.maximumNameBytes {
                 settings.cluster = payload.readBytes(length: Int(count)) ?? []
+                let length: UInt32? = payload.readInteger(endianness: .little)
+                settings.generation = payload.readBytes(length: Int(length ?? 0)) ?? []
             }
             return .settings(settings)  // later versions may append fields, which are ignored
         case .ping: return .ping(try word(UInt64.self))

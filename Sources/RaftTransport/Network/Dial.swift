@@ -16,6 +16,7 @@ final class Dial: @unchecked Sendable {
     private let limits: TransportLimits
     private let names: NameResolver
     private let isEager: Bool
+    private let generations: GenerationWatch?
     /// Set while the host name is looked up.
     private var inquiry: NameResolver.Inquiry?
     private var completion: (@Sendable (Result<RPCConnection, RPCStatus>) -> Void)?
@@ -24,10 +25,10 @@ final class Dial: @unchecked Sendable {
 
     init(
         to endpoint: String, tls: TLSContext, purpose: Purpose, on eventLoop: any EventLoop, limits: TransportLimits,
-        names: NameResolver = .shared, isEager: Bool = false,
+        names: NameResolver = .shared, isEager: Bool = false, generations: GenerationWatch? = nil,
         completion: @escaping @Sendable (Result<RPCConnection, RPCStatus>) -> Void
     ) {
-        self.isEager = isEager
+        (self.isEager, self.generations) = (isEager, generations)
         self.names = names
         self.endpoint = endpoint
         self.tls = tls
@@ -169,17 +170,19 @@ final class Dial: @unchecked Sendable {
         }
         let connection = Connection(
             outbox, on: eventLoop, principal: established.principal, isServer: false, greets: isEager,
-            isBetweenMembers: purpose == .peer || purpose == .snapshot, limits: limits,
-            side: side)
+            isBetweenMembers: purpose == .peer || purpose == .snapshot,
+            generations: generations?.exchange(with: endpoint, outbox), limits: limits, side: side)
         try? context.pipeline.syncOperations.addHandler(connection, position: .after(after))
         if isEager { ready() }
     }
 
     private var source: ConnectionMover.Source {
-        .init(tls: tls, schedule: limits.moves) { [endpoint, tls, purpose, eventLoop, limits, names] done in
-            Dial(to: endpoint, tls: tls, purpose: purpose, on: eventLoop, limits: limits, names: names) {
-                done(try? $0.get())
-            }.begin(timeout: limits.handshakeTimeout) { _ in nil }
+        .init(tls: tls, schedule: limits.moves) {
+            [endpoint, tls, purpose, eventLoop, limits, names, generations] done in
+            Dial(
+                to: endpoint, tls: tls, purpose: purpose, on: eventLoop, limits: limits, names: names,
+                generations: generations
+            ) { done(try? $0.get()) }.begin(timeout: limits.handshakeTimeout) { _ in nil }
         }
     }
 

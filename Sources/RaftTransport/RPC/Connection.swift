@@ -42,6 +42,7 @@ final class Connection: ChannelInboundHandler, @unchecked Sendable {
     /// The name that both sides must give for their cluster: a certificate that a rule accepts has none. Empty between
     /// members, which compare theirs in the hello.
     private let cluster: [UInt8]
+    private let generations: GenerationExchange?
     /// Nil unless this side serves a client.
     private let memory: ConnectionMemory?
     /// The bytes that the memory account has for this connection's queue.
@@ -95,8 +96,10 @@ final class Connection: ChannelInboundHandler, @unchecked Sendable {
     ///   a server that is about to refuse the connection.
     init(
         _ outbox: Outbox, on eventLoop: any EventLoop, principal: Principal, isServer: Bool, greets: Bool,
-        isBetweenMembers: Bool = false, limits: TransportLimits, side: any ConnectionSide
+        isBetweenMembers: Bool = false, generations: GenerationExchange? = nil, limits: TransportLimits,
+        side: any ConnectionSide
     ) {
+        self.generations = generations
         cluster = isBetweenMembers ? [] : Array(principal.cluster.utf8)
         self.eventLoop = eventLoop
         self.greets = greets
@@ -132,7 +135,7 @@ final class Connection: ChannelInboundHandler, @unchecked Sendable {
         let settings = PeerSettings(
             maximumMessageBytes: UInt32(clamping: limits.maximumMessageBytes),
             maximumCalls: UInt32(clamping: limits.maximumCallsInFlight),
-            streamCredit: UInt32(clamping: limits.streamCredit), cluster: cluster)
+            streamCredit: UInt32(clamping: limits.streamCredit), cluster: cluster, generation: generations?.own ?? [])
         sendUrgent(.init(type: .settings, stream: 0, head: .bytes(settings.head)))
     }
 
@@ -370,6 +373,11 @@ final class Connection: ChannelInboundHandler, @unchecked Sendable {
         if case .settings(let settings) = incoming {
             guard self.settings == nil else { throw MalformedFrame("a second settings frame") }
             guard settings.cluster.isEmpty || settings.cluster == cluster else { return refuse(settings) }
+            if let refusal = generations?.refusal(settings.generation) {
+                // The other side refuses too, so no call is served.
+                isUnread = true
+                return fail(refusal)
+            }
             self.settings = settings
             if !isServer {
                 if !greets { sendSettings() }

@@ -30,9 +30,10 @@ struct GenerationTests {
     }
 
     private func restore(
-        _ backup: String, as name: String, floor: UInt64 = 0, members: [NodeID] = [1]
+        _ backup: String, as name: String, floor: UInt64 = 0, members: [NodeID] = [1],
+        _ succession: Succession = Succession(supersedesSource: false)
     ) throws -> ServerConfiguration {
-        var (generator, succession) = (SystemRandomNumberGenerator(), Succession(supersedesSource: false))
+        var (generator, succession) = (SystemRandomNumberGenerator(), succession)
         succession.revisionFloor = floor
         let list = try ClusterConfiguration(voters: members.map { .init(id: $0, address: "127.0.0.\($0):9") })
         let restore = try OfflineRestore(
@@ -54,6 +55,26 @@ struct GenerationTests {
         #expect(first.revision < second.revision && second.revision < third.revision)
         #expect(third.revision < fourth.revision)
         #expect(try await run(last).revision < fourth.revision + 100)
+    }
+
+    @Test("A client never writes to a drill beside production, and leaves a superseded node", arguments: [false, true])
+    func clients(isDrill: Bool) async throws {
+        var succession = Succession(supersedesSource: !isDrill)
+        succession.isDrill = isDrill
+        let restored = try restore(await run(lab.configuration()).backup, as: "new", succession)
+        let (wanted, other) = isDrill ? (try lab.configuration(), restored) : (restored, try lab.configuration())
+        let file = lab.directory.file
+        let tls = try TLSContext(certificate: file("client.pem"), key: file("client-key.pem"), ca: file("ca.pem"))
+        try await lab.withService(other) { otherService, otherClient in
+            var client: KeyValueClient?
+            try await lab.withService(wanted) { service, wantedClient in
+                client = KeyValueClient(endpoints: [otherService, service].map { "127.0.0.1:\($0.port)" }, tls: tls)
+                while try await wantedClient.get([2]) == nil { _ = try? await client?.put([2], []) }
+            }
+            await #expect(throws: RaftClientError.self) { _ = try await client?.put([3], [], timeout: .seconds(1)) }
+            await client?.close()
+            for key: UInt8 in isDrill ? [2, 3] : [3] { #expect(try await otherClient.get([key]) == nil) }
+        }
     }
 
     @Test("Etcd's clients see another cluster id after a restore, and the same after a restart")

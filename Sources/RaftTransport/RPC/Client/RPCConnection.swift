@@ -62,22 +62,24 @@ public final class RPCConnection: Sendable {
     /// save a round trip. If the server refuses this side's certificate, they fail with `unauthenticated`.
     package static func connectEagerly(
         to endpoint: String, tls: TLSContext, purpose: Purpose, on group: any EventLoopGroup, timeout: Duration,
-        limits: TransportLimits = TransportLimits()
+        limits: TransportLimits = TransportLimits(), generations: GenerationWatch? = nil
     ) async throws(RPCStatus) -> RPCConnection {
         try await connect(
             to: endpoint, tls: tls, purpose: purpose, expecting: { _ in nil }, on: group, timeout: timeout,
-            limits: limits, isEager: true)
+            limits: limits, isEager: true, generations: generations)
     }
 
     private static func connect(
         to endpoint: String, tls: TLSContext, purpose: Purpose, expecting: @escaping @Sendable (Principal) -> String?,
-        on group: any EventLoopGroup, timeout: Duration, limits: TransportLimits, isEager: Bool
+        on group: any EventLoopGroup, timeout: Duration, limits: TransportLimits, isEager: Bool,
+        generations: GenerationWatch? = nil
     ) async throws(RPCStatus) -> RPCConnection {
         let slot = CancellationSlot<Dial> { $0.cancel() }
         let result = await withTaskCancellationHandler {
             await withCheckedContinuation { (reply: CheckedContinuation<Result<RPCConnection, RPCStatus>, Never>) in
                 let dial = Dial(
-                    to: endpoint, tls: tls, purpose: purpose, on: group.next(), limits: limits, isEager: isEager
+                    to: endpoint, tls: tls, purpose: purpose, on: group.next(), limits: limits, isEager: isEager,
+                    generations: generations
                 ) { reply.resume(returning: $0) }
                 dial.begin(timeout: timeout, expecting: expecting)
                 slot.fill(dial)

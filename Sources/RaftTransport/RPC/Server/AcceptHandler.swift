@@ -54,7 +54,8 @@ final class AcceptHandler: ChannelInboundHandler, RemovableChannelHandler {
             place, isPeer: isPeer, channel: context.channel, ending: .gracefully(outbox))
         let connection = Connection(
             outbox, on: context.eventLoop, principal: established.principal, isServer: true, greets: refusal == nil,
-            isBetweenMembers: isPeer, limits: server.limits, side: side)
+            isBetweenMembers: isPeer, generations: isPeer ? nil : server.generation.map(GenerationExchange.serving),
+            limits: server.limits, side: side)
         try? context.pipeline.syncOperations.addHandler(connection, position: .after(self))
         if let refusal {
             server.refuse(.places, "\(refusal) (\(established.principal))", context.channel)

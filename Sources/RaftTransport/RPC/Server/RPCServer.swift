@@ -34,6 +34,7 @@ public final class RPCServer: Sendable {
         /// its connection is only closed.
         var roles: [ApplicationProtocol: Set<CertificateRole>] = [:]
         var onRefusal: (@Sendable (_ address: String, _ reason: String) -> Void)?
+        var generation: (@Sendable () -> ClusterGeneration?)?
         var listener: (any Channel)?
         var refusesMembers = false
         /// The connections of clients that wait; nil while they are served at once.
@@ -154,6 +155,13 @@ public final class RPCServer: Sendable {
             ($0.roles[.peer], $0.roles[.snapshot]) = ([], [])
         }
     }
+
+    /// Tells each new client the generation that it has reached.
+    package func announce(_ generation: @escaping @Sendable () -> ClusterGeneration?) {
+        state.withLock { $0.generation = generation }
+    }
+
+    var generation: ClusterGeneration? { state.withLock { $0.generation }?() }
 
     /// Lets the connections of all but members wait after their handshake, until ``releaseClients()``.
     package func holdClients() { state.withLock { $0.held = $0.held ?? [] } }
