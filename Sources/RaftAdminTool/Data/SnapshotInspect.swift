@@ -45,11 +45,11 @@ struct SnapshotInspect<Server: ServerData>: ParsableCommand {
         let backup = try BackupFile(file)
         if let hosts = try backup.ofHosts() { return try show(hosts, of: file, named: backup.name) }
         let manifest: SnapshotManifest
-        let time: Int64?
+        let label: BackupLabel?
         var summary: (any StateSummary)?
         do throws(RaftError) {
             let snapshot = try SavedSnapshot(backup.path)
-            (manifest, time) = (snapshot.manifest, snapshot.time)
+            (manifest, label) = (snapshot.manifest, snapshot.label)
             let progress = ProgressLine()
             if try Server.isKeyValue(snapshot.reader) {
                 summary = try Server.summary(of: snapshot.reader) {
@@ -74,7 +74,8 @@ struct SnapshotInspect<Server: ServerData>: ParsableCommand {
             }
             let table = Table(
                 rows: [
-                    ["date", Self.date(time, of: file)], ["through", "\(manifest.last)"],
+                    ["date", Self.date(label?.time, of: file)], ["through", "\(manifest.last)"],
+                    ["cluster", label?.cluster ?? "not recorded"],
                     ["generation", manifest.bootstrap.map(SafeguardView.text(ofGeneration:)) ?? "not recorded"],
                     ["members", "\(manifest.configuration)"],
                 ]
@@ -85,30 +86,32 @@ struct SnapshotInspect<Server: ServerData>: ParsableCommand {
                 JSON.Field("keys", .number(summary.map { UInt64($0.keyCount) })),
                 .init("keyValueBytes", .number(summary.map { UInt64($0.byteCount) })),
                 .init("leases", .number(summary.map { UInt64($0.leaseCount) })),
-                .init("date", .string(time.map(UTC.text))),
+                .init("date", .string((label?.time).map(UTC.text))),
                 .init("firstRevision", .number(summary?.revisions.lowerBound)),
                 .init("revision", .number(summary?.revisions.upperBound)),
                 .init("permissions", summary.map { .object($0.permissions.stateFields) } ?? .null),
+                .init("cluster", .string(label?.cluster)),
             ]
             try Console.out(JSON.object(Self.fields(file, manifest) + counts).text + "\n")
         }
     }
 
     private func show(_ backup: HostBackup, of file: String, named name: String) throws {
+        let label = backup.file.label
         let generation = String(backup.file.manifest.bootstrap ?? 0, radix: 16)
         guard output == .table else {
             let groups = backup.groups.map {
                 JSON.object([.init("name", .string($0.name))] + Self.fields(file, $0.snapshot.manifest).dropFirst())
             }
             let all = JSON.object([
-                .init("file", .string(file)), .init("date", .string(backup.file.time.map(UTC.text))),
+                .init("file", .string(file)), .init("date", .string((label?.time).map(UTC.text))),
                 .init("generation", .string(generation)), .init("groups", .array(groups)),
-                .init("deleted", .array(backup.deleted.map { .string($0) })),
+                .init("deleted", .array(backup.deleted.map { .string($0) })), .init("cluster", .string(label?.cluster)),
             ])
             return try Console.out(all.text + "\n")
         }
         let head = Table(rows: [
-            ["date", Self.date(backup.file.time, of: file)],
+            ["date", Self.date(label?.time, of: file)], ["cluster", label?.cluster ?? "not recorded"],
             ["generation", SafeguardView.text(ofGeneration: backup.file.manifest.bootstrap ?? 0)],
             ["groups", "\(backup.groups.count), and \(backup.deleted.count) deleted"],
         ])

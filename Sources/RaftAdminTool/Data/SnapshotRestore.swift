@@ -45,7 +45,7 @@ struct SnapshotRestore<Server: ServerData>: ParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "A number that must be the same on each member. Increase it to restore the same file again with the same name and members: revisions, sessions and leases of the previous attempt are then invalid.",
+            "A number that must be the same on each member. Increase it if the cluster was restored or recovered after the backup was made: --supersede then stops the earlier attempts too, and their revisions, sessions and leases are invalid.",
             valueName: "n"))
     var attempt: UInt64 = 1
 
@@ -65,7 +65,12 @@ struct SnapshotRestore<Server: ServerData>: ParsableCommand {
         }
     }
 
-    private func warnIfUndecided() {
+    private func warn(of backup: BackupFile) {
+        if !drill, let label = try? SavedSnapshot(backup.path).label, label.isForeign(to: cluster) {
+            Console.error(
+                "\(backup.name) is a backup of cluster \(label.cluster ?? ""), not \(cluster). If it is the wrong file, remove \(data) and start nothing. The new cluster cannot stop one of another name"
+            )
+        }
         guard !drill, !supersede, generation.supersedeGeneration.isEmpty else { return }
         Console.error(
             "the original cluster keeps serving if it runs, and this one makes backups wherever its settings say. To replace the original, restore with --supersede; to practise, with --drill"
@@ -122,7 +127,7 @@ struct SnapshotRestore<Server: ServerData>: ParsableCommand {
             When all members are restored, start this one: \(start)
 
             """, orExitWith: .unwritten)
-        warnIfUndecided()
+        warn(of: backup)
     }
 
     private func restore(_ backup: HostBackup, from file: BackupFile, on hosts: ClusterConfiguration) throws {
@@ -146,6 +151,6 @@ struct SnapshotRestore<Server: ServerData>: ParsableCommand {
             When all hosts are restored, run your program on \(data), with these hosts
 
             """, orExitWith: .unwritten)
-        warnIfUndecided()
+        warn(of: file)
     }
 }

@@ -46,11 +46,12 @@ struct SnapshotSave: AsyncParsableCommand {
                 _ = try await client.status(of: endpoint)
                 return endpoint
             }
+            let label = BackupLabel(time: UTC.now, cluster: try await client.status(of: node).cluster)
             // Open the file first, so that the node does not create a snapshot in vain.
             let writer = try Self.local {
                 isStreamed
-                    ? try SavedSnapshot.write(at: UTC.now, Self.stream)
-                    : try SavedSnapshot.write(file, replacing: replace, at: UTC.now)
+                    ? try SavedSnapshot.write(label: label, Self.stream)
+                    : try SavedSnapshot.write(file, replacing: replace, label: label)
             }
             defer { writer.abandon() }
             let built = try await client.triggerSnapshot(onceServing: node, timeout: options.timeout.duration)

@@ -147,7 +147,8 @@ package struct BackupFolder: Sendable {
     private func copy(
         _ snapshot: any BackupSource, at time: Int64, to path: String, _ progress: () throws(RaftError) -> Void
     ) throws {
-        let writer = try SavedSnapshot.write(path, replacing: true, at: time, fileSystem: fileSystem)
+        let writer = try SavedSnapshot.write(
+            path, replacing: true, label: .init(time: time, cluster: cluster), fileSystem: fileSystem)
         defer { writer.abandon() }
         try Self.readAll(snapshot, progress) { try writer.write($0[...]) }
         try writer.commit(snapshot.manifest)

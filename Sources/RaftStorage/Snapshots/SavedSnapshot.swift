@@ -9,8 +9,7 @@ public final class SavedSnapshot: Sendable {
     /// What the snapshot contains.
     public var manifest: SnapshotManifest { reader.manifest }
 
-    /// When the backup was made, in seconds since 1970-01-01 UTC; nil if the file does not say.
-    package var time: Int64? { (reader as? SnapshotFileReader)?.time }
+    package var label: BackupLabel? { (reader as? SnapshotFileReader)?.label }
 
     /// - Throws: `.corrupt` when the file is not a snapshot or is incomplete; `.storage`. The state's checksums are
     ///   verified only when it is read.
@@ -48,12 +47,12 @@ public final class SavedSnapshot: Sendable {
     public static func write(
         _ path: String, replacing: Bool, fileSystem: any FileSystem = POSIXFileSystem()
     ) throws(RaftError) -> any SnapshotWriter {
-        try write(path, replacing: replacing, at: nil, fileSystem: fileSystem)
+        try write(path, replacing: replacing, label: nil, fileSystem: fileSystem)
     }
 
-    /// The same for a file that records its ``time``.
+    /// The same for a file that has a ``label``.
     package static func write(
-        _ path: String, replacing: Bool, at time: Int64?, fileSystem: any FileSystem = POSIXFileSystem()
+        _ path: String, replacing: Bool, label: BackupLabel?, fileSystem: any FileSystem = POSIXFileSystem()
     ) throws(RaftError) -> any SnapshotWriter {
         switch try fileSystem.kind(of: path) {
         case nil: break
@@ -76,7 +75,7 @@ public final class SavedSnapshot: Sendable {
             throw RaftError(.storage, "another process is already writing \(path); wait for it, or name another file")
         }
         return try SnapshotFileWriter(
-            temporary: temporary, in: directory, fileSystem: fileSystem, time: time, name: { _ in name },
+            temporary: temporary, in: directory, fileSystem: fileSystem, label: label, name: { _ in name },
             // This closure keeps the lock held for as long as the writer exists.
             onCommit: { _ in lock.close() })
     }
@@ -89,15 +88,15 @@ public final class SavedSnapshot: Sendable {
     public static func write(
         _ write: @escaping @Sendable ([UInt8]) throws(RaftError) -> Void
     ) throws(RaftError) -> any SnapshotWriter {
-        try Self.write(at: nil, write)
+        try Self.write(label: nil, write)
     }
 
-    /// The same for a backup that records its ``time``.
+    /// The same for a backup that has a ``label``.
     package static func write(
-        at time: Int64?, _ write: @escaping @Sendable ([UInt8]) throws(RaftError) -> Void
+        label: BackupLabel?, _ write: @escaping @Sendable ([UInt8]) throws(RaftError) -> Void
     ) throws(RaftError) -> any SnapshotWriter {
         try SnapshotFileWriter(
-            temporary: "stream", in: ".", fileSystem: ByteStream(write), isReadable: false, time: time,
+            temporary: "stream", in: ".", fileSystem: ByteStream(write), isReadable: false, label: label,
             name: { _ in "stream" }, onCommit: { _ in })
     }
 }

@@ -60,7 +60,7 @@ enum SnapshotFile {
     }
 
     /// `etcdctl snapshot save` writes zeros up to a multiple of 512 bytes and a SHA-256 behind the snapshot. A
-    /// ``BackupDate`` has the same shape.
+    /// ``BackupLabel`` has the same shape.
     private static func sizeWithoutPadding(of file: any FileHandle) throws(RaftError) -> Int {
         let size = try file.size()
         guard size > 512, size % 512 == 32 else { return size }
@@ -141,8 +141,7 @@ final class SnapshotFileWriter: SnapshotWriter, @unchecked Sendable {
     private let gathers: Int
     /// False for a pipe, whose receiver verifies the snapshot.
     private let isReadable: Bool
-    /// The date of a backup.
-    private let time: Int64?
+    private let label: BackupLabel?
     private var synced = 0
     /// All bytes before this offset have been written back from the cache.
     private var writtenBack = 0
@@ -155,7 +154,7 @@ final class SnapshotFileWriter: SnapshotWriter, @unchecked Sendable {
     ///   - name: returns the name of the complete file.
     init(
         temporary: String, in directory: String, fileSystem: any FileSystem, lock: DirectoryLock? = nil,
-        gathers: Int = 0, isReadable: Bool = true, time: Int64? = nil,
+        gathers: Int = 0, isReadable: Bool = true, label: BackupLabel? = nil,
         name: @escaping (SnapshotManifest) -> String = SnapshotFile.name,
         onCommit: @escaping @Sendable (SnapshotManifest) -> Void
     ) throws(RaftError) {
@@ -164,7 +163,7 @@ final class SnapshotFileWriter: SnapshotWriter, @unchecked Sendable {
         self.lock = lock
         self.gathers = gathers
         self.isReadable = isReadable
-        self.time = time
+        self.label = label
         self.name = name
         self.onCommit = onCommit
         file = try fileSystem.open(directory + "/" + temporary, .createEmpty)
@@ -232,7 +231,7 @@ final class SnapshotFileWriter: SnapshotWriter, @unchecked Sendable {
             $0.put(checksum, at: Int(length) + 4)
             $0.put(SnapshotFile.trailerMagic, at: Int(length) + 8)
         }
-        if let time { end += BackupDate.bytes(time, after: position + end.count) }
+        if let label { end += label.bytes(after: position + end.count) }
         try file.write(end, at: position)
         try file.sync()
         let path = file.path
@@ -270,7 +269,7 @@ final class SnapshotFileReader: SnapshotReader {
 
     deinit { file.close() }
 
-    var time: Int64? { try? BackupDate.time(in: file) }
+    var label: BackupLabel? { try? BackupLabel.of(file) }
 
     func dropCache() { file.dropCache(upTo: SnapshotFile.end(of: manifest.byteCount)) }
 

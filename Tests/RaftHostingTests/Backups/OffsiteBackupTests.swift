@@ -46,7 +46,7 @@ struct OffsiteBackupTests {
             to: URL(filePath: directory.file("plain")))
         let saved = try SavedSnapshot(directory.file("plain"))
         try saved.verify()
-        #expect(saved.manifest.last.index == 9 && saved.time == member.time)
+        #expect(saved.manifest.last.index == 9 && saved.label?.time == member.time)
 
         try copy.dropLast().write(to: URL(filePath: near + "/" + copies[2] + ".sent"))
         let restarted = self.member()
