@@ -77,7 +77,7 @@ package struct ProcessSettings: Sendable {
                 "members are also accepted at \(listen), by the clients' authorities; remove \(bothOption) once all addresses have a part for members"
             )
         }
-        let peers = try peerListener.context(beside: tls, keptLists: RevocationFile(in: directory).read())
+        let peers = try peerListener.context(beside: tls)
         return PeerRoutes(tls, peers: peers, isSeparate: !peerListener.acceptsMembersOnBoth)
     }
 

@@ -24,6 +24,14 @@ public struct RevocationSummary: Hashable, Sendable {
     public static func inspect(_ file: String) throws(RaftError) -> [RevocationSummary] {
         try RevocationList.all(in: SecureFile.read(file, .list), path: file).map { RevocationSummary($0) }
     }
+
+    /// Returns the fewest lists in a PEM text that prove all its revocations by the certificates in another.
+    package static func needed(of lists: String, signedBy authorities: String) -> String {
+        var set = RevocationSet()
+        let signers = try? X509Certificate.all(in: Array(authorities.utf8), path: "", .authority)
+        set.add(RevocationList.embedded(in: Array(lists.utf8)), signedBy: signers ?? [])
+        return String(decoding: set.text, as: UTF8.self)
+    }
 }
 
 extension CertificateAuthority {
@@ -54,13 +62,12 @@ extension CertificateAuthority {
         guard validity > .zero else { throw RaftError(.transport, "validity \(validity) is not above zero") }
         var leaves: [X509Certificate] = []
         for path in certificates {
-            let leaf = try X509Certificate.all(in: SecureFile.read(path, .certificate), path: path, .certificate)[0]
-            ERR_clear_error()
-            let isOwn =
-                X509_NAME_cmp(X509_get_issuer_name(leaf.pointer), X509_get_subject_name(certificate.pointer)) == 0
-                && X509_verify(leaf.pointer, X509_get0_pubkey(certificate.pointer)) == 1
-            ERR_clear_error()
-            guard isOwn else {
+            let leaf = try X509Certificate.read(path, .certificate)[0]
+            guard !leaf.hasSameKey(as: certificate) else {
+                throw RaftError(
+                    .transport, "certificate \(path) is the authority's own; remove it from the CA files instead")
+            }
+            guard leaf.isIssued(by: certificate) else {
                 throw RaftError(
                     .transport,
                     "certificate \(path) was issued by \(leaf.issuer), not by this authority, \(certificate.subject): only its own authority can revoke it"

@@ -14,9 +14,7 @@ final class RevocationList: @unchecked Sendable {
     static func all(in bytes: [UInt8], path: String) throws(RaftError) -> [RevocationList] {
         var (lists, isWhole) = readDER(bytes)
         if lists.isEmpty {
-            (lists, isWhole) = try X509Certificate.readPEM(bytes, path: path) {
-                PEM_read_bio_X509_CRL($0, nil, nil, nil).map(RevocationList.init(owning:))
-            }
+            (lists, isWhole) = try readPEM(bytes, path: path)
             // The PEM reader skips other data, such as a DER list that was appended. DER has control characters.
             isWhole = isWhole && !bytes.contains(UInt8(V_ASN1_OBJECT))
         }
@@ -30,11 +28,12 @@ final class RevocationList: @unchecked Sendable {
     }
 
     /// Returns the intact lists among other PEM data.
-    static func embedded(in bytes: [UInt8]) -> [RevocationList] {
-        let found = try? X509Certificate.readPEM(bytes, path: "") {
+    static func embedded(in bytes: [UInt8]) -> [RevocationList] { (try? readPEM(bytes, path: ""))?.0 ?? [] }
+
+    private static func readPEM(_ bytes: [UInt8], path: String) throws(RaftError) -> ([RevocationList], Bool) {
+        try X509Certificate.readPEM(bytes, path: path) {
             PEM_read_bio_X509_CRL($0, nil, nil, nil).map(RevocationList.init(owning:))
         }
-        return found?.items ?? []
     }
 
     private static func readDER(_ bytes: [UInt8]) -> (lists: [RevocationList], isWhole: Bool) {
@@ -120,7 +119,7 @@ final class RevocationList: @unchecked Sendable {
         else { return }
         throw RaftError(
             .transport,
-            "\(name) is older than the one in use, number \(number) of \(UTC.text(lastUpdate)), and would admit serial \(serial) again; copy the newest list"
+            "\(name) is older than the one in use, number \(number) of \(UTC.text(lastUpdate)), and lacks serial \(serial), which stays revoked; copy the newest list"
         )
     }
 
@@ -160,7 +159,9 @@ final class RevocationList: @unchecked Sendable {
         var known = Set(old?.serials ?? [])
         for serial in certificates.map(\.serial) + serials where known.insert(serial).inserted {
             guard let entry = X509_REVOKED_new() else { throw failure() }
-            let number = s2i_ASN1_INTEGER(nil, "0x" + serial)
+            // The text lacks the sign, and some authorities have issued negative numbers.
+            let own = certificates.first { $0.serial == serial }.map { X509_get0_serialNumber($0.pointer) }
+            let number = own.map { ASN1_INTEGER_dup($0) } ?? s2i_ASN1_INTEGER(nil, "0x" + serial)
             defer { ASN1_INTEGER_free(number) }
             guard number != nil, X509_REVOKED_set_serialNumber(entry, number) == 1,
                 X509_REVOKED_set_revocationDate(entry, now) == 1, X509_CRL_add0_revoked(pointer, entry) == 1

@@ -1,3 +1,5 @@
+package import Raft
+
 /// A file with rules that give identities to certificates without a `raft://` URI, and scopes to authorities.
 ///
 /// A rule maps a SPIFFE id, or a common name or DNS name of one authority, to a role and a name:
@@ -24,5 +26,10 @@ public struct IdentityFile: Hashable, Sendable {
     public init(_ path: String, cluster: String) {
         self.path = path
         self.cluster = cluster
+    }
+
+    /// Reads the file, and returns the paths after `authority-file=`.
+    package func authorityFiles() throws(RaftError) -> Set<String> {
+        try IdentityRules(SecureFile.read(path, .identities), of: self).authorityFiles
     }
 }

@@ -19,14 +19,14 @@ public struct PeerListener: Hashable, Sendable {
     }
 
     /// Loads the files. Returns `main` if they are the same.
-    package func context(beside main: TLSContext, keptLists: [UInt8] = []) throws(RaftError) -> TLSContext {
+    package func context(beside main: TLSContext) throws(RaftError) -> TLSContext {
         var files = main.files
         (files.certificate, files.key) = (certificate ?? files.certificate, key ?? files.key)
         (files.ca, files.crl) = (ca ?? files.ca, crl ?? files.crl)
         guard files != main.files else { return main }
         files.acceptsTLS12 = false
         if ca != nil { files.identities?.otherCA = main.files.ca }
-        let tls = try TLSContext(files, keptLists: keptLists)
+        let tls = try TLSContext(files, keptLists: main.keptLists)
         guard tls.principal == main.principal else {
             throw RaftError(
                 .transport,

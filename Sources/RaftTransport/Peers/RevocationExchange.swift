@@ -36,7 +36,8 @@ package final class RevocationExchange: Sendable {
 
     /// The lists of this process. The version also changes with its authorities, which decide what it takes.
     private struct Own {
-        var parts: [[UInt8]] = []
+        var texts: [[UInt8]] = []
+        var reloadCounts: [Int] = []
         var version: UInt64 = 0
         var lists: [UInt8] = []
     }
@@ -58,11 +59,13 @@ package final class RevocationExchange: Sendable {
 
     private var own: Own {
         let texts = contexts.map { context in context.revocations.withLock { $0.text } }
-        let parts = texts + contexts.map { Array($0.current.contents.signers.flatMap(\.fingerprint.utf8)) }
+        let reloadCounts = contexts.map(\.reloadCount)
         return cached.withLock { own in
-            guard own.parts != parts else { return own }
-            let lists = Array((Set(texts).count == 1 ? [texts[0]] : texts).joined())
-            own = Own(parts: parts, version: StableHash.fnv(Array(parts.joined())) | 1, lists: lists)
+            guard own.texts != texts || own.reloadCounts != reloadCounts else { return own }
+            let parts = texts + contexts.map { Array($0.current.contents.signers.flatMap(\.fingerprint.utf8)) }
+            own = Own(
+                texts: texts, reloadCounts: reloadCounts, version: StableHash.fnv(Array(parts.joined())) | 1,
+                lists: Array((Set(texts).count == 1 ? [texts[0]] : texts).joined()))
             return own
         }
     }

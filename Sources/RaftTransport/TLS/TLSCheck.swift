@@ -45,7 +45,9 @@ struct TLSCheck {
                 "certificate \(file) is not valid yet (from \(UTC.text(leaf.notBefore)) on); check this machine's clock"
             )
         default:
-            note("certificate \(file) expired (at \(UTC.text(leaf.notAfter))); issue a new one with `raft cert issue`")
+            note(
+                "certificate \(file) expired (at \(UTC.text(leaf.notAfter))); renew it with `raft cert rotate` or `raft bundle update --renew`"
+            )
         }
     }
 

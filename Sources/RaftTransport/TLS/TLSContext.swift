@@ -12,6 +12,8 @@ public final class TLSContext: Sendable {
     /// This side's identity, from the certificate. It never changes, whatever the files contain later.
     public let principal: Principal
     let files: TLSFiles
+    /// The revocation lists that an earlier run has known, as PEM.
+    let keptLists: [UInt8]
 
     private struct State {
         var material: TLSMaterial
@@ -35,7 +37,6 @@ public final class TLSContext: Sendable {
     /// - Throws: `RaftError.Code.transport`, naming the file, what is wrong with it, and what to do.
     public convenience init(_ files: TLSFiles) throws(RaftError) { try self.init(files, keptLists: []) }
 
-    /// - Parameter keptLists: the revocation lists that an earlier run has known, as PEM.
     package init(_ files: TLSFiles, keptLists: [UInt8]) throws(RaftError) {
         var (reading, known) = (TLSReading(files), RevocationSet())
         reading.merge(with: &known, and: RevocationList.embedded(in: keptLists))
@@ -43,7 +44,7 @@ public final class TLSContext: Sendable {
         let checked = try TLSCheck(reading.complete(), files, runningAs: nil)
         guard checked.problems.isEmpty else { throw RaftError(problems: checked.problems.map(\.text)) }
         let material = try TLSMaterial(files, checked)
-        self.files = files
+        (self.files, self.keptLists) = (files, keptLists)
         principal = material.principal
         state = Locked(State(material: material, watched: reading.watched))
     }
@@ -56,6 +57,8 @@ public final class TLSContext: Sendable {
     }
 
     var current: TLSMaterial { state.withLock { $0.material } }
+
+    var reloadCount: Int { state.withLock { $0.reloadCount } }
 
     var watched: [WatchedFile] { state.withLock { $0.watched } }
 

@@ -175,7 +175,9 @@ final class TLSSession: TLSRecords, @unchecked Sendable {
         guard depth == 0 else { return 1 }
         if let refusal = session.judge(certificate, X509_STORE_CTX_get0_chain(context)) {
             session.refusal = refusal
-            X509_STORE_CTX_set_error(context, X509_V_ERR_APPLICATION_VERIFICATION)
+            // The error chooses the alert, which is all that the other side learns.
+            X509_STORE_CTX_set_error(
+                context, refusal.rule == .revocation ? X509_V_ERR_CERT_REVOKED : X509_V_ERR_APPLICATION_VERIFICATION)
             return 0
         }
         return 1

@@ -1,3 +1,4 @@
+import COpenSSL
 import Foundation
 import Raft
 import TestSupport
@@ -21,6 +22,19 @@ struct RevocationListTests {
         #expect(list.issuer.contains("own") && list.number == 1 && list.serials == certificates.map(\.serial))
         #expect(list.isSigned(by: authority.certificate))
         #expect(try !list.isSigned(by: CertificateAuthority(name: "own").certificate))
+    }
+
+    @Test("OpenSSL finds a revoked certificate in the list, whatever its serial", arguments: [-300, -1, 0, 5, 128])
+    func serial(number: Int) throws {
+        let authority = try CertificateAuthority(name: "own")
+        let leaf = try authority.issue(Principal(uri: "raft://test/peer/1")).certificate
+        let certificates = try X509Certificate.all(in: Array(leaf.utf8), path: "leaf", .certificate)
+        #expect(ASN1_INTEGER_set(X509_get_serialNumber(certificates[0].pointer), number) == 1)
+        let made = try RevocationList.make(
+            by: authority.certificate, authority.key, old: nil, adding: certificates, validity: 86_400)
+        let list = try #require(try RevocationList.all(in: Array(made.pem().utf8), path: "list").first)
+        #expect(X509_CRL_get0_by_cert(list.pointer, nil, certificates[0].pointer) == 1)
+        #expect(list.serials == certificates.map(\.serial))
     }
 
     @Test("A key that cannot sign lists is refused with the reason")
