@@ -117,6 +117,7 @@ public final class OfflineLog: LogStore {
 
     /// Records, durably, that the cluster was recovered into `successor`. No node starts on this directory any more.
     func retire(to successor: String) throws(RaftError) {
+        try RevocationFile(in: path, fileSystem: fileSystem).pass(to: successor)
         try fileSystem.replace(DataDirectory.recoveredPath(path), with: Array((successor + "\n").utf8))
     }
 

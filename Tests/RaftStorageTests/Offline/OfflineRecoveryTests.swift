@@ -84,6 +84,7 @@ struct OfflineRecoveryTests {
     func whole() throws {
         let disk = SimulatedFileSystem()
         try Self.prepare(disk)
+        try RevocationFile(in: Self.old, fileSystem: disk).write([1, 2])
         func files() -> [String: [UInt8]] {
             disk.snapshot().filter { $0.key.hasPrefix("/data/") && !$0.key.hasSuffix("lock") }
         }
@@ -94,6 +95,7 @@ struct OfflineRecoveryTests {
         try Self.apply(recovery)
         recovery.close()
         try Self.expectRecovered(disk)
+        #expect(RevocationFile(in: Self.new, fileSystem: disk).read() == [1, 2])
         var after = files()
         let mark = after.removeValue(forKey: "/data/recovered")
         #expect(after == before && mark == Array("/new\n".utf8))
