@@ -20,17 +20,19 @@ struct ReleasedDataTests {
         return try String(contentsOfFile: cluster.file("keys.jsonl"), encoding: .utf8)
     }
 
+    /// Those releases exported none.
+    private func withoutLeases(_ lines: String) -> String { lines.replacing(#/,"lease":"\d+"/#, with: "") }
+
     @Test("The backup of 0.2.0 is restored with all its keys")
     func backup() async throws {
         let cluster = try await ServedCluster(1, name: "dev")
         let keys = try await unpack(2, for: cluster)
-        let exported = try await cluster.require("kv", "export", "--backup", "backup")
-        #expect(exported.replacing(#/,"lease":"\d+"/#, with: "") == keys)
+        #expect(try await withoutLeases(cluster.require("kv", "export", "--backup", "backup")) == keys)
         try await cluster.require(
             "snapshot", "restore", "backup", "--data", "restored", "--id", "1", "--cluster", "dev", "--members",
             cluster.members)
         try await cluster.start(1, data: "restored")
-        #expect(try await cluster.require("kv", "export") == keys)
+        #expect(try await withoutLeases(cluster.require("kv", "export")) == keys)
     }
 
     @Test("A cluster continues with all its keys, also after its versions are raised", .long, arguments: [1, 2])
@@ -41,7 +43,7 @@ struct ReleasedDataTests {
             try await cluster.start(
                 id, data: "node-\(id)", "--members", cluster.members, "--hold-cluster-version")
         }
-        #expect(try await cluster.require("kv", "export") == keys)
+        #expect(try await withoutLeases(cluster.require("kv", "export")) == keys)
         try await cluster.putUntilDone("new", "1")
         #expect(try await cluster.require("cluster", "version").hasPrefix("cluster version \(version)\n"))
 
@@ -56,6 +58,6 @@ struct ReleasedDataTests {
         for id in 1...3 { try await cluster.start(id, data: "node-\(id)") }
         #expect(try await cluster.require("get", "new") == "1")
         try await cluster.require("delete", "new")
-        #expect(try await cluster.require("kv", "export") == keys)
+        #expect(try await withoutLeases(cluster.require("kv", "export")) == keys)
     }
 }

@@ -17,6 +17,7 @@ struct UndoTests {
                 for key in app/gone app/newer other; do raft put $key old; done
                 raft put app/live old --lease $live
                 raft put app/ended old --lease $ended
+                raft kv export > current
                 before=$(($(raft delete "" --prefix | number) - 1))
                 raft put app/newer new
                 raft lease revoke $ended
@@ -25,6 +26,7 @@ struct UndoTests {
                 raft snapshot inspect backup.gz -o json | grep '"date":"2'
             } > log
             raft kv export --revision $before > keys
+            cmp current keys
             cat backup.gz | env -u RAFT_CONTEXT "$RAFT" kv export --backup - --revision $before | cmp - keys
             raft kv import - --prefix app/ --if-absent --keep-leases < keys 2>&1
             raft range | awk 'NR > 1 { print $1, $3 }'

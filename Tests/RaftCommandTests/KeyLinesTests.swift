@@ -45,7 +45,7 @@ struct KeyLinesTests {
 
     @Test("The id of a lease survives a line exactly", arguments: [1, 0x4000_0000_0000_0001, .max] as [UInt64])
     func leases(id: UInt64) throws {
-        let text = KeyLines.text(KeyValue(key: [97], value: [], revision: 4, lease: id), namesLease: true)
+        let text = KeyLines.text(KeyValue(key: [97], value: [], revision: 4, lease: id))
         #expect(try KeyLines.parse(text.utf8, number: 1)?.lease == id)
     }
 

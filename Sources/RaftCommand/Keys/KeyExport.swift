@@ -13,7 +13,7 @@ struct KeyExport: AsyncParsableCommand, TakesBytes {
         discussion: """
             Keys are written in byte order. They are read in parts, and each part is linearizable by itself, so the export \
             may mix older and newer keys if they change meanwhile. With --revision or --backup, all keys are of one \
-            revision, and the lines name their leases. To bring back what revision 4711 deleted:
+            revision. The lines name the keys' leases. To bring back what revision 4711 deleted:
 
               raft kv export app/ --revision 4710 > keys
               raft kv import - --if-absent --keep-leases < keys
@@ -37,26 +37,19 @@ struct KeyExport: AsyncParsableCommand, TakesBytes {
     }
 
     private func exportCluster() async throws {
-        var leasedCount = 0
         let exported: Int? = try await options.withClient(.client) { client, _ in
             var rest = range
             var count = 0
             while true {
                 let page = try await page(of: rest, client)
-                let lines = page.entries.map { KeyLines.text($0, namesLease: past.revision != nil) }
+                let lines = page.entries.map { KeyLines.text($0) }
                 guard try Console.outPart(lines.joined()) else { return nil }
                 count += page.entries.count
-                if past.revision == nil { leasedCount += page.entries.count { $0.lease != nil } }
                 guard page.hasMore, let last = page.entries.last else { return count }
                 rest.from = last.key + [0]
             }
         }
-        guard let exported else { return }
-        report(exported, of: past.revision)
-        guard leasedCount > 0 else { return }
-        Console.error(
-            "\(leasedCount) keys have a lease, and an import would make them permanent; with --revision the lines name the leases"
-        )
+        if let exported { report(exported, of: past.revision) }
     }
 
     private func page(of range: KeyRange, _ client: KeyValueClient) async throws -> KeyValuePage {
@@ -85,7 +78,7 @@ struct KeyExport: AsyncParsableCommand, TakesBytes {
             }
             let keys = try SnapshotKeys(of: snapshot, in: range, revision: past.revision)
             try keys.read { entry in
-                lines += KeyLines.text(entry, namesLease: true).utf8
+                lines += KeyLines.text(entry).utf8
                 count += 1
                 if lines.count >= 1 << 16 { try flush() }
             }

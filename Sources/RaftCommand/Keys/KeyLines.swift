@@ -56,12 +56,12 @@ enum KeyLines {
         }
     }
 
-    static func text(_ entry: KeyValue, namesLease: Bool = false) -> String {
+    static func text(_ entry: KeyValue) -> String {
         var fields: [JSON.Field] = [
             .init("key", .string(JSON.base64(entry.key))), .init("value", .string(JSON.base64(entry.value))),
         ]
         // As text, because jq rounds large numbers.
-        if namesLease, let lease = entry.lease { fields.append(.init("lease", .string("\(lease)"))) }
+        if let lease = entry.lease { fields.append(.init("lease", .string("\(lease)"))) }
         return JSON.object(fields).text + "\n"
     }
 

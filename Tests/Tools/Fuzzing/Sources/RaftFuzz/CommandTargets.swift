@@ -88,7 +88,7 @@ enum CommandTargets {
         encode: { line in
             let entry = KeyValue(
                 key: line.key, value: line.value, revision: 1, created: 1, version: 1, lease: line.lease)
-            return Array(KeyLines.text(entry, namesLease: true).utf8)
+            return Array(KeyLines.text(entry).utf8)
         })
 
     /// Standard input must be the same wherever it is cut.
