@@ -178,10 +178,11 @@ extension EtcdStore {
     }
 
     func moveLeader(to member: UInt64, for caller: EtcdCaller, answer: @escaping Answer<Void>) {
-        if node.withStatus({ $0.role == .leader && $0.id.rawValue == member }) { return answer(.success(())) }
         front.audit.begin(.leadership, by: caller.principal, "transfer the leadership to member \(member)") {
             [self] audited in
-            node.leadership.transfer(to: NodeID(member)) { result in
+            node.leadership.transfer(to: NodeID(member)) { outcome in
+                // For etcd's clients, a transfer to the leader succeeds.
+                let result = outcome.failure?.code == .alreadyLeader ? .success(()) : outcome
                 audited?.end(failure: result.failure)
                 answer(
                     result.mapError { error in
