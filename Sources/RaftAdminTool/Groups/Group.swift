@@ -70,7 +70,7 @@ struct GroupListCommand: AsyncParsableCommand {
 
     func run() async throws {
         let table = try await options.withAdmin { client, context in
-            context.warnOfExpiry()
+            client.warnOfExpiry()
             return try await GroupTable(client, context)
         }
         let count = Int(limit ?? (options.output == .table ? 50 : 0))

@@ -42,10 +42,10 @@ struct SafeguardView {
     }
 }
 
-extension ClusterContext {
+extension AdminClient {
     /// Prints a warning if the administrator's own certificate, or its authority, expires soon.
     func warnOfExpiry() {
-        guard let tls = try? tls(.admin).context, let problem = tls.status.problem(now: TLSContext.now) else { return }
+        guard let tls = router.tls, let problem = tls.status.problem(now: TLSContext.now) else { return }
         Console.error("\(tls.principal), the administrator in the context file: \(problem)")
     }
 }

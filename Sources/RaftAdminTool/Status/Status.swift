@@ -15,7 +15,7 @@ package struct Status: AsyncParsableCommand {
 
     package func run() async throws {
         let (status, warnings) = try await options.withAdmin { client, context in
-            context.warnOfExpiry()
+            client.warnOfExpiry()
             var status = try await Self.gather(client, context)
             if let count = status.failureTolerance, count < 0, client.hasTime(.seconds(2)) {
                 // A leader that has just been elected has not heard from its followers yet: look again.

@@ -13,6 +13,8 @@ package final class CallRouter: Sendable {
     let pool: ConnectionPool
     let directory: Locked<EndpointDirectory>
     let leaderSearch: LeaderSearch
+    /// Nil in a simulation, and in the router of a group.
+    package let tls: TLSContext?
     package let clock: any ClientClock
     let random: @Sendable () -> Double
     /// Runs the client's own tasks; nil for the default executor.
@@ -34,7 +36,7 @@ package final class CallRouter: Sendable {
         if let name { connector = GroupConnector(group: name, base: connector) }
         self.init(
             endpoints: endpoints, connector: connector, options: options, clock: SystemClock(),
-            random: { .random(in: 0..<1) })
+            random: { .random(in: 0..<1) }, tls: tls)
     }
 
     /// - Parameters:
@@ -42,11 +44,13 @@ package final class CallRouter: Sendable {
     ///   - parent: for the router of a group, that of its client.
     package init(
         endpoints: [String], connector: any Connector, options: RaftClientOptions, clock: any ClientClock,
-        random: @escaping @Sendable () -> Double, executor: (any TaskExecutor)? = nil, parent: CallRouter? = nil
+        random: @escaping @Sendable () -> Double, executor: (any TaskExecutor)? = nil, parent: CallRouter? = nil,
+        tls: TLSContext? = nil
     ) {
         precondition(!endpoints.isEmpty, "a client needs at least one endpoint")
         self.endpoints = endpoints
         self.options = options
+        self.tls = tls
         self.clock = clock
         self.random = random
         self.executor = executor
