@@ -36,6 +36,15 @@ struct BundleTests {
         _ = try system.install(bundle(name), start: start, replacing: replacing)
     }
 
+    private func variables() throws -> EnvironmentFile { EnvironmentFile(try text("etc/raft/raft.env")) }
+
+    private func installed(_ pair: String, _ ca: String, rules cluster: String? = nil) throws -> TLSContext {
+        let etc = directory.file("etc/raft/")
+        var files = TLSFiles(certificate: "\(etc)\(pair).pem", key: "\(etc)\(pair)-key.pem", ca: "\(etc)\(ca).pem")
+        files.identities = cluster.map { IdentityFile(etc + "identities.txt", cluster: $0) }
+        return try TLSContext(files)
+    }
+
     private func refusal(_ body: () throws -> Void) -> String {
         #expect(throws: Failure.self, performing: body)?.message ?? ""
     }
@@ -153,7 +162,7 @@ struct BundleTests {
         try await revoke("--name", "metrics/prometheus", "--serial", "0A:1b")
         #expect(try RevocationSummary.inspect(folder.file("crl.pem"))[0].serials.contains("0a1b"))
         _ = try folder.add("d=10.0.0.4", id: nil, isWitness: false, days: 1)
-        #expect(try ["a", "d"].allSatisfy { try bundle($0).trust.lists == text("prod/crl.pem") })
+        #expect(try ["a", "d"].allSatisfy { try bundle($0).trust().lists == text("prod/crl.pem") })
         try install("a")
         let etc = directory.file("etc/raft/")
         let tls = try TLSContext(TLSFiles(certificate: etc + "node.pem", key: etc + "node-key.pem", ca: etc + "ca.pem"))
@@ -190,10 +199,95 @@ struct BundleTests {
         #expect(try folder.add("c=10.0.0.4", id: nil, isWitness: false, days: 1).machine.id == 4)
     }
 
-    @Test("Members at a private address listen only there")
+    @Test("Members at a private address listen only there, unless the machine is behind NAT")
     func privateListener() throws {
-        let plan = try BundlePlan(cluster: "x", machines: ["a=a.example:7001+10.0.0.1:7002", "b=b:7001+b:7002"])
-        #expect(plan.machines.map { plan.variables(of: $0)["RAFT_PEER_LISTEN"] } == ["10.0.0.1:7002", "0.0.0.0:7002"])
+        let plan = try BundlePlan(
+            cluster: "x", machines: ["a=a.example:7001+10.0.0.1:7002", "b=b:7001+b:7002", "c=c:7001+10.0.0.3:7001"])
+        #expect(
+            plan.machines.map(\.listeners) == [
+                ["0.0.0.0:7001", "10.0.0.1:7002"], ["0.0.0.0:7001", "0.0.0.0:7002"], ["c:7001", "10.0.0.3:7001"],
+            ])
+        try BundleFolder(path: directory.file("x")).create(plan, days: 1)
+        for (local, expected) in [("10.0.0.1", "10.0.0.1:7002"), ("172.17.0.2", "0.0.0.0:7002")] {
+            var system = system
+            system.lacksAddress = { $0 != local }
+            let node = try system.install(.decode(text("x/a.bundle"), from: "a"), start: nil, replacing: true)
+            #expect(try variables()["RAFT_PEER_LISTEN"] == expected && node?.notes.isEmpty == (local == "10.0.0.1"))
+        }
+        #expect(!Installation.lacks(address: "127.0.0.1") && !Installation.lacks(address: "a.example"))
+    }
+
+    @Test("--replace removes the variables and authorities that the folder has dropped, but no revocation")
+    func dropped() async throws {
+        let (own, other) = (try text("prod/ca.pem"), try CertificateAuthority(name: "other").certificatePEM())
+        try write("prod/ca.pem", own + other)
+        try write("prod/identities.txt", "# none yet\n")
+        _ = try folder.update(settings: ["RAFT_DATA=/srv/data"], renewingFor: nil)
+        try install("a")
+        try write("etc/raft/raft.env", try text("etc/raft/raft.env") + "RAFT_QUOTA=1GiB\n")
+        try await revoke("--name", "metrics/prometheus")
+        try install("a")
+
+        try write("prod/ca.pem", own)
+        for name in ["identities.txt", "crl.pem"] { try FileManager.default.removeItem(atPath: folder.file(name)) }
+        _ = try folder.update(settings: ["RAFT_BACKUP=", "RAFT_DATA="], renewingFor: nil)
+        try install("a")
+        try install("operator", replacing: true)
+        #expect(try text("etc/raft/ca.pem").contains(other) && variables()["RAFT_BACKUP"] != nil)
+        let node = try #require(try system.install(bundle("a"), start: nil, replacing: true))
+        #expect(node.hasNewSettings && node.notes.count == 1 && node.notes[0].hasSuffix("lacks: RAFT_QUOTA"))
+        let names = ["RAFT_BACKUP", "RAFT_IDENTITIES", "RAFT_QUOTA", "RAFT_DATA"]
+        #expect(try names.map { try variables()[$0] } == [nil, nil, "1GiB", "/srv/data"])
+        let trusted = try text("etc/raft/ca.pem")
+        #expect(try !trusted.contains(other) && installed("node", "ca").status.revokedCount == 1)
+        #expect(try system.install(bundle("a"), start: nil, replacing: true)?.hasNewSettings == false)
+        #expect(try text("etc/raft/ca.pem") == trusted)
+    }
+
+    @Test("Members with their own authority get a second pair, their revocations, and the files of the rules")
+    func membersAuthority() async throws {
+        let shop = BundleFolder(path: directory.file("shop"))
+        try shop.create(BundlePlan(cluster: "shop", machines: ["a=a:1+a:2"]), days: 1)
+        let (ca, key) = (shop.file("members.pem"), shop.file("members-key.pem"))
+        try CertificateAuthority(name: "members").write(certificate: ca, key: key)
+        try write("shop/apps.pem", try CertificateAuthority(name: "apps").certificatePEM())
+        try write(
+            "shop/identities.txt",
+            """
+            authority-file=ca.pem issues=peer,admin,client
+            authority-file=members.pem issues=peer
+            authority-file=apps.pem issues=client
+            """)
+        _ = try shop.update(settings: [], renewingFor: nil)
+        #expect(refusal { _ = try shop.add("b=b:1", id: nil, isWitness: false, days: 1) }.contains("b:1+HOST:PORT"))
+        _ = try shop.add("b=b:1+b:2", id: nil, isWitness: false, days: 1)
+        let first = try text("shop/member-2.pem")
+        _ = try shop.update(settings: [], renewingFor: 2)
+        try await CertRevoke.parse([
+            "--name", "peer/2", "--earlier", "--ca", ca, "--ca-key", key, "--crl", shop.file("crl.pem"),
+        ]).run()
+
+        _ = try system.install(.decode(text("shop/b.bundle"), from: "b"), start: .join, replacing: false)
+        #expect(try variables()["RAFT_PEER_CA"] == "/etc/raft/members.pem" && text("etc/raft/member.pem") != first)
+        let tls = try installed("member", "members", rules: "shop")
+        #expect(tls.principal.uri == "raft://shop/peer/2" && tls.status.revokedCount == 1)
+        #expect(throws: RaftError.self) { try installed("node", "members") }
+        _ = try shop.remove("b")
+        #expect(!FileManager.default.fileExists(atPath: shop.file("member-2-key.pem")))
+
+        for name in ["ca-key.pem", "../apps.pem"] {
+            try write("shop/identities.txt", "authority-file=\(name) issues=peer\n")
+            #expect(refusal { _ = try shop.rules("shop") }.contains("cannot carry"))
+        }
+    }
+
+    @Test("A renewal names the serial of each certificate that it cannot keep")
+    func unkept() throws {
+        try write("prod/replaced", "a file in the way")
+        let serial = try CertificateInfo.inspect(folder.file("peer-1.pem")).serial
+        var warnings: [String] = []
+        _ = try folder.update(settings: [], renewingFor: 1) { warnings.append($0) }
+        #expect(warnings.count == 6 && warnings[0].hasSuffix(serial))
     }
 
     @Test("Mistakes are refused before anything is written")

@@ -115,7 +115,7 @@ struct BundleUpdate: ParsableCommand {
             """)
 
     @Option(help: ArgumentHelp("The folder that `raft bundle create` wrote.", valueName: "dir")) var folder: String
-    @Flag(help: "First replace the certificates and keys of all machines and of the operator.") var renew = false
+    @Flag(help: "First replace all certificates and keys that `raft bundle` has issued.") var renew = false
     @Option(help: "With --renew: their validity in days. Default: 365.") var days: Int?
     @Option(
         name: .customLong("set"),
@@ -194,7 +194,8 @@ struct BundleInstall: AsyncParsableCommand {
     @Flag(help: "Start the node as an initial member of a cluster that has never run.") var bootstrap = false
     @Flag(help: "Start the node as a new or replaced member. A key-value server then waits for `raft member add`.")
     var join = false
-    @Flag(help: "Overwrite certificates and settings that differ from the bundle's.") var replace = false
+    @Flag(help: "Overwrite certificates and settings, and remove those that the folder has dropped.")
+    var replace = false
 
     func validate() throws {
         if bootstrap, join { throw ValidationError("--bootstrap and --join exclude each other; give one of them") }
@@ -217,6 +218,11 @@ struct BundleInstall: AsyncParsableCommand {
             return try say("\(Installation.context) is installed; root can use it without --context")
         }
         if node.isKept { Console.error("the installed certificates and settings are kept; --replace overwrites them") }
+        for note in node.notes { Console.error(note) }
+        if start == nil, node.hasData {
+            let next = node.hasNewSettings ? "; its settings have changed, so run: systemctl restart raft" : ""
+            return try say("\(node.title) is installed\(next)")
+        }
         guard start != nil else {
             return try say("\(node.title) is installed; once it has data, run: systemctl enable --now raft")
         }

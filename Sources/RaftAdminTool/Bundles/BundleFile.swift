@@ -9,6 +9,10 @@ struct BundleFile: Codable, Hashable {
     static let nodeFiles = ["ca.pem", "node-key.pem", "node.pem"]
     /// A node has it if the folder has.
     static let identities = "identities.txt"
+    /// The members' own authority, in the folder and on a node.
+    static let membersAuthority = "members.pem"
+    /// The files in which revocation lists follow the authorities. Earlier releases ignore them there.
+    static let trustFiles = ["ca.pem", membersAuthority]
     static let operatorFiles = [
         "ca.pem", "admin-ops-key.pem", "admin-ops.pem", "client-app-key.pem", "client-app.pem", "context.json",
     ]
@@ -28,19 +32,27 @@ struct BundleFile: Codable, Hashable {
 
     /// The files, in the order in which to write them.
     var names: [String] {
-        settings == nil ? Self.operatorFiles : Self.nodeFiles + [Self.identities].filter(files.keys.contains)
+        files.keys.filter(Self.isOptional).sorted() + [Self.identities].filter(files.keys.contains)
+            + (settings == nil ? Self.operatorFiles : Self.nodeFiles)
     }
 
-    /// The two parts of `ca.pem`. Revocation lists follow the authorities, where earlier releases ignore them.
-    var trust: (authorities: String, lists: String) {
-        get {
-            let text = files["ca.pem"] ?? ""
-            let split = text.firstRange(of: "-----BEGIN X509 CRL-----")?.lowerBound ?? text.endIndex
-            return (String(text[..<split]), String(text[split...]))
-        }
-        set {
-            let needsBreak = !newValue.lists.isEmpty && newValue.authorities.last?.isNewline == false
-            files["ca.pem"] = newValue.authorities + (needsBreak ? "\n" : "") + newValue.lists
+    /// Whether a bundle may have a further file of certificates with this name.
+    static func isOptional(_ name: String) -> Bool {
+        (name.hasSuffix(".pem") || name.hasSuffix(".crt")) && !(nodeFiles + operatorFiles).contains(name)
+            && name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-_.".contains($0)) }
+    }
+
+    /// The two parts of one of ``trustFiles``.
+    func trust(in name: String = "ca.pem") -> (authorities: String, lists: String) {
+        let text = files[name] ?? ""
+        let split = text.firstRange(of: "-----BEGIN X509 CRL-----")?.lowerBound ?? text.endIndex
+        return (String(text[..<split]), String(text[split...]))
+    }
+
+    mutating func setLists(_ lists: String) {
+        for name in Self.trustFiles where files[name] != nil {
+            let authorities = trust(in: name).authorities
+            files[name] = authorities + (!lists.isEmpty && authorities.last?.isNewline == false ? "\n" : "") + lists
         }
     }
 

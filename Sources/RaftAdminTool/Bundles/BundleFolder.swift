@@ -35,7 +35,7 @@ struct BundleFolder {
             )
             .write(certificate: draft.file("\(role)-\(name).pem"), key: draft.file("\(role)-\(name)-key.pem"))
         }
-        for machine in plan.machines { try draft.write(machine, of: plan, members: plan.members, days: days) }
+        for machine in plan.machines { try draft.begin(machine, of: plan, members: plan.members, days: days) }
         try draft.write(
             ClusterContext(
                 cluster: plan.cluster, endpoints: plan.machines.map(\.endpoint), ca: "ca.pem",
@@ -51,7 +51,7 @@ struct BundleFolder {
     ) {
         try changing { plan, context in
             let machine = try plan.add(text, id: id, isWitness: isWitness)
-            try write(machine, of: plan, members: nil, days: days)
+            try begin(machine, of: plan, members: nil, days: days)
             if !context.endpoints.contains(machine.endpoint) { context.endpoints.append(machine.endpoint) }
             return (machine, plan.program != nil)
         }
@@ -63,7 +63,8 @@ struct BundleFolder {
             let machine = try plan.remove(name)
             context.endpoints.removeAll { $0 == machine.endpoint && !plan.machines.map(\.endpoint).contains($0) }
             if context.endpoints.isEmpty { context.endpoints = plan.machines.map(\.endpoint) }
-            for path in [file(name + ".bundle"), pair(of: machine).key] where unlink(path) != 0 && errno != ENOENT {
+            let paths = [name + ".bundle", "peer-\(machine.id)-key.pem", "member-\(machine.id)-key.pem"].map(file)
+            for path in paths where unlink(path) != 0 && errno != ENOENT {
                 throw Failure.system("remove", path)
             }
             try changeBundles(of: plan) { if $0.hosts != nil { $0.hosts = plan.members } }
@@ -73,27 +74,37 @@ struct BundleFolder {
 
     /// Writes every bundle again from the files in the folder.
     ///
-    /// - Parameter days: the validity of new certificates for all machines and the operator; nil to keep the present ones.
-    /// - Returns: each machine, and when its certificate expires.
-    func update(settings: [String], renewingFor days: Int?) throws -> [(machine: BundlePlan.Machine, end: Int64)] {
+    /// - Parameters:
+    ///   - days: the validity of new certificates for all machines and the operator; nil to keep the present ones.
+    ///   - warn: is told at once, because a later step may fail.
+    /// - Returns: each machine, and when its first certificate expires.
+    func update(settings: [String], renewingFor days: Int?, warn: (String) -> Void = { Console.error($0) }) throws
+        -> [(machine: BundlePlan.Machine, end: Int64)]
+    {
         try changing { plan, _ in
             try plan.set(settings)
-            let operators = ["admin-ops", "client-app"].map {
-                (certificate: file($0 + ".pem"), key: file($0 + "-key.pem"))
-            }
-            let pairs = plan.machines.map(pair) + operators
+            let own = try plan.machines.map { try pairs(of: $0, plan) }
+            let needed = own.joined() + ["admin-ops", "client-app"].map { pair($0) }
             if let days {
-                let folder = try AuthorityFolder(certificate: file("ca.pem"), key: file("ca-key.pem"))
-                for pair in pairs { _ = try folder.rotate(certificate: pair.certificate, key: pair.key, days: days) }
+                for pair in needed + [pair("metrics-prometheus")] where pair.exists {
+                    let folder = try AuthorityFolder(certificate: pair.ca, key: pair.caKey)
+                    if let warning = try folder.rotate(certificate: pair.certificate, key: pair.key, days: days).warning
+                    {
+                        warn(warning)
+                    }
+                }
             }
-            for pair in pairs { try check(pair) }
-            return try plan.machines.map { machine in
-                let (certificate, key) = pair(of: machine)
+            for (machine, pairs) in zip(plan.machines, own) {
+                for pair in pairs.dropFirst() where !pair.exists {
+                    try pair.write(pair.issue(for: machine, of: plan, days: days ?? 365))
+                }
+            }
+            for pair in needed { try check(pair, cluster: plan.cluster) }
+            return try zip(plan.machines, own).map { machine, pairs in
                 let earlier: BundleFile? = try? read(machine.name + ".bundle")
-                try write(
-                    machine, of: plan, members: earlier?.members, certificate: PlainFile.text(certificate),
-                    key: PlainFile.text(key))
-                return (machine, try CertificateInfo.inspect(certificate).notAfter)
+                let bundle = try bundle(for: machine, of: plan, members: earlier?.members, pairs.map { try $0.read() })
+                try write(bundle, to: machine.name + ".bundle")
+                return (machine, try pairs.map { try CertificateInfo.inspect($0.certificate).notAfter }.min() ?? 0)
             }
         }
     }
@@ -102,7 +113,7 @@ struct BundleFolder {
     func addLists() throws {
         try changing { plan, _ in
             let lists = try lists()
-            try changeBundles(of: plan) { $0.trust.lists = lists }
+            try changeBundles(of: plan) { $0.setLists(lists) }
         }
     }
 
@@ -111,16 +122,6 @@ struct BundleFolder {
             var bundle: BundleFile = try read(name)
             change(&bundle)
             try write(bundle, to: name)
-        }
-    }
-
-    /// Refuses a pair with which its holder could not connect.
-    private func check(_ pair: (certificate: String, key: String)) throws {
-        let files = TLSFiles(certificate: pair.certificate, key: pair.key, ca: file("ca.pem"))
-        let (info, known) = (try CertificateInfo.inspect(pair.certificate), Array(try lists().utf8))
-        guard info.notAfter > TLSContext.now, try TLSContext(files, keptLists: known).status.ownRevocation == nil else {
-            throw Failure(
-                .refused, "\(pair.certificate) has expired or is revoked; run `raft cert rotate` on it, or add --renew")
         }
     }
 
@@ -139,57 +140,25 @@ struct BundleFolder {
         return value
     }
 
-    private func pair(of machine: BundlePlan.Machine) -> (certificate: String, key: String) {
-        (file("peer-\(machine.id).pem"), file("peer-\(machine.id)-key.pem"))
-    }
-
-    private func optionalText(_ name: String) throws(Failure) -> String? {
-        access(file(name), F_OK) == 0 ? try PlainFile.text(file(name)) : nil
-    }
-
-    private func lists() throws(Failure) -> String {
-        guard let text = try optionalText("crl.pem") else { return "" }
-        // A node reads a CA file of 1 MiB at most, and adds the lists of each bundle to it.
-        guard let begin = text.firstRange(of: "-----BEGIN X509 CRL-----"), text.utf8.count <= 256 << 10 else {
+    /// Issues the first certificates of a machine, and writes its bundle.
+    private func begin(_ machine: BundlePlan.Machine, of plan: BundlePlan, members: String?, days: Int) throws {
+        let pairs = try pairs(of: machine, plan)
+        if pairs[0].exists, access(file(machine.name + ".bundle"), F_OK) != 0 {
             throw Failure(
-                .refused,
-                "\(file("crl.pem")) is not PEM, or above 256 KiB; move it away, and give it to nodes with --crl")
+                .refused, "\(pairs[0].certificate) exists, so node \(machine.id) may too; choose another id with --id")
         }
-        return String(text[begin.lowerBound...])
-    }
-
-    private func write(_ machine: BundlePlan.Machine, of plan: BundlePlan, members: String?, days: Int) throws {
-        let (certificate, key) = pair(of: machine)
-        if access(certificate, F_OK) == 0, access(file(machine.name + ".bundle"), F_OK) != 0 {
-            throw Failure(.refused, "\(certificate) exists, so node \(machine.id) may too; choose another id with --id")
+        // The members' authority may be elsewhere, and have issued its pair already.
+        let texts = try pairs.enumerated().map { place, pair in
+            try place > 0 && pair.exists ? pair.read() : pair.issue(for: machine, of: plan, days: days)
         }
-        let issued = try CertificateAuthority(certificate: file("ca.pem"), key: file("ca-key.pem")).issue(
-            Principal(cluster: plan.cluster, role: .peer, name: "\(machine.id)"), hosts: machine.hosts,
-            validity: .seconds(days * 86_400))
-        try write(machine, of: plan, members: members, certificate: issued.certificate, key: issued.key)
-        try PlainFile.replace(key, with: issued.key, mode: 0o600)
-        try PlainFile.replace(certificate, with: issued.certificate, mode: 0o644)
-    }
-
-    private func write(
-        _ machine: BundlePlan.Machine, of plan: BundlePlan, members: String?, certificate: String, key: String
-    ) throws {
-        var bundle = BundleFile(
-            files: ["node.pem": certificate, "node-key.pem": key], settings: plan.variables(of: machine),
-            members: members)
-        bundle.trust = (try PlainFile.text(file("ca.pem")), try lists())
-        if let rules = try optionalText(BundleFile.identities) {
-            bundle.files[BundleFile.identities] = rules
-            bundle.settings?["RAFT_IDENTITIES"] = "/etc/raft/" + BundleFile.identities
-        }
-        if let program = plan.program { (bundle.format, bundle.program, bundle.hosts) = (2, program, plan.members) }
-        try write(bundle, to: machine.name + ".bundle")
+        try write(bundle(for: machine, of: plan, members: members, texts), to: machine.name + ".bundle")
+        for (pair, text) in zip(pairs, texts) { try pair.write(text) }
     }
 
     private func write(_ context: ClusterContext) throws {
         try write(context, to: "context.json")
-        var bundle = BundleFile(files: [:])
-        for name in bundle.names { bundle.files[name] = try PlainFile.text(file(name)) }
+        var bundle = BundleFile(files: context.identities == BundleFile.identities ? try rules(context.cluster) : [:])
+        for name in BundleFile.operatorFiles { bundle.files[name] = try PlainFile.text(file(name)) }
         try write(bundle, to: "operator.bundle")
     }
 

@@ -17,11 +17,15 @@ struct BundlePlan: Codable, Hashable {
                 .sorted()
         }
         var listeners: [String] {
-            endpoints.enumerated().map { place, endpoint in
-                // Members at a private address are not to be heard on the other interfaces.
-                if place == 1, Self.isPrivate(endpoint) { return endpoint }
-                return "\(endpoint.hasPrefix("[") ? "[::]" : "0.0.0.0"):\(Self.port(endpoint))"
-            }
+            // With one port for both, only the host can tell the listeners apart.
+            guard Set(endpoints.map(Self.port)).count == endpoints.count else { return endpoints }
+            // Members at a private address are not to be heard on the other interfaces.
+            return endpoints.enumerated().map { $0 == 1 && Self.isPrivate($1) ? $1 : Self.everywhere($1) }
+        }
+
+        /// The same port on all interfaces.
+        static func everywhere(_ endpoint: String) -> String {
+            "\(endpoint.hasPrefix("[") ? "[::]" : "0.0.0.0"):\(port(endpoint))"
         }
 
         private static func isPrivate(_ endpoint: String) -> Bool {
@@ -146,9 +150,7 @@ struct BundlePlan: Codable, Hashable {
             "RAFT_CERT": "/etc/raft/node.pem", "RAFT_KEY": "/etc/raft/node-key.pem", "RAFT_CA": "/etc/raft/ca.pem",
             "RAFT_HEALTH": Installation.health,
         ]
-        // With one port for both, only the host can tell the listeners apart.
-        let listeners = Set(machine.listeners).count < machine.endpoints.count ? machine.endpoints : machine.listeners
-        all.merge(zip(["RAFT_LISTEN", "RAFT_PEER_LISTEN"], listeners)) { $1 }
+        all.merge(zip(["RAFT_LISTEN", "RAFT_PEER_LISTEN"], machine.listeners)) { $1 }
         all.merge(settings) { $1 }
         all["RAFT_ZONE"] = machine.zone
         guard machine.isWitness else { return all }

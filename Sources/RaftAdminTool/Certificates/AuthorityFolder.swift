@@ -42,16 +42,16 @@ struct AuthorityFolder {
 
     /// Replaces a certificate and its key, after it has copied the certificate.
     ///
-    /// - Returns: also why there is no copy, if the folder cannot be written.
+    /// - Returns: also a warning if there is no copy, because the folder cannot be written.
     func rotate(certificate: String, key: String, days: Int) throws(RaftError) -> (
-        old: CertificateInfo, new: CertificateInfo, problem: String?
+        new: CertificateInfo, warning: String?
     ) {
         let old = try CertificateInfo.inspect(certificate)
-        var problem: String?
-        do { try keep(certificate, old) } catch { problem = error.message }
-        return (
-            old, try authority.renew(certificate: certificate, key: key, validity: .seconds(days * 86_400)), problem
-        )
+        var warning: String?
+        do { try keep(certificate, old) } catch {
+            warning = "the old \(certificate) is not kept: \(error.message); its serial is \(old.serial)"
+        }
+        return (try authority.renew(certificate: certificate, key: key, validity: .seconds(days * 86_400)), warning)
     }
 
     private func keep(_ file: String, _ info: CertificateInfo) throws(Failure) {

@@ -77,6 +77,7 @@ struct CertRevoke: AsyncParsableCommand {
             let age = issued.isReplaced ? "an earlier" : "the current"
             Console.error("revoked \(age) certificate of \(issued.holder), serial \(issued.info.serial)", prefix: "")
         }
+        warnOfMembersAuthority(BundleFolder(path: folder.path), chosen, by: folder.authority)
         updateBundles(in: BundleFolder(path: folder.path))
         if let options { return try await send(options) }
         guard !chosen.isEmpty || !serial.isEmpty else { return }
@@ -115,6 +116,19 @@ struct CertRevoke: AsyncParsableCommand {
                 of: holder)
         }
         return chosen
+    }
+
+    /// A machine has a second certificate then, with which it would remain a member.
+    private func warnOfMembersAuthority(
+        _ folder: BundleFolder, _ chosen: [AuthorityFolder.Issued], by authority: CertificateAuthority
+    ) {
+        for id in Set(chosen.compactMap { try? Principal(uri: $0.holder).node }).sorted() {
+            let pair = folder.pair("member-\(id)", by: "members")
+            guard pair.exists, !authority.hasIssued(pair.certificate) else { continue }
+            Console.error(
+                "node \(id) also has \(pair.certificate); repeat this command with --name peer/\(id) --ca \(pair.ca) --ca-key \(pair.caKey)"
+            )
+        }
     }
 
     /// Without the list, a cluster that is restored on new machines would admit the revoked certificates.

@@ -23,10 +23,10 @@ struct CertRotate: ParsableCommand {
     func validate() throws { try CertIssue.checkDays(days) }
 
     func run() throws {
-        let (old, new, problem) = try BundleCommand.local {
+        let (new, warning) = try BundleCommand.local {
             try AuthorityFolder(certificate: ca, key: caKey).rotate(certificate: cert, key: key, days: days)
         }
         try Console.out("\(new.uris.first ?? "") until \(CertInspect.time(new.notAfter))\n", orExitWith: .unwritten)
-        if let problem { Console.error("the old certificate is not kept: \(problem); its serial is \(old.serial)") }
+        if let warning { Console.error(warning) }
     }
 }

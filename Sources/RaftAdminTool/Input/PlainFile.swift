@@ -32,6 +32,11 @@ package enum PlainFile {
         return String(decoding: bytes, as: UTF8.self)
     }
 
+    /// Nil if there is no such file.
+    static func optionalText(_ path: String) throws(Failure) -> String? {
+        access(path, F_OK) == 0 ? try text(path) : nil
+    }
+
     /// Writes a file atomically and durably, with this mode whatever the umask is.
     static func replace(_ path: String, with text: String, mode: mode_t, owner: FileOwner? = nil) throws(Failure) {
         let draft = "\(path).new-\(getpid())"

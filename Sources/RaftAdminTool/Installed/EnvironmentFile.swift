@@ -36,6 +36,26 @@ struct EnvironmentFile {
         }
     }
 
+    /// The variables that the last bundle has set. A comment records them, so that the next one can remove them.
+    var bundled: [String] {
+        get {
+            let line = lines.last { $0.hasPrefix(Self.bundledMark) } ?? ""
+            return line.dropFirst(Self.bundledMark.count).split(separator: " ").map(String.init)
+        }
+        set {
+            lines.removeAll { $0.hasPrefix(Self.bundledMark) }
+            lines.append(([Self.bundledMark] + newValue).joined(separator: " "))
+        }
+    }
+
+    /// All variables with a value.
+    var names: [String] {
+        Set(lines.map { String($0.prefix { $0 != "=" }.trimmed) }).filter { !$0.hasPrefix("#") && self[$0] != nil }
+            .sorted()
+    }
+
+    private static let bundledMark = "# From the bundle:"
+
     private func positions(of name: String) -> [Int] {
         lines.indices.filter { lines[$0].prefix { $0 != "=" }.trimmed == name }
     }

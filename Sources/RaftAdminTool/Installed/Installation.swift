@@ -18,6 +18,10 @@ struct Installation {
         let hasData: Bool
         /// Whether the node was installed already, so that its certificates and settings are unchanged.
         let isKept: Bool
+        /// Whether a node that runs needs a restart.
+        let hasNewSettings: Bool
+        /// How the settings differ from the bundle's.
+        let notes: [String]
     }
 
     static let context = ClusterContext.installedPath
@@ -27,14 +31,13 @@ struct Installation {
     /// The prefix of all paths; empty except in tests.
     var root = ""
     var service = FileOwner.service
+    var lacksAddress = Self.lacks(address:)
 
     /// The unit reads this file, and removes it once the node has started.
     var firstStart: String { root + "/run/raft-first-start" }
     private func file(_ name: String) -> String { "\(root)/etc/raft/\(name)" }
 
-    private func text(_ name: String) throws(Failure) -> String? {
-        access(file(name), F_OK) == 0 ? try PlainFile.text(file(name)) : nil
-    }
+    private func text(_ name: String) throws(Failure) -> String? { try PlainFile.optionalText(file(name)) }
 
     /// Checks everything, then writes the files. Returns nil for the operator's bundle.
     func install(_ bundle: BundleFile, start: FirstStart?, replacing: Bool) throws -> Node? {
@@ -60,10 +63,8 @@ struct Installation {
         // Certificates may have been renewed since, and settings corrected.
         let isKept =
             try isSame && !replacing && trusts(bundle) && BundleFile.nodeFiles.allSatisfy { try text($0) != nil }
-        if !isKept {
-            for name in Set(BundlePlan.ownVariables + settings.keys).sorted() { variables[name] = settings[name] }
-            if variables["RAFT_DATA"] == nil { variables["RAFT_DATA"] = Self.data }
-        }
+        let before = variables
+        let notes = isKept ? [] : adopt(settings, into: &variables)
         let first = try start.map { try Self.variables(for: $0, bundle) }
         let process = try ServePlan(
             bundle.program == nil ? .server : .host, SettingValues { [variables] in first?[$0] ?? variables[$0] }
@@ -98,7 +99,45 @@ struct Installation {
             // A failed first start leaves the file. With it, the node would begin empty instead of waiting for its data.
             throw Failure.system("remove", firstStart)
         }
-        return Node(title: "node \(node.id) of cluster \(node.cluster)", hasData: hasData, isKept: isKept)
+        return Node(
+            title: "node \(node.id) of cluster \(node.cluster)", hasData: hasData, isKept: isKept,
+            hasNewSettings: (before.names + variables.names).contains { before[$0] != variables[$0] }, notes: notes)
+    }
+
+    /// Sets the bundle's variables, and removes those of an earlier bundle. Returns the notes of ``Node``.
+    private func adopt(_ settings: [String: String], into variables: inout EnvironmentFile) -> [String] {
+        // The data stays where it is.
+        let dropped = variables.bundled.filter { $0 != "RAFT_DATA" }
+        for name in Set(BundlePlan.ownVariables + dropped + settings.keys).sorted() { variables[name] = settings[name] }
+        if variables["RAFT_DATA"] == nil { variables["RAFT_DATA"] = Self.data }
+        variables.bundled = settings.keys.sorted()
+        var notes: [String] = []
+        if let listen = settings["RAFT_PEER_LISTEN"], settings["RAFT_ADVERTISE"]?.hasSuffix("+" + listen) == true,
+            lacksAddress(String(listen.prefix { $0 != ":" }))
+        {
+            let everywhere = BundlePlan.Machine.everywhere(listen)
+            variables["RAFT_PEER_LISTEN"] = everywhere
+            notes.append("\(listen) is not on this machine, as behind NAT, so members are accepted at \(everywhere)")
+        }
+        let own = variables.names.filter { settings[$0] == nil && $0 != "RAFT_DATA" }
+        if !own.isEmpty {
+            notes.append("\(file("raft.env")) keeps variables that the bundle lacks: \(own.joined(separator: ", "))")
+        }
+        return notes
+    }
+
+    /// Whether this is an IPv4 address at which the machine cannot listen.
+    static func lacks(address text: String) -> Bool {
+        var address = sockaddr_in()
+        address.sin_family = sa_family_t(AF_INET)
+        guard inet_pton(AF_INET, text, &address.sin_addr) == 1, case let socket = raft_socket(AF_INET), socket >= 0
+        else { return false }
+        defer { close(socket) }
+        return withUnsafePointer(to: &address) { pointer in
+            pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) {
+                bind(socket, $0, socklen_t(MemoryLayout<sockaddr_in>.size)) != 0 && errno == EADDRNOTAVAIL
+            }
+        }
     }
 
     /// An operator's changes to the unit stay, unless it is replaced.
@@ -138,20 +177,38 @@ struct Installation {
             .refused, "node \(node.id) cannot use \(data): \(problem). Move it away, or use another bundle")
     }
 
-    private func trusts(_ bundle: BundleFile) throws(Failure) -> Bool {
-        try text("ca.pem")?.contains(bundle.trust.authorities) == true
+    private func trusts(_ bundle: BundleFile, in name: String = "ca.pem") throws(Failure) -> Bool {
+        try text(name)?.contains(bundle.trust(in: name).authorities) == true
     }
 
     /// Lists only revoke, so they are added even to files that are kept.
     private func addLists(of bundle: BundleFile) throws(Failure) {
-        guard case let lists = bundle.trust.lists, !lists.isEmpty, let old = try text("ca.pem"), !old.contains(lists)
-        else { return }
-        try PlainFile.replace(file("ca.pem"), with: old + "\n" + lists, mode: 0o644)
+        for name in BundleFile.trustFiles {
+            guard case let lists = bundle.trust(in: name).lists, !lists.isEmpty, let old = try text(name),
+                !old.contains(lists)
+            else { continue }
+            try PlainFile.replace(file(name), with: old + "\n" + lists, mode: 0o644)
+        }
+    }
+
+    /// The text of a file in the bundle, with the installed revocations that a stale bundle lacks.
+    private func contents(of name: String, in bundle: BundleFile) throws(Failure) -> String {
+        let new = bundle.files[name] ?? ""
+        guard BundleFile.trustFiles.contains(name), let old = try text(name) else { return new }
+        let signers = [new, bundle.files["node.pem"], bundle.files["member.pem"]].compactMap(\.self)
+        let (all, own) = (
+            RevocationSummary.needed(of: old + "\n" + new, signedBy: signers.joined(separator: "\n")),
+            RevocationSummary.needed(of: new, signedBy: signers.joined(separator: "\n"))
+        )
+        return all == own ? new : new + "\n" + all
     }
 
     private func write(_ bundle: BundleFile, keysFor owner: FileOwner?, replacing: Bool) throws {
-        // Authorities that the operator has added stay.
-        let names = try bundle.names.filter { try $0 != "ca.pem" || !trusts(bundle) }
+        // Further authorities go only with --replace. On the machine of a node, only its own bundle removes them.
+        let removes = try replacing && (bundle.settings != nil || text("node.pem") == nil)
+        let names = try bundle.names.filter {
+            try removes || !BundleFile.trustFiles.contains($0) || !trusts(bundle, in: $0)
+        }
         for name in names where !replacing {
             guard let old = try text(name), old != bundle.files[name] else { continue }
             throw Failure(.refused, "\(file(name)) differs from the bundle's; add --replace to overwrite it")
@@ -160,7 +217,8 @@ struct Installation {
         for name in names {
             let isKey = name.hasSuffix("-key.pem")
             try PlainFile.replace(
-                file(name), with: bundle.files[name] ?? "", mode: isKey ? 0o600 : 0o644, owner: isKey ? owner : nil)
+                file(name), with: contents(of: name, in: bundle), mode: isKey ? 0o600 : 0o644,
+                owner: isKey ? owner : nil)
         }
     }
 }
