@@ -28,7 +28,8 @@ final class KeptRevocations: Sendable {
             guard !state.isStopped else { return RaftError(.stopped, "the process is stopping") }
             let lists = exchange.lists
             do throws(RaftError) {
-                if !lists.isEmpty, lists != state.saved ?? file.read() { try file.write(lists) }
+                let isSaved = state.saved.map { $0 == lists } ?? file.holds(lists)
+                if !lists.isEmpty, !isSaved { try file.write(lists) }
                 (state.saved, state.lastFailure) = (lists, nil)
                 return nil
             } catch {

@@ -20,6 +20,9 @@ package struct RevocationFile: Sendable {
         return copy.isEmpty || copy == own ? own : own + [UInt8(ascii: "\n")] + copy
     }
 
+    /// Whether both files have exactly these lists.
+    package func holds(_ lists: [UInt8]) -> Bool { read(path) == lists && read(copyPath) == lists }
+
     package func write(_ lists: [UInt8]) throws(RaftError) {
         try fileSystem.replace(path, with: lists)
         // The folder above need not be writable.

@@ -12,10 +12,9 @@ struct RevocationFileTests {
         try files.createDirectory(atPath: data, withIntermediateDirectories: false)
         #expect(file.read().isEmpty)
         try file.write(lists)
-        #expect(file.read() == lists)
+        #expect(file.read() == lists && file.holds(lists))
         try files.removeItem(atPath: data)
-        // A process writes what it knows if that differs from what it reads.
-        #expect(file.read() != lists && file.read().suffix(lists.count) == lists[...])
+        #expect(!file.holds(lists) && file.read().suffix(lists.count) == lists[...])
     }
 
     @Test("The copy is left out if it cannot be written")
@@ -26,6 +25,6 @@ struct RevocationFileTests {
         }
         let file = RevocationFile(in: folder.file("data"))
         try file.write([1])
-        #expect(file.read() == [1])
+        #expect(file.read() == [1] && !file.holds([1]))
     }
 }
