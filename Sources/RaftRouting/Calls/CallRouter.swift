@@ -32,7 +32,9 @@ package final class CallRouter: Sendable {
     ) {
         var connector: any Connector = TLSConnector(
             tls: tls, group: group ?? MultiThreadedEventLoopGroup.singleton, reloads: options.reloadsCertificates,
-            generations: GenerationWatch(endpoints: endpoints))
+            generations: (
+                GenerationWatch(endpoints: endpoints), GenerationWatch(endpoints: endpoints, isAdministrator: true)
+            ))
         if let name { connector = GroupConnector(group: name, base: connector) }
         self.init(
             endpoints: endpoints, connector: connector, options: options, clock: SystemClock(),

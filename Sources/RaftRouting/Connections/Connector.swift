@@ -66,14 +66,13 @@ struct TLSConnector: Connector {
     let tls: TLSContext
     let group: any EventLoopGroup
     var reloads = false
-    var generations: GenerationWatch?
+    var generations: (client: GenerationWatch, admin: GenerationWatch)?
 
     func connect(
         to endpoint: String, purpose: Purpose, timeout: Duration
     ) async throws(RPCStatus) -> any Channel {
         if reloads { tls.reloadIfChanged() }
-        // An administrator must see every generation.
-        let generations = purpose == .client ? generations : nil
+        let generations = purpose == .client ? generations?.client : generations?.admin
         do {
             let connection = try await RPCConnection.connectEagerly(
                 to: endpoint, tls: tls, purpose: purpose, on: group, timeout: timeout, generations: generations)

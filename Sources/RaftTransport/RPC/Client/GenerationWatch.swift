@@ -4,14 +4,22 @@ internal import Raft
 struct SeenGenerations {
     /// The client's endpoints, without those that it learns from members.
     let listed: Set<String>
+    /// An administrator may use whatever it lists, and must see superseded generations too.
+    let isAdministrator: Bool
     private var tried: Set<String> = []
     private var latest: ClusterGeneration?
     private var (hasMetProduction, usesDrill) = (false, false)
 
-    init(listed: [String]) { self.listed = Set(listed) }
+    init(listed: [String], isAdministrator: Bool = false) {
+        (self.listed, self.isAdministrator) = (Set(listed), isAdministrator)
+    }
 
     /// A drill may run on a machine that the clients of production still list, and may name members of production.
     func demand(at endpoint: String) -> GenerationDemand {
+        guard !isAdministrator else {
+            let isFree = listed.contains(endpoint) || usesDrill == hasMetProduction
+            return GenerationDemand(kind: isFree ? .any : usesDrill ? .drill : .production)
+        }
         let kind: GenerationDemand.Kind =
             if hasMetProduction {
                 .production
@@ -44,7 +52,9 @@ package final class GenerationWatch: Sendable {
     }
     private let state: Locked<State>
 
-    package init(endpoints: [String]) { state = Locked(State(seen: SeenGenerations(listed: endpoints))) }
+    package init(endpoints: [String], isAdministrator: Bool = false) {
+        state = Locked(State(seen: SeenGenerations(listed: endpoints, isAdministrator: isAdministrator)))
+    }
 
     package func failed(at endpoint: String) { state.withLock { $0.seen.failed(at: endpoint) } }
 
