@@ -3778,7 +3778,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__status_response__descriptor =
   (ProtobufCMessageInit) raft__admin__v1__status_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__safeguards__field_descriptors[7] =
+static const ProtobufCFieldDescriptor raft__admin__v1__safeguards__field_descriptors[8] =
 {
   {
     "generation",
@@ -3864,8 +3864,21 @@ static const ProtobufCFieldDescriptor raft__admin__v1__safeguards__field_descrip
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "attempt",
+    8,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__Safeguards, attempt),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__admin__v1__safeguards__field_indices_by_name[] = {
+  7,   /* field[7] = attempt */
   5,   /* field[5] = audit */
   2,   /* field[2] = authorities */
   6,   /* field[6] = backups */
@@ -3877,7 +3890,7 @@ static const unsigned raft__admin__v1__safeguards__field_indices_by_name[] = {
 static const ProtobufCIntRange raft__admin__v1__safeguards__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 7 }
+  { 0, 8 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__safeguards__descriptor =
 {
@@ -3887,7 +3900,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__safeguards__descriptor =
   "Raft__Admin__V1__Safeguards",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__Safeguards),
-  7,
+  8,
   raft__admin__v1__safeguards__field_descriptors,
   raft__admin__v1__safeguards__field_indices_by_name,
   1,  raft__admin__v1__safeguards__number_ranges,

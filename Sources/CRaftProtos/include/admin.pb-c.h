@@ -522,10 +522,14 @@ struct  Raft__Admin__V1__Safeguards
    * Empty on a witness.
    */
   char *backups;
+  /*
+   * The highest --attempt of the restores that have led to this generation.
+   */
+  uint32_t attempt;
 };
 #define RAFT__ADMIN__V1__SAFEGUARDS__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__safeguards__descriptor) \
-    , 0, 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string }
+    , 0, 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0 }
 
 
 /*

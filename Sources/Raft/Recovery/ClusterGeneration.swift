@@ -2,20 +2,36 @@
 package struct ClusterGeneration: Hashable, Sendable {
     /// 0 if it is not known.
     package var id: UInt64
-    /// The rank of the generation that it was made from, plus the number of the attempt.
-    package var rank: UInt64
     package var superseded: [UInt64]
+    /// The highest `--attempt` of this generation and of those that it was made from.
+    package var attempt: UInt32
 
-    package init(id: UInt64, rank: UInt64 = 0, superseded: [UInt64] = []) {
-        (self.id, self.rank, self.superseded) = (id, rank, superseded)
+    /// An attempt above 1 is stored among the superseded ids, with these upper bits. So every release keeps it, and
+    /// passes it on to backups and recoveries.
+    private static let attemptMark: UInt64 = 0xFFFF_A77E
+
+    package init(id: UInt64, attempt: UInt32 = 1, superseded: [UInt64] = []) {
+        (self.id, self.attempt, self.superseded) = (id, attempt, superseded)
+    }
+
+    package init(id: UInt64, records: [UInt64], attempt least: UInt64 = 1) {
+        let attempts = records.filter { $0 >> 32 == Self.attemptMark }.map(UInt32.init(truncatingIfNeeded:))
+        self.init(
+            id: id, attempt: attempts.reduce(UInt32(clamping: max(least, 1)), max),
+            superseded: records.filter { $0 >> 32 != Self.attemptMark })
+    }
+
+    /// The attempt and the superseded ids, as they are stored. The attempt comes first, because lists are cut at their end.
+    package var records: [UInt64] {
+        (attempt > 1 && !superseded.isEmpty ? [Self.attemptMark << 32 | UInt64(attempt)] : []) + superseded
     }
 
     package var isDrill: Bool { Succession.isDrill(id) }
 
-    /// Whether this one names `other`, or is a later attempt to replace the same generation. A name outweighs a rank.
+    /// Whether this one names `other`, or is a higher attempt to replace the same generation. A name outweighs a number.
     package func supersedes(_ other: ClusterGeneration) -> Bool {
         if superseded.contains(other.id) { return true }
-        return rank > other.rank && superseded.contains(where: other.superseded.contains)
+        return attempt > other.attempt && superseded.contains(where: other.superseded.contains)
             && !other.superseded.contains(id)
     }
 }
@@ -23,29 +39,19 @@ package struct ClusterGeneration: Hashable, Sendable {
 extension ClusterGeneration {
     private static let title = Array("supersedes".utf8)
 
-    /// `supersedes`, then as `u64`: the superseded ids, 0, the rank, and the complement of the id.
+    /// `supersedes`, then as `u64`: the ``records``, 0, and the complement of the id.
     ///
     /// Release 0.4.0 takes every number for a superseded id, so the id itself must not appear.
     package var encoded: [UInt8] {
-        (superseded.prefix(Succession.maximumNamedCount) + [0, rank, ~id]).reduce(into: Self.title) { $0.put($1) }
+        (records.prefix(Succession.maximumNamedCount) + [0, ~id]).reduce(into: Self.title) { $0.put($1) }
     }
 
-    /// Nil for other bytes. Release 0.4.0 sends only the superseded ids.
+    /// Nil for other bytes. Release 0.4.0 sends only the records.
     package init?(decoding bytes: some Collection<UInt8>) {
         guard bytes.starts(with: Self.title) else { return nil }
         var reader = ByteReader(Array(bytes).dropFirst(Self.title.count), of: "generation")
-        self.init(id: 0)
-        while let id = try? reader.take(UInt64.self), id != 0 { superseded.append(id) }
-        guard let rank = try? reader.take(UInt64.self), let complement = try? reader.take(UInt64.self) else { return }
-        (self.rank, id) = (rank, ~complement)
+        var records: [UInt64] = []
+        while let record = try? reader.take(UInt64.self), record != 0 { records.append(record) }
+        self.init(id: ~((try? reader.take(UInt64.self)) ?? .max), records: records)
     }
-}
-
-extension ClusterConfiguration {
-    /// A rank is stored as a removed member with this id, unless it is the number of ancestors.
-    static let rankMark = NodeID(.max - 4)
-
-    var recordedRank: UInt64? { removed.last { $0.id == Self.rankMark }?.incarnation?.rawValue }
-    /// See ``ClusterGeneration/rank``.
-    var rank: UInt64 { recordedRank ?? UInt64(ancestors.count) }
 }

@@ -16,9 +16,7 @@ package struct GenerationStart: Hashable, Sendable {
 extension ClusterConfiguration.Removed {
     fileprivate var isStart: Bool { id == GenerationStart.restoreMark || id == GenerationStart.recoveryMark }
     /// Whether this describes the generation, and no member.
-    var isOfGeneration: Bool {
-        isStart || id == ClusterConfiguration.ancestorMark || id == ClusterConfiguration.rankMark
-    }
+    var isOfGeneration: Bool { isStart || id == ClusterConfiguration.ancestorMark }
 }
 
 extension [ClusterConfiguration.Removed] {

@@ -11,6 +11,9 @@ package enum IndexGap {
     /// More entries than the old cluster can have written after the last known one: 35,000 per second for a year.
     static let minimum: UInt64 = 1 << 40
 
+    /// Sets a restore that supersedes apart from the same one that does not. Only indexes tell their encrypted backups apart.
+    static let ofSuccessor: UInt64 = minimum / 4
+
     /// Returns the number of indexes to skip. It depends on the cluster generation id, so that two clusters that begin
     /// with the same state, such as two recoveries of one member, have different gaps. Even after a thousand recoveries
     /// in a row, indexes stay below 2^53, up to which JSON readers are exact.

@@ -112,7 +112,10 @@ public struct RecoveryPlan: Hashable, Sendable {
         self.survivor = survivor
         self.others = others
         self.incarnation = incarnation
-        self.mark = succession?.generation(from: mark) ?? mark
+        var marking = succession
+        // A drill stays one, or it would begin to make backups where production does.
+        if survivor.generation.map(Succession.isDrill) == true { marking?.isDrill = true }
+        self.mark = marking?.generation(from: mark) ?? mark
         self.id = id
         var removed = Self.removed(survivor, others, parent)
         if let succession {
@@ -179,7 +182,7 @@ extension ClusterConfiguration {
     /// Earlier generations are recorded as removed members with this id, which every release keeps and passes on.
     package static let ancestorMark = NodeID(.max - 1)
 
-    /// The generations that this one has superseded, newest first.
+    /// The generations that this one has superseded, newest first, as ``ClusterGeneration/records``.
     package var ancestors: [UInt64] {
         removed.reversed().filter { $0.id == Self.ancestorMark }.compactMap { $0.incarnation?.rawValue }
     }

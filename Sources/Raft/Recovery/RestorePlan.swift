@@ -59,7 +59,9 @@ public struct RestorePlan: Hashable, Sendable {
         // The zero separates the name from the members: a name has no zero byte, and a manifest contains its own
         // length.
         var origin = source.encoded + Array(cluster.utf8) + [0] + members.encoded
-        let usual = IndexGap.length(StableHash.fnv(origin), attempt: attempt)
+        let records = succession.records(after: source.configuration, of: source.bootstrap, attempt: attempt)
+        let usual =
+            IndexGap.length(StableHash.fnv(origin), attempt: attempt) + (records.isEmpty ? 0 : IndexGap.ofSuccessor)
         let gap = succession.widening(usual, after: source.last)
         guard let id = IndexGap.entry(behind: source.last, term: source.last.term, gap: gap) else {
             throw refuse("no entry can follow entry \(source.last) of the snapshot")
@@ -71,12 +73,11 @@ public struct RestorePlan: Hashable, Sendable {
         // What the state holds may need them.
         configuration = try ClusterConfiguration(
             voterSets: members.voterSets, members: members.members,
-            removed: succession.records(after: source.configuration, of: source.bootstrap, attempt: attempt),
+            removed: records,
             policy: source.configuration.policy.versions)
         self.id = id
         // Include the entry, so that a release which chooses another one creates a different cluster.
         for number in [id.index.rawValue, succession.revisionFloor] + configuration.ancestors { origin.put(number) }
-        if let rank = configuration.recordedRank { origin.put(rank) }
         mark = succession.generation(from: StableHash.fnv(origin))
     }
 

@@ -28,17 +28,17 @@ package struct Succession: Hashable, Sendable {
         isDrill ? number & ~Self.markBits | Self.drillMark : number
     }
 
-    /// The records of the generations that stop, oldest first, and of the new one's rank.
+    /// The records of the generations that stop, oldest first, and of the new one's attempt.
     func records(
         after old: ClusterConfiguration, of generation: UInt64?, attempt: UInt64 = 1
     ) -> [ClusterConfiguration.Removed] {
         let inherited: [UInt64] = supersedesSource ? old.ancestors.reversed() + [generation ?? 0] : []
         var seen: Set<UInt64> = [0]
-        let ids = (inherited + others.sorted()).filter { seen.insert($0).inserted }.suffix(Self.maximumNamedCount)
-        var records = ids.map { (ClusterConfiguration.ancestorMark, $0) }
-        let rank = old.rank + min(max(attempt, 1), .max - old.rank)
-        if !ids.isEmpty, rank != ids.count { records.append((ClusterConfiguration.rankMark, rank)) }
-        return records.map { .init(id: $0, incarnation: Incarnation(rawValue: $1)) }
+        let newest = (inherited + others.sorted()).filter { seen.insert($0).inserted }.reversed()
+        let records = ClusterGeneration(id: 0, records: Array(newest), attempt: attempt).records
+        return records.prefix(Self.maximumNamedCount).reversed().map {
+            .init(id: ClusterConfiguration.ancestorMark, incarnation: Incarnation(rawValue: $0))
+        }
     }
 
     /// Widens a gap after `last`, so that it counts from the floor.

@@ -67,7 +67,12 @@ struct RecoverView {
             .init("committed", survivor.snapshot.map(id) ?? .null), .init("uncertain", .number(uncertainCount)),
             .init("members", members(survivor.configuration)), .init("entry", id(survivor.configurationID)),
             .init("newMembers", members(plan.configuration)), .init("newEntry", id(plan.id)),
-            .init("supersedes", .array(plan.configuration.ancestors.map { .string(String($0, radix: 16)) })),
+            .init(
+                "supersedes",
+                .array(
+                    ClusterGeneration(id: 0, records: plan.configuration.ancestors).superseded.map {
+                        .string(String($0, radix: 16))
+                    })),
             .init("damage", .array(damage.map { .string($0) })),
             .init(
                 "lost",

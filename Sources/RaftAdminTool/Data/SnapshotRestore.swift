@@ -45,7 +45,7 @@ struct SnapshotRestore<Server: ServerData>: ParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "A number that must be the same on each member. Increase it if the cluster was restored or recovered after the backup was made: --supersede then stops the earlier attempts too, and their revisions, sessions and leases are invalid.",
+            "A number that must be the same on each member. If the cluster was restored or recovered after the backup was made, give a higher one than ever before; `raft status` shows the last. --supersede then stops the earlier attempts too, and their revisions, sessions and leases are invalid.",
             valueName: "n"))
     var attempt: UInt64 = 1
 

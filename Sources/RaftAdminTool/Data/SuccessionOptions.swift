@@ -39,8 +39,10 @@ extension ClusterConfiguration {
     /// What happens to earlier generations, for the operator.
     var successionText: String {
         guard !ancestors.isEmpty else { return "no generation: the old cluster keeps serving if it runs" }
-        let ids = ancestors.map { String($0, radix: 16) }.joined(separator: ", ")
+        let generation = ClusterGeneration(id: 0, records: ancestors)
+        let ids = generation.superseded.map { String($0, radix: 16) }.joined(separator: ", ")
+        let attempts = generation.attempt > 1 ? ", and attempts below \(generation.attempt)" : ""
         return
-            "generation \(ids), and lower attempts to replace it: old members stop when they meet the new cluster; fence those that cannot reach it"
+            "generation \(ids)\(attempts): old members stop when they meet the new cluster; fence those that cannot reach it"
     }
 }

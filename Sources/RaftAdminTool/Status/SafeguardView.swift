@@ -8,7 +8,9 @@ struct SafeguardView {
     /// `generation ID`; nil unless all members that have one agree.
     var generationLine: String? {
         let ids = Set(members.compactMap(\.safeguards?.generation))
-        return ids.count == 1 ? ids.first.map { "generation \(Self.text(ofGeneration: $0))" } : nil
+        guard let id = ids.first, ids.count == 1 else { return nil }
+        let attempt = members.compactMap(\.safeguards?.attempt).max() ?? 0
+        return "generation \(Self.text(ofGeneration: id))" + (attempt > 1 ? ", attempt \(attempt)" : "")
     }
 
     static func text(ofGeneration id: UInt64) -> String {

@@ -8,7 +8,7 @@ package struct HostGeneration: Hashable, Sendable {
     /// 0 for hosts that were never restored. The upper 16 bits grow with each restore, and the others are a hash.
     package var id: UInt64
     /// The generations whose hosts stop when they meet this one. Hosts that were never restored are named by the ids of their
-    /// directories, because every new cluster has generation 0.
+    /// directories, because every new cluster has generation 0. They are ``ClusterGeneration/records``.
     package var superseded: [UInt64]
 
     package init(id: UInt64 = 0, superseded: [UInt64] = []) {
@@ -17,12 +17,12 @@ package struct HostGeneration: Hashable, Sendable {
 
     /// The generation of the host with this directory.
     func of(_ directory: Incarnation) -> ClusterGeneration {
-        ClusterGeneration(id: id == 0 ? directory.rawValue : id, rank: id >> 48, superseded: superseded)
+        ClusterGeneration(id: id == 0 ? directory.rawValue : id, records: superseded)
     }
 
     /// Whether a host of an earlier generation must stop.
     func supersedes(_ earlier: HostGeneration, on directory: Incarnation) -> Bool {
-        ClusterGeneration(id: id, rank: id >> 48, superseded: superseded).supersedes(earlier.of(directory))
+        ClusterGeneration(id: id, records: superseded).supersedes(earlier.of(directory))
     }
 
     /// The numbers of this generation's backups, which tell them from others in a folder even if they are encrypted.

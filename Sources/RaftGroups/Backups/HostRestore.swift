@@ -15,7 +15,8 @@ package struct HostRestore {
     ) {
         (self.backup, self.cluster, self.hosts) = (backup, cluster, hosts)
         (self.attempt, indexFloor) = (attempt, succession.indexFloor)
-        let superseded = succession.others.sorted() + (succession.supersedesSource ? backup.lineage : [])
+        let named = succession.others.sorted() + (succession.supersedesSource ? backup.lineage : [])
+        let superseded = ClusterGeneration(id: 0, records: named, attempt: attempt).records
         var origin = backup.file.manifest.encoded + Array(cluster.utf8) + [0] + hosts.encoded
         for number in [attempt, indexFloor] + superseded { origin.put(number) }
         let hash = origin.reduce(UInt64.zero) { mixed, byte in

@@ -20,6 +20,7 @@ extension SharedServices {
         var guards = Safeguards()
         (guards.generation, guards.authorities, guards.revocations) = (generation, text(authorities), text(revoked))
         (guards.identities, guards.audit) = (text(routes.main.identityRules), settings.audit == nil ? "off" : "on")
+        guards.attempt = server.generation?.attempt ?? 0
         guards.backups = isWitness ? nil : settings.backup?.summary ?? "none"
         return guards
     }

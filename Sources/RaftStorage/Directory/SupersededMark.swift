@@ -29,7 +29,7 @@ package struct SupersededMark: Sendable {
     private func refusal(_ evidence: String) -> RaftError {
         RaftError(
             .wrongDirectory,
-            "the cluster in \(directory) was superseded by a recovery or a restore, \(evidence). The data is kept, and may hold writes that the new cluster lacks. Move it away, and add this node to the new cluster with an empty directory. To return to the old cluster instead, stop the new one and remove \(path)"
+            "the cluster in \(directory) was superseded by a recovery or a restore, \(evidence). The data is kept, and may hold writes that the new cluster lacks. Move it away, and add this node to the new cluster with an empty directory. To return to the old cluster instead, stop the new one and remove \(path). If this is the cluster that you have just restored, repeat that with a higher --attempt"
         )
     }
 }

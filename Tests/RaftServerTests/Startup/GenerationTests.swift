@@ -68,7 +68,9 @@ struct GenerationTests {
         try await lab.withService(other) { otherService, otherClient in
             var client: KeyValueClient?
             try await lab.withService(wanted) { service, wantedClient in
-                client = KeyValueClient(endpoints: [otherService, service].map { "127.0.0.1:\($0.port)" }, tls: tls)
+                client = KeyValueClient(
+                    endpoints: [otherService, service].map { "127.0.0.1:\($0.port)" }, tls: tls,
+                    group: MultiThreadedEventLoopGroup.singleton)
                 while try await wantedClient.get([2]) == nil { _ = try? await client?.put([2], []) }
             }
             await #expect(throws: RaftClientError.self) { _ = try await client?.put([3], [], timeout: .seconds(1)) }

@@ -57,7 +57,7 @@ struct SuccessionTests {
     @Test("A higher attempt supersedes earlier restores and recoveries that it does not know")
     func attempts() throws {
         func generation(_ id: UInt64, _ configuration: ClusterConfiguration) -> ClusterGeneration {
-            ClusterGeneration(id: id, rank: configuration.rank, superseded: configuration.ancestors)
+            ClusterGeneration(id: id, records: configuration.ancestors)
         }
         func restored(_ succession: Succession, attempt: UInt64) throws -> ClusterGeneration {
             let plan = try restore(succession, attempt: attempt)
@@ -75,13 +75,43 @@ struct SuccessionTests {
         #expect(naming.supersedes(second) && !second.supersedes(naming))
     }
 
+    @Test("An attempt passes on to later generations, however many, and only a higher one supersedes them")
+    func inherited() throws {
+        var (configuration, id) = (members, UInt64(1))
+        func next(from source: (ClusterConfiguration, UInt64), attempt: UInt64) throws -> ClusterConfiguration {
+            let records = Succession(supersedesSource: true).records(after: source.0, of: source.1, attempt: attempt)
+            return try ClusterConfiguration(voterSets: members.voterSets, members: members.members, removed: records)
+        }
+        for attempt: UInt64 in [1, 3, 1, 1, 2] {
+            (configuration, id) = (try next(from: (configuration, id), attempt: attempt), id + 1)
+        }
+        let last = ClusterGeneration(id: id, records: configuration.ancestors)
+        #expect(last == ClusterGeneration(id: 6, attempt: 3, superseded: [5, 4, 3, 2, 1]))
+        for attempt: UInt64 in [3, 4] {
+            let again = ClusterGeneration(id: 9, records: try next(from: (members, 1), attempt: attempt).ancestors)
+            #expect(again.supersedes(last) == (attempt == 4) && !last.supersedes(again))
+        }
+    }
+
+    @Test("The recovery of a drill is a drill")
+    func recoveredDrill() throws {
+        var survivor = try recover(Succession(supersedesSource: true)).survivor
+        survivor.generation = 0x7D11_1D11
+        let plan = try RecoveryPlan(
+            of: survivor, incarnation: Incarnation(rawValue: 2), mark: 6, gap: nil,
+            succession: Succession(supersedesSource: true))
+        #expect(Succession.isDrill(plan.mark))
+    }
+
     @Test("Release 0.4.0 finds only superseded generations in the bytes of one, and its own bytes are understood")
     func bytes() throws {
-        let generation = ClusterGeneration(id: 9, rank: 2, superseded: [5, 4])
+        let generation = ClusterGeneration(id: 9, attempt: 2, superseded: [5, 4])
         #expect(ClusterGeneration(decoding: generation.encoded) == generation)
         var reader = ByteReader(generation.encoded.dropFirst(10), of: "generations")
         while let number = try? reader.take(UInt64.self) { #expect(number != generation.id) }
-        #expect(ClusterGeneration(decoding: generation.encoded.dropLast(24)) == .init(id: 0, superseded: [5, 4]))
+        #expect(
+            ClusterGeneration(decoding: generation.encoded.dropLast(16))
+                == .init(id: 0, attempt: 2, superseded: [5, 4]))
     }
 
     @Test("A log begins above the earlier attempts, and above its floor")
@@ -90,6 +120,8 @@ struct SuccessionTests {
         let starts = try (1...100).map { try restore(succession, attempt: $0).id.index.rawValue }
         #expect(zip(starts, starts.dropFirst()).allSatisfy { $0 + IndexGap.minimum <= $1 })
         #expect(try restore(succession, attempt: .max).id.index.rawValue < 1 << 43)
+        let superseding = try restore(Succession(supersedesSource: true)).id.index.rawValue
+        #expect(starts[0] + 1 << 37 < superseding && superseding + 1 << 37 < starts[1])
         succession.indexFloor = 1 << 50
         #expect(try min(restore(succession).id.index, recover(succession).id.index).rawValue > 1 << 50)
         succession.indexFloor = .max

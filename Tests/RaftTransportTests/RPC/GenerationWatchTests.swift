@@ -38,7 +38,7 @@ struct GenerationWatchTests {
     @Test("A client that meets a later generation leaves the earlier ones, and does not return")
     func leaves() async throws {
         let all = try servers(
-            .init(id: 5), .init(id: 6, rank: 1, superseded: [5]), .init(id: 7, rank: 2, superseded: [5]))
+            .init(id: 5), .init(id: 6, attempt: 1, superseded: [5]), .init(id: 7, attempt: 2, superseded: [5]))
         let watch = GenerationWatch(endpoints: all.map(\.endpoint))
         var earlier = try #require(try await connect(all[0], watch))
         for server in all.dropFirst() {
@@ -70,6 +70,18 @@ struct GenerationWatchTests {
         for server in [all[1], all[0], all[2]] { #expect(try await connect(server, watch) != nil) }
         #expect(try await connect(all[3], watch) == nil)
         for server in all { await server.server.stop() }
+    }
+
+    @Test("An administrator reaches all that it lists, but follows a drill to no member of production")
+    func administrator() {
+        var seen = SeenGenerations(listed: ["a", "b"], isAdministrator: true)
+        let production = ClusterGeneration(id: 5)
+        #expect(seen.demand(at: "a").refusal(of: Self.drill) == nil)
+        seen.accepted(Self.drill, at: "a")
+        #expect(
+            seen.demand(at: "c").refusal(of: production) != nil && seen.demand(at: "c").refusal(of: Self.drill) == nil)
+        seen.accepted(ClusterGeneration(id: 6, superseded: [5]), at: "b")
+        #expect(seen.demand(at: "c").refusal(of: production) == nil)
     }
 
     @Test("An earlier release counts as production, and an empty node as neither")

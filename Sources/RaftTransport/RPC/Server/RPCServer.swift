@@ -161,7 +161,7 @@ public final class RPCServer: Sendable {
         state.withLock { $0.generation = generation }
     }
 
-    var generation: ClusterGeneration? { state.withLock { $0.generation }?() }
+    package var generation: ClusterGeneration? { state.withLock { $0.generation }?() }
 
     /// Lets the connections of all but members wait after their handshake, until ``releaseClients()``.
     package func holdClients() { state.withLock { $0.held = $0.held ?? [] } }

@@ -59,7 +59,7 @@ enum PartTargets {
         SupersededList.deliver(input, from: try Principal(uri: "raft://prod/peer/1"), to: receiver)
         let read = receiver.generation
         _ = try accepted(read.superseded.first)
-        let isWhole = read.superseded.count <= Succession.maximumNamedCount
+        let isWhole = read.records.count <= Succession.maximumNamedCount
         require(!isWhole || ClusterGeneration(decoding: SupersededList.of(receiver)) == read, "read as \(read)")
     }
 
@@ -95,7 +95,7 @@ private final class Successor: SuccessionReceiver {
         cluster: "prod", node: 2, incarnation: Incarnation(rawValue: 7), bootstrap: 5, configuration: .zero)
     private let generations: Locked<ClusterGeneration>
 
-    init(_ ids: [UInt64]) { generations = Locked(ClusterGeneration(id: 5, rank: 2, superseded: ids)) }
+    init(_ ids: [UInt64]) { generations = Locked(ClusterGeneration(id: 5, attempt: 2, superseded: ids)) }
 
     var generation: ClusterGeneration { generations.withLock { $0 } }
     func meet(_ peer: NodeID, of generation: ClusterGeneration) { generations.withLock { $0 = generation } }
