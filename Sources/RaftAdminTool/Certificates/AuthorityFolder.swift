@@ -15,24 +15,36 @@ struct AuthorityFolder {
         let isReplaced: Bool
 
         var holder: String { info.uris.first ?? info.subject }
+
+        /// - Parameter name: a URI, or its role and name.
+        func isHeld(by name: String) -> Bool {
+            holder == name || holder.split(separator: "/").dropFirst(2).joined(separator: "/") == name
+        }
     }
 
     let authority: CertificateAuthority
     let path: String
+    private let ca: String
     private var replaced: String { path + "/replaced" }
 
     init(certificate: String, key: String) throws(RaftError) {
         authority = try CertificateAuthority(certificate: certificate, key: key)
+        ca = certificate
         path = URL(fileURLWithPath: key).deletingLastPathComponent().path
     }
 
     /// The authority's certificates that have not expired.
-    func issued() -> [Issued] {
+    func issued() -> [Issued] { certificates(where: authority.hasIssued) }
+
+    /// Those of the other authorities in the CA file, such as the one that is being replaced.
+    func issuedByOthers() -> [Issued] { certificates { authority.isOfOther(in: ca, $0) } }
+
+    private func certificates(where isWanted: (_ path: String) -> Bool) -> [Issued] {
         [path, replaced].flatMap { folder in
             let names = (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []
             return names.sorted().filter { $0.hasSuffix(".pem") }.compactMap { name -> Issued? in
                 let file = "\(folder)/\(name)"
-                guard authority.hasIssued(file), let info = try? CertificateInfo.inspect(file),
+                guard isWanted(file), let info = try? CertificateInfo.inspect(file),
                     info.notAfter >= TLSContext.now
                 else { return nil }
                 return Issued(path: file, info: info, isReplaced: folder == replaced)

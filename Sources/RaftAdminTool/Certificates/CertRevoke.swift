@@ -79,9 +79,29 @@ struct CertRevoke: AsyncParsableCommand {
         }
         warnOfMembersAuthority(BundleFolder(path: folder.path), chosen, by: folder.authority)
         updateBundles(in: BundleFolder(path: folder.path))
-        if let options { return try await send(options) }
-        guard !chosen.isEmpty || !serial.isEmpty else { return }
-        Console.error("no member has the list yet; send it with `raft cert revoke --context FILE`")
+        if let options {
+            try await send(options, of: folder.authority)
+        } else if !chosen.isEmpty || !serial.isEmpty {
+            Console.error("no member has the list yet; send it with `raft cert revoke --context FILE`")
+        }
+        try checkOtherAuthorities(in: folder, holders: name + chosen.map(\.holder))
+    }
+
+    /// Fails if a certificate that was meant stays valid, because only its own authority can revoke it.
+    private func checkOtherAuthorities(in folder: AuthorityFolder, holders: [String]) throws(Failure) {
+        guard !holders.isEmpty || !serial.isEmpty else { return }
+        let revoked = Set(
+            ((try? RevocationSummary.inspect(crl)) ?? []).flatMap { list in list.serials.map { [list.issuer, $0] } })
+        let left = folder.issuedByOthers().filter {
+            !revoked.contains([$0.info.issuer, $0.info.serial])
+                && (serial.contains($0.info.serial)
+                    || holders.contains(where: $0.isHeld) && ($0.isReplaced || !earlier))
+        }
+        guard let first = left.first else { return }
+        throw Failure(
+            .refused,
+            "\(left.map(\.path).joined(separator: ", ")) stays valid, because \(first.info.issuer) has issued it; repeat the command with the --ca and --ca-key of that authority, or remove it from every CA file"
+        )
     }
 
     private func choose(in folder: AuthorityFolder) throws -> [AuthorityFolder.Issued] {
@@ -109,11 +129,11 @@ struct CertRevoke: AsyncParsableCommand {
             try add([given] + before, of: given.holder)
         }
         for holder in name {
-            try add(
-                all.filter {
-                    $0.holder == holder || $0.holder.split(separator: "/").dropFirst(2).joined(separator: "/") == holder
-                },
-                of: holder)
+            let found = all.filter { $0.isHeld(by: holder) }
+            if !found.contains(where: { $0.isReplaced || !earlier }) {
+                try checkOtherAuthorities(in: folder, holders: [holder])
+            }
+            try add(found, of: holder)
         }
         return chosen
     }
@@ -135,14 +155,25 @@ struct CertRevoke: AsyncParsableCommand {
     private func updateBundles(in folder: BundleFolder) {
         guard folder.exists, PlainFile.absolute(crl) == PlainFile.absolute(folder.file("crl.pem")) else { return }
         do { try BundleCommand.local { try folder.addLists() } } catch {
-            Console.error("the bundles lack the list: \(error). Then run `raft bundle update`")
+            Console.error(
+                "the bundles lack the list: \((error as? Failure)?.message ?? "\(error)"). Then run `raft bundle update`"
+            )
         }
     }
 
-    private func send(_ options: ClientOptions) async throws {
-        let lists = Array(try PlainFile.text(crl).utf8)
+    private func send(_ options: ClientOptions, of authority: CertificateAuthority) async throws {
+        // A member may not know an intermediate.
+        let (signer, all) = (try authority.certificatePEM(), try PlainFile.text(crl))
+        let own = RevocationSummary.needed(of: all, signedBy: signer)
         let answers = try await options.withAdmin { client, context in
-            await client.askEach(context.endpoints) { try await client.addRevocations(lists, at: $0) }
+            await client.askEach(context.endpoints) { endpoint in
+                let answer = try await client.addRevocations(Array((all + signer).utf8), at: endpoint)
+                // It has taken some list, which may be that of another authority.
+                if own != all, !own.isEmpty {
+                    _ = try await client.addRevocations(Array((own + signer).utf8), at: endpoint)
+                }
+                return answer
+            }
         }
         for (endpoint, result) in answers {
             let answer = CertReload.Answer(

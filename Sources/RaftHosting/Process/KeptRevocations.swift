@@ -64,6 +64,11 @@ extension SharedServices {
                     if let error = revocations.save() {
                         return call.fail(RPCStatus(refusing: "it uses the list, but cannot store it: \(error.message)"))
                     }
+                    guard !revocations.exchange.hasLeftOut(request.lists) else {
+                        return call.fail(
+                            RPCStatus(
+                                refusing: "the list is too long to keep and pass on; copy it to each member's --crl"))
+                    }
                     let response = ReloadCertificatesResponse(
                         certificates: certificateStatus, droppedCount: UInt64(dropped.count))
                     call.respond(response.encoded())

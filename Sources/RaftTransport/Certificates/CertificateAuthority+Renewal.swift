@@ -30,7 +30,7 @@ public struct RevocationSummary: Hashable, Sendable {
         var set = RevocationSet()
         let signers = try? X509Certificate.all(in: Array(authorities.utf8), path: "", .authority)
         set.add(RevocationList.embedded(in: Array(lists.utf8)), signedBy: signers ?? [])
-        return String(decoding: set.text, as: UTF8.self)
+        return String(decoding: set.listText, as: UTF8.self)
     }
 }
 
@@ -55,6 +55,14 @@ extension CertificateAuthority {
         (try? X509Certificate.read(path, .certificate))?[0].isIssued(by: certificate) ?? false
     }
 
+    /// Whether another authority in a CA file has issued the certificate with which a PEM file begins.
+    package func isOfOther(in ca: String, _ path: String) -> Bool {
+        guard let leaf = (try? X509Certificate.read(path, .certificate))?[0], !leaf.isIssued(by: certificate) else {
+            return false
+        }
+        return (try? X509Certificate.read(ca, .authority))?.contains(where: leaf.isIssued) ?? false
+    }
+
     /// - Parameter serials: as in ``CertificateInfo/serial``.
     package func revoke(
         _ certificates: [String], serials: [String], in file: String, validity: Duration
@@ -75,15 +83,25 @@ extension CertificateAuthority {
             }
             leaves.append(leaf)
         }
+        return try SecureFile.excludingOthers(from: file) { () throws(RaftError) in
+            try add(leaves, serials: serials, to: file, validity: validity)
+        }
+    }
+
+    private func add(
+        _ leaves: [X509Certificate], serials: [String], to file: String, validity: Duration
+    ) throws(RaftError) -> RevocationSummary {
         var lists: [RevocationList] = []
         var mode: UInt32 = 0o644
         if let old = FileStamp(file) {
             mode = old.mode
             lists = try RevocationList.all(in: SecureFile.read(file, .list), path: file)
         }
-        let own = lists.filter { $0.isSigned(by: certificate) }.max { $0.number < $1.number }
+        // There are several if the files of two folders were joined.
+        let own = lists.filter { $0.isSigned(by: certificate) }.sorted { $0.number > $1.number }
         let list = try RevocationList.make(
-            by: certificate, key, old: own, adding: leaves, serials: serials, validity: validity.components.seconds)
+            by: certificate, key, old: own.first, adding: leaves,
+            serials: serials + own.dropFirst().flatMap(\.finalSerials), validity: validity.components.seconds)
         lists.removeAll { $0.isSigned(by: certificate) }
         lists.append(list)
         var text = ""

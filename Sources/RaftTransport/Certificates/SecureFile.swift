@@ -146,3 +146,18 @@ enum SecureFile {
         }
     }
 }
+
+extension SecureFile {
+    /// Runs `body` while no other process does so for a file in the same folder, if that can be locked.
+    static func excludingOthers<Value>(from path: String, _ body: () throws(RaftError) -> Value) throws(RaftError)
+        -> Value
+    {
+        let folder = path.lastIndex(of: "/").map { String(path[...$0]) } ?? "."
+        let lock = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+        guard lock >= 0 else { return try body() }
+        defer { close(lock) }
+        while flock(lock, LOCK_EX) != 0, errno == EINTR {}
+        defer { flock(lock, LOCK_UN) }
+        return try body()
+    }
+}

@@ -88,7 +88,7 @@ package final class RevocationExchange: Sendable {
         let before = lists
         guard text != before else { return [] }
         let found = RevocationList.embedded(in: text)
-        let results = contexts.map { $0.learn(found) }
+        let results = contexts.map { $0.learn(found, with: text) }
         let dropped = results.flatMap(\.dropped)
         if lists != before {
             logger.notice(
@@ -96,6 +96,16 @@ package final class RevocationExchange: Sendable {
             )
         }
         return results.contains { $0.count > 0 } ? dropped : nil
+    }
+
+    /// Whether one of these lists was left out for its size.
+    package func hasLeftOut(_ text: [UInt8]) -> Bool {
+        let found = RevocationList.embedded(in: text)
+        return contexts.contains { context in
+            let known = context.revocations.withLock { $0 }
+            let signers = RevocationSet.signers(context.current.contents.signers, and: text)
+            return known.isIncomplete && found.contains { known.lacks($0, signedBy: signers) }
+        }
     }
 
     // MARK: Connections

@@ -39,7 +39,7 @@ public final class TLSContext: Sendable {
 
     package init(_ files: TLSFiles, keptLists: [UInt8]) throws(RaftError) {
         var (reading, known) = (TLSReading(files), RevocationSet())
-        reading.merge(with: &known, and: RevocationList.embedded(in: keptLists))
+        reading.merge(with: &known, and: keptLists)
         revocations = Locked(known)
         let checked = try TLSCheck(reading.complete(), files, runningAs: nil)
         guard checked.problems.isEmpty else { throw RaftError(problems: checked.problems.map(\.text)) }
@@ -125,9 +125,10 @@ public final class TLSContext: Sendable {
 
     /// Takes the lists that a trusted authority has signed, and closes the connections that they revoke.
     ///
+    /// - Parameter text: PEM with the intermediates that may have signed them.
     /// - Returns: the number of such lists, and the closed connections.
-    func learn(_ lists: [RevocationList]) -> (count: Int, dropped: [DroppedConnection]) {
-        let signers = current.contents.signers
+    func learn(_ lists: [RevocationList], with text: [UInt8] = []) -> (count: Int, dropped: [DroppedConnection]) {
+        let signers = RevocationSet.signers(current.contents.signers, and: text)
         let (count, isNew) = revocations.withLock { known in
             let before = known.text
             return (known.add(lists, signedBy: signers), known.text != before)

@@ -35,10 +35,12 @@ struct TLSReading {
     }
 
     /// Adds the lists in the files to those that are known, also if a file is refused, and takes the latest ones from there.
-    mutating func merge(with revocations: inout RevocationSet, and others: [RevocationList] = []) {
+    mutating func merge(with revocations: inout RevocationSet, and kept: [UInt8] = []) {
         let valid = changedLists.filter { $0.lastUpdate <= UTC.now }
         // An authority may have arrived after its list.
-        revocations.add(valid + (contents.lists?.all ?? []) + listsInCAFile + others, signedBy: contents.signers)
+        revocations.add(
+            valid + (contents.lists?.all ?? []) + listsInCAFile + RevocationList.embedded(in: kept),
+            signedBy: RevocationSet.signers(contents.signers, and: kept + revocations.text))
         contents.renewals = revocations.lists
     }
 

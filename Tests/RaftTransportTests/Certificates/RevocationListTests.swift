@@ -37,6 +37,17 @@ struct RevocationListTests {
         #expect(list.serials == certificates.map(\.serial))
     }
 
+    @Test("A list that is too long to keep is known to be missing", arguments: [3, 20_001])
+    func tooLong(count: Int) throws {
+        let authority = try CertificateAuthority(name: "own")
+        let list = try RevocationList.make(
+            by: authority.certificate, authority.key, old: nil, adding: [],
+            serials: (0..<count).map { String(0x10_0000 + $0, radix: 16) }, validity: 86_400)
+        var set = RevocationSet()
+        set.add([list], signedBy: [authority.certificate])
+        #expect(set.lacks(list, signedBy: [authority.certificate]) == (count > 3))
+    }
+
     @Test("A key that cannot sign lists is refused with the reason")
     func unfitKey() throws {
         // Ed25519, in PKCS #8 (RFC 8410, section 7): it signs without a separate digest.

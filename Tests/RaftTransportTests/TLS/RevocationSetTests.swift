@@ -50,6 +50,28 @@ struct RevocationSetTests {
         try await lab.expect(tls, leaver, refused: "revoked")
     }
 
+    @Test("The list of an intermediate is kept with its certificate, which counts only below an authority")
+    func intermediates() throws {
+        try lab.write("ca.pem", lab.root)
+        let (tls, stranger) = (try lab.start(), try Forge.intermediate("other", by: Forge.root()))
+        let retired = try Forge.intermediate("retired", by: lab.root)
+        for (signer, count) in [(stranger, 0), (retired, 1)] {
+            let text = try Forge.list(of: signer, revoking: [lab.leaf("client/x", by: signer)]) + signer.certificatePEM
+            #expect(tls.learn(lists(text), with: Array(text.utf8)).count == count)
+        }
+        let restarted = try TLSContext(lab.files, keptLists: tls.revocations.withLock { $0.text })
+        #expect(restarted.status.revokedCount == 1)
+    }
+
+    @Test("A list from the future does not displace those that are valid now")
+    func future() throws {
+        let tls = try lab.start()
+        for begin in [5000, -5] {
+            _ = tls.learn(lists(try Forge.list(of: lab.team, revoking: [leaver], notBefore: begin)))
+        }
+        #expect(tls.revocations.withLock { $0.lists }.contains { $0.lastUpdate <= UTC.now })
+    }
+
     @Test("Lists in the CA file revoke")
     func inCAFile() async throws {
         let authorities = [lab.root, lab.team].map(\.certificatePEM).joined()
@@ -74,7 +96,7 @@ struct RevocationSetTests {
         for order in [[0, 1, 2, 3, 4], [4, 3, 2, 1, 0], [2, 4, 0, 3, 1]] {
             var set = RevocationSet()
             for place in order { set.add(lists(texts[place]), signedBy: signers) }
-            #expect(set.text == Array((texts[4] + texts[3] + texts[0]).utf8))
+            #expect(set.listText == Array((texts[4] + texts[3] + texts[0]).utf8))
         }
     }
 
