@@ -244,6 +244,66 @@ struct BundleTests {
         #expect(try text("etc/raft/ca.pem") == trusted)
     }
 
+    @Test("--replace keeps a data directory that is in use, whatever the folder says")
+    func usedData() throws {
+        _ = try folder.update(settings: ["RAFT_DATA=/srv/data"], renewingFor: nil)
+        try install("a")
+        try write("etc/raft/raft.env", try text("etc/raft/raft.env").replacing("/srv/data", with: "/var/lib/raft/new"))
+        var generator = SystemRandomNumberGenerator()
+        try DataDirectory.open(
+            directory.file("var/lib/raft/new"), cluster: "prod", node: 1, mode: .create, fileSystem: POSIXFileSystem(),
+            using: &generator
+        ).close()
+        try install("a", replacing: true)
+        #expect(try variables()["RAFT_DATA"] == "/var/lib/raft/new")
+    }
+
+    @Test("Revocations at the same time, and those of joined files, all stay in the list")
+    func noneIsLost() async throws {
+        try await revoke("--serial", "01")
+        let first = try text("prod/crl.pem")
+        try FileManager.default.removeItem(atPath: folder.file("crl.pem"))
+        try await revoke("--serial", "02")
+        try write("prod/crl.pem", try text("prod/crl.pem") + first)
+        let authority = try CertificateAuthority(certificate: folder.file("ca.pem"), key: folder.file("ca-key.pem"))
+        let file = folder.file("crl.pem")
+        DispatchQueue.concurrentPerform(iterations: 20) {
+            _ = try? authority.revoke([], serials: ["\(10 + $0)"], in: file, validity: .seconds(60))
+        }
+        #expect(try RevocationSummary.inspect(file).map(\.serials.count) == [22])
+    }
+
+    @Test("Lists and authorities in any order in the folder's CA file reach every bundle, and the folder's context")
+    func appendedLists() async throws {
+        try await revoke("--name", "metrics/prometheus")
+        #expect(try ClusterContext.load(folder.path).tls(.admin).context.status.revokedCount == 1)
+        let (lists, other) = (try text("prod/crl.pem"), try CertificateAuthority(name: "other").certificatePEM())
+        let own = try text("prod/ca.pem")
+        try write("prod/ca.pem", own + lists + other)
+        try FileManager.default.removeItem(atPath: folder.file("crl.pem"))
+        _ = try folder.update(settings: [], renewingFor: nil)
+        for name in ["a", "operator"] { #expect(try bundle(name).trust() == (own + other, lists)) }
+    }
+
+    @Test("A revocation fails if it leaves a certificate of the authority that is being replaced")
+    func otherAuthority() async throws {
+        let (old, oldKey) = (folder.file("old-ca.pem"), folder.file("old-ca-key.pem"))
+        let serial = try CertificateInfo.inspect(folder.file("client-app.pem")).serial
+        try FileManager.default.moveItem(atPath: folder.file("ca.pem"), toPath: old)
+        try FileManager.default.moveItem(atPath: folder.file("ca-key.pem"), toPath: oldKey)
+        try CertificateAuthority(name: "two").write(certificate: folder.file("ca.pem"), key: folder.file("ca-key.pem"))
+        try write("prod/ca.pem", try text("prod/ca.pem") + text("prod/old-ca.pem"))
+        _ = try folder.update(settings: [], renewingFor: 1)
+        for arguments in [["--name", "client/app"], ["--serial", serial]] {
+            let failure = await #expect(throws: Failure.self) { try await revoke(arguments[0], arguments[1]) }
+            #expect(failure?.message.contains("\(serial).pem stays valid") == true)
+        }
+        try await CertRevoke.parse([
+            "--serial", serial, "--ca", old, "--ca-key", oldKey, "--crl", folder.file("crl.pem"),
+        ]).run()
+        try await revoke("--name", "client/app")
+    }
+
     @Test("Members with their own authority get a second pair, their revocations, and the files of the rules")
     func membersAuthority() async throws {
         let shop = BundleFolder(path: directory.file("shop"))

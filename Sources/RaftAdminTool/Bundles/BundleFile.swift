@@ -44,9 +44,19 @@ struct BundleFile: Codable, Hashable {
 
     /// The two parts of one of ``trustFiles``.
     func trust(in name: String = "ca.pem") -> (authorities: String, lists: String) {
-        let text = files[name] ?? ""
-        let split = text.firstRange(of: "-----BEGIN X509 CRL-----")?.lowerBound ?? text.endIndex
-        return (String(text[..<split]), String(text[split...]))
+        Self.parts(of: files[name] ?? "")
+    }
+
+    /// Separates the revocation lists from the rest of a CA file, in whatever order they stand.
+    static func parts(of text: String) -> (authorities: String, lists: String) {
+        var (rest, authorities, lists) = (text[...], "", "")
+        while let begin = rest.firstRange(of: "-----BEGIN X509 CRL-----")?.lowerBound {
+            let end = rest[begin...].firstRange(of: "-----END X509 CRL-----")?.upperBound ?? rest.endIndex
+            authorities += rest[..<begin]
+            lists += rest[begin..<end] + "\n"
+            rest = rest[end...].drop(while: \.isNewline)
+        }
+        return (authorities + rest, lists)
     }
 
     mutating func setLists(_ lists: String) {

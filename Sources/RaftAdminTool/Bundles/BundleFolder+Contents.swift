@@ -91,7 +91,16 @@ extension BundleFolder {
         return files
     }
 
+    /// The revocation lists in `crl.pem`, and those that were appended to the CA files.
     func lists() throws(Failure) -> String {
+        var appended = ""
+        for name in BundleFile.trustFiles {
+            appended += BundleFile.parts(of: try PlainFile.optionalText(file(name)) ?? "").lists
+        }
+        return try appended + listFile()
+    }
+
+    private func listFile() throws(Failure) -> String {
         guard let text = try PlainFile.optionalText(file("crl.pem")) else { return "" }
         // A node reads a CA file of 1 MiB at most, and adds the lists of each bundle to it.
         guard let begin = text.firstRange(of: "-----BEGIN X509 CRL-----"), text.utf8.count <= 256 << 10 else {

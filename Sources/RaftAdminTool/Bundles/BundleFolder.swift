@@ -109,7 +109,7 @@ struct BundleFolder {
         }
     }
 
-    /// Puts the revocation lists into every machine's bundle, and changes nothing else there.
+    /// Puts the revocation lists into every bundle, and changes nothing else there.
     func addLists() throws {
         try changing { plan, _ in
             let lists = try lists()
@@ -159,6 +159,7 @@ struct BundleFolder {
         try write(context, to: "context.json")
         var bundle = BundleFile(files: context.identities == BundleFile.identities ? try rules(context.cluster) : [:])
         for name in BundleFile.operatorFiles { bundle.files[name] = try PlainFile.text(file(name)) }
+        bundle.setLists(try lists())
         try write(bundle, to: "operator.bundle")
     }
 

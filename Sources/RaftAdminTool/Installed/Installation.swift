@@ -49,6 +49,7 @@ struct Installation {
                 throw Failure(.refused, "the node of this machine has another authority; use --context instead")
             }
             try write(bundle, keysFor: nil, replacing: replacing)
+            try addLists(of: bundle)
             return nil
         }
         guard let service else { throw Failure(.refused, "there is no user raft; install the package first") }
@@ -108,7 +109,9 @@ struct Installation {
     private func adopt(_ settings: [String: String], into variables: inout EnvironmentFile) -> [String] {
         // The data stays where it is.
         let dropped = variables.bundled.filter { $0 != "RAFT_DATA" }
+        let used = variables["RAFT_DATA"].flatMap { access(root + $0 + "/identity", F_OK) == 0 ? $0 : nil }
         for name in Set(BundlePlan.ownVariables + dropped + settings.keys).sorted() { variables[name] = settings[name] }
+        if let used { variables["RAFT_DATA"] = used }
         if variables["RAFT_DATA"] == nil { variables["RAFT_DATA"] = Self.data }
         variables.bundled = settings.keys.sorted()
         var notes: [String] = []

@@ -69,7 +69,7 @@ package struct ClusterContext: Codable, Hashable {
         files.identities = identities.map { IdentityFile($0, cluster: cluster) }
         let tls: TLSContext
         do {
-            tls = try TLSContext(files)
+            tls = try TLSContext(files, keptLists: revocations)
         } catch {
             throw Failure(.usage, error.message)
         }
@@ -80,6 +80,13 @@ package struct ClusterContext: Codable, Hashable {
             )
         }
         return (files, tls)
+    }
+
+    /// The lists that `raft cert revoke` has written beside the CA file, so that no revoked node is trusted.
+    private var revocations: [UInt8] {
+        let path = URL(fileURLWithPath: ca).deletingLastPathComponent().appendingPathComponent("crl.pem").path
+        let size = (try? FileManager.default.attributesOfItem(atPath: path))?[.size] as? UInt64 ?? 0
+        return size <= 1 << 20 ? Array(FileManager.default.contents(atPath: path) ?? Data()) : []
     }
 
     /// Reads a context file, or the `context.json` of a directory. Relative paths in it are resolved against the file's
