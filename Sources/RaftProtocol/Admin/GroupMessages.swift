@@ -16,7 +16,8 @@ package struct InGroupRequest: Hashable, MappedMessage {
     }
 
     package static let format = MessageFormat(
-        raft__admin__v1__in_group_request__init, Self(group: "", method: 0, request: []), budget: 1 << 20)
+        raft__admin__v1__in_group_request__init, Self(group: "", method: 0, request: []),
+        budget: ClientMethods.unpackBudget)
     package mutating func map(_ message: inout Raft__Admin__V1__InGroupRequest, _ field: FieldMapper) {
         field(&group, &message.group)
         field(&method, &message.method)
