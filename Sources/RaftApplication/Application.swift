@@ -41,6 +41,15 @@ public protocol Application: StateMachine where Output: ReplicatedOutput {
     /// Called once for a timer that is due, on every member at the same entry. Timers fire in the order of their times.
     mutating func fire(_ timer: Timer, in context: inout ApplicationContext<Self>) throws
 
+    /// The queue and the limits of an effect. By default all share one queue, and none is given up. Runs on the leader, and
+    /// must be quick.
+    static func limits(of effect: Effect) -> EffectLimits
+
+    /// Called once for an effect that has failed ``EffectLimits/maximumAttempts`` times, on every member at the same entry.
+    /// No further attempt begins. An earlier one may have done its work all the same, as after a timeout.
+    mutating func gaveUp(on effect: Effect, id: EffectID, reason: String, in context: inout ApplicationContext<Self>)
+        throws
+
     /// The `Configuration.applicationVersion` in which a plain state machine became this application; 0 (the default) if
     /// it always was one.
     ///
@@ -51,6 +60,12 @@ public protocol Application: StateMachine where Output: ReplicatedOutput {
 
 extension Application {
     public static var firstVersion: UInt32 { 0 }
+
+    public static func limits(of effect: Effect) -> EffectLimits { EffectLimits() }
+
+    public mutating func gaveUp(
+        on effect: Effect, id: EffectID, reason: String, in context: inout ApplicationContext<Self>
+    ) {}
 
     public mutating func apply(_ command: Command, at id: LogID) throws -> Output { throw Self.misuseAsMachine }
 

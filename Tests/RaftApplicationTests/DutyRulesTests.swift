@@ -2,6 +2,17 @@ import Testing
 
 @testable import RaftApplication
 
+private struct Courier: Application, Codable {
+    typealias Effect = String
+
+    static func limits(of queue: String) -> EffectLimits {
+        EffectLimits(
+            queue: queue, maximumConcurrent: queue == "single" ? 1 : nil, maximumAttempts: queue == "brief" ? 3 : nil)
+    }
+
+    func apply(_ command: Reminders.Command, in context: inout Context) {}
+}
+
 @Suite("The slots of effects")
 struct DutyRulesTests {
     private var context = ApplicationContext<Reminders>()
@@ -47,6 +58,34 @@ struct DutyRulesTests {
         #expect(step(at: 11, slotCount: 4).start.count == 2)
         let new = request(5)
         #expect(step(at: 12, slotCount: 4).start.map(\.id) == [new])
+    }
+
+    @Test("Effects that hang take no slot of another queue, and a queue keeps its own limit")
+    mutating func queues() {
+        var context = ApplicationContext<Courier>()
+        let ids = (1...9 as ClosedRange<UInt64>).map { EffectID(index: LogIndex($0), number: 0) }
+        for (at, id) in ids.enumerated() { context.effects.append(at < 4 ? "usual" : at < 8 ? "single" : "other", id) }
+        #expect(rules.step(context, time: .unstamped, now: .zero, slotCount: 0).start == [])
+        let started = rules.step(context, time: .unstamped, now: .zero, slotCount: 2).start
+        #expect(started.map(\.id).sorted() == [ids[0], ids[1], ids[4], ids[8]])
+        _ = rules.ended(.init(id: ids[4], number: 1), failure: nil, now: .zero)
+        #expect(rules.step(context, time: .unstamped, now: .zero, slotCount: 2).start.map(\.id) == [ids[5]])
+    }
+
+    @Test("After its last attempt an effect is only given up, with its own reason, also if all attempts hang")
+    mutating func givingUp() throws {
+        var context = ApplicationContext<Courier>()
+        context.effects.append("brief", EffectID(index: 1, number: 0))
+        func step(_ rules: inout DutyRules, at seconds: Int) -> DutyRules.Step {
+            rules.step(context, time: .unstamped, now: .seconds(seconds), slotCount: 4, timeout: .seconds(10))
+        }
+        let steps = (0...5).map { step(&rules, at: $0 * 100) }
+        #expect(steps.flatMap(\.start).map(\.number) == [1, 2, 3])
+        let first = try #require(steps.last?.giveUp.first)
+        _ = rules.ended(first.attempt, failure: "the version is held", now: .seconds(500))
+        _ = rules.ended(steps[0].start[0], failure: "cancelled", now: .seconds(500))
+        let again = step(&rules, at: 600)
+        #expect(again.start == [] && again.giveUp.map(\.reason) == [first.reason] && first.reason.contains("timed out"))
     }
 
     @Test("An effect behind many that hang gets its turn")

@@ -35,6 +35,14 @@ extension ActorGroup {
             kind == Target.kind ? value as? Target.Effect : nil
         }
 
+        var limits: EffectLimits {
+            func own<Target: ReplicatedActor>(_ type: Target.Type) -> EffectLimits? { value(of: type).map(type.limits) }
+            let type = try? ActorCatalog<Service>.shared.kind(named: kind).type
+            var limits = type.flatMap { own($0) } ?? EffectLimits()
+            limits.queue = limits.queue.isEmpty ? kind : "\(kind)/\(limits.queue)"
+            return limits
+        }
+
         /// Names the effect in the whole service; an ``EffectID`` is unique only in its group.
         package func key(_ effect: EffectID) -> String { "\(Service.groupIndex(of: kind, id)).\(effect)" }
     }

@@ -36,6 +36,14 @@ public struct ActorGroup<Service: ActorService>: Application, Sendable {
         tables[try catalog.kind(named: timer.kind).position].fire(timer, in: &context)
     }
 
+    public static func limits(of effect: Effect) -> EffectLimits { effect.limits }
+
+    public mutating func gaveUp(
+        on effect: Effect, id: EffectID, reason: String, in context: inout ApplicationContext<Self>
+    ) throws {
+        tables[try catalog.kind(named: effect.kind).position].gaveUp(on: effect, id: id, reason: reason, in: &context)
+    }
+
     // MARK: Snapshots
 
     public static var makesSnapshots: Bool { true }

@@ -11,6 +11,9 @@ protocol AnyActorTable<Service>: Encodable, Sendable {
         _ message: any ActorMessage, to id: ActorID, in context: inout ApplicationContext<ActorGroup<Service>>
     ) throws -> any ReplicatedOutput
     mutating func fire(_ timer: ActorGroup<Service>.Timer, in context: inout ApplicationContext<ActorGroup<Service>>)
+    mutating func gaveUp(
+        on effect: ActorGroup<Service>.Effect, id: EffectID, reason: String,
+        in context: inout ApplicationContext<ActorGroup<Service>>)
     func writePages(to sink: ([UInt8]) throws -> Void) throws
     mutating func add(page: [UInt8]) throws
 }
@@ -62,6 +65,15 @@ struct ActorTable<Service: ActorService, Target: ReplicatedActor>: AnyActorTable
     mutating func fire(_ timer: Group.Timer, in context: inout ApplicationContext<Group>) {
         guard cells[timer.id]?.birth == timer.birth, let own = timer.value as? Target.Timer else { return }
         change(timer.id, in: &context) { $0.fire(own, in: &$1) }
+    }
+
+    mutating func gaveUp(
+        on effect: Group.Effect, id: EffectID, reason: String, in context: inout ApplicationContext<Group>
+    ) {
+        let actor = ActorID(effect.id)
+        guard let birth = cells[actor]?.birth, birth <= id.index.rawValue, let own = effect.value(of: Target.self)
+        else { return }
+        change(actor, in: &context) { $0.gaveUp(on: own, reason: reason, in: &$1) }
     }
 
     private mutating func change<Reply>(

@@ -36,10 +36,21 @@ public protocol ReplicatedActor: Codable, Sendable {
 
     /// Called once for a timer that is due, on every replica at the same entry.
     mutating func fire(_ timer: Timer, in context: inout ActorContext<Self>)
+
+    /// The queue and the limits of an effect. Kinds never share a queue. By default each has one, and no effect is given up.
+    static func limits(of effect: Effect) -> EffectLimits
+
+    /// Called once for an effect that has failed ``EffectLimits/maximumAttempts`` times, unless the actor was removed since
+    /// it asked. No further attempt begins. An earlier one may have done its work all the same, as after a timeout.
+    mutating func gaveUp(on effect: Effect, reason: String, in context: inout ActorContext<Self>)
 }
 
 extension ReplicatedActor {
     public static var queries: [any ActorQuery<Self>.Type] { [] }
+
+    public static func limits(of effect: Effect) -> EffectLimits { EffectLimits() }
+
+    public mutating func gaveUp(on effect: Effect, reason: String, in context: inout ActorContext<Self>) {}
 }
 
 extension ReplicatedActor where Timer == Never {

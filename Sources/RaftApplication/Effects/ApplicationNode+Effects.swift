@@ -10,7 +10,8 @@ extension ApplicationNode {
     /// order in which they were requested, and one that fails does not hold up the others.
     ///
     /// - Parameters:
-    ///   - maximumConcurrent: how many attempts may run at once. Repetitions get at most half of these slots.
+    ///   - maximumConcurrent: how many attempts of each ``EffectLimits/queue`` may run at once. Repetitions get at most
+    ///     half of these slots.
     ///   - timeout: after this time an attempt is cancelled, as it is when the node no longer leads. It is then
     ///     repeated, however it ends. If it has not ended five seconds later, it loses its slot.
     ///   - perform: does the work. To give up on an effect, return without an error.

@@ -45,6 +45,7 @@ final class Duties<Machine: Application>: Sendable {
     private let clock: NodeTime
     private let maximumReportCount: Int
     private let isOnHost: Bool
+    private let version: UInt32
     private let logger: Logger
     private let state = Locked(State())
 
@@ -54,6 +55,7 @@ final class Duties<Machine: Application>: Sendable {
         self.logger = logger
         loop = node.loop
         isOnHost = settings.environment.share != nil
+        version = settings.applicationVersion
         maximumReportCount = min(max((settings.maximumCommandBytes - 16) / 24, 1), 1000)
         node.onLeadershipChange { [self] change in
             let term: Term? = if case .gained(let term) = change { term } else { nil }
@@ -172,6 +174,7 @@ final class Duties<Machine: Application>: Sendable {
                 ended(attempt, in: term, $0)
             }
         }
+        for (attempt, reason) in step.giveUp { giveUp(attempt, because: reason, in: term) }
         if let id = step.stuck.first, isTimeToWarn(now) {
             logger.warning(
                 "effect \(id) has timed out, and ignores its cancellation; it has lost its slot. Make the closure of performEffects end when its task is cancelled"
@@ -223,6 +226,16 @@ final class Duties<Machine: Application>: Sendable {
         }
     }
 
+    /// Needs this program's version, because an earlier one would not tell its application, or not read the entry.
+    private func giveUp(_ attempt: DutyRules.Attempt, because reason: String, in term: Term) {
+        let command = HostedCommand<Machine.Command>(
+            .repair(.unstamped, .giveUp(attempt.id, reason: reason)), requiredVersion: version)
+        node?.propose(command, options: ProposalOptions(term: term)) { [self] result in
+            if result.failure == nil { logger.notice("effect \(attempt.id) is given up: \(reason)") }
+            ended(attempt, in: term, result.failure.map { RaftError($0.code, "it cannot be given up: \($0.message)") })
+        }
+    }
+
     private func ended(_ attempt: DutyRules.Attempt, in term: Term, _ error: (any Error)?) {
         let (now, failure) = (loop.now, error.map { "\($0)" })
         let pause = state.withLock { state -> Duration? in
@@ -232,7 +245,7 @@ final class Duties<Machine: Application>: Sendable {
             state.failureCount += 1
             return pause
         }
-        if let pause, let error, isTimeToWarn(now) {
+        if let pause, pause > .zero, let error, isTimeToWarn(now) {
             logger.warning("effect \(attempt.id) has failed, and is tried again in \(pause): \(error)")
         }
         lookSoon()

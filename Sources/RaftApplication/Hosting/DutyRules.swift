@@ -1,4 +1,3 @@
-internal import HeapModule
 internal import Raft
 
 /// Decides, for one term of a leader, when it proposes an entry for timers and which effects it runs. Pure.
@@ -8,6 +7,8 @@ struct DutyRules {
         /// Propose an entry that fires the due timers, and says that these effects are done.
         var upkeep: [EffectID]?
         var start: [Attempt] = []
+        /// Effects that have no attempt left. The entry that says so takes the place of an attempt.
+        var giveUp: [(attempt: Attempt, reason: String)] = []
         /// Effects whose attempts have ignored their cancellation, and have lost their slots.
         var stuck: [EffectID] = []
         /// Look again after this time, even if nothing is applied.
@@ -20,11 +21,9 @@ struct DutyRules {
     struct Failure {
         var count: Int
         var reason: String
-    }
-    private struct Retry: Comparable {
-        let due: Instant
-        let id: EffectID
-        static func < (a: Retry, b: Retry) -> Bool { (a.due, a.id) < (b.due, b.id) }
+        var limits = EffectLimits()
+
+        var isFinal: Bool { limits.maximumAttempts.map { count >= $0 } ?? false }
     }
 
     static let pauses = Duration.milliseconds(100)...Duration.seconds(30)
@@ -38,22 +37,19 @@ struct DutyRules {
 
     /// How many effects one entry may report.
     private let maximumReportCount: Int
-    /// The last effect that was started for the first time.
+    /// The last effect that was put into its queue.
     private var cursor: EffectID?
-    private var running: [EffectID: (number: Int, since: Instant)] = [:]
-    private var runningRetryCount = 0
+    private var running: [EffectID: (number: Int, since: Instant, limits: EffectLimits)] = [:]
+    private var queues: [String: EffectQueue] = [:]
     /// No running attempt has begun earlier.
     private var earliestStart: Instant?
     private var stuckCounts: [EffectID: Int] = [:]
     private(set) var failures: [EffectID: Failure] = [:]
     private var beganAt: Instant?
-    private var retries = Heap<Retry>()
     private var done: [EffectID] = []
     private var isProposing = false
     private var proposesAfter: Instant?
     private var wakesAt: Instant?
-    /// New effects and retries take turns, so that neither kind starves the other.
-    private var prefersRetry = false
 
     /// - Parameter isOnHost: whether the process may lead thousands of groups.
     init(maximumReportCount: Int, isOnHost: Bool = false) {
@@ -63,7 +59,7 @@ struct DutyRules {
 
     /// - Parameters:
     ///   - isAhead: whether `time` is ahead of the wall clocks.
-    ///   - slotCount: how many effects may run at once.
+    ///   - slotCount: how many effects of a queue may run at once, unless it has a limit of its own.
     ///   - timeout: after which an attempt is cancelled.
     mutating func step(
         _ context: ApplicationContext<some Application>, time: LeaderTime, isAhead: Bool = false, now: Instant,
@@ -71,18 +67,9 @@ struct DutyRules {
     ) -> Step {
         let patience = min(timeout, .seconds(1 << 30)) + Self.grace
         var step = Step(stuck: abandon(before: now - patience, now: now))
-        // Effects that time out again and again would otherwise come to hold every slot.
-        let retrySlotCount = max(slotCount / 2, 1)
-        while running.count < slotCount,
-            let id = next(context.effects, now, mayRetry: runningRetryCount < retrySlotCount)
-        {
-            let number = (failures[id]?.count ?? 0) + 1
-            running[id] = (number, now)
-            if number > 1 { runningRetryCount += 1 }
-            earliestStart = earliestStart ?? now
-            step.start.append(Attempt(id: id, number: number))
-        }
-        var wake = running.count < slotCount && runningRetryCount < retrySlotCount ? retries.min?.due : nil
+        enqueue(context)
+        for name in queues.keys.sorted() { fillSlots(of: name, context, slotCount: slotCount, now: now, &step) }
+        var wake = queues.values.compactMap { $0.nextRetry(usualSlotCount: slotCount) }.min()
         // A wake cannot be cancelled, so none is set far ahead.
         if !running.isEmpty { wake = min(wake ?? now + .seconds(1), now + .seconds(1)) }
         if !isProposing {
@@ -134,13 +121,41 @@ struct DutyRules {
         return report
     }
 
-    private mutating func next<Effect>(_ effects: PendingEffects<Effect>, _ now: Instant, mayRetry: Bool) -> EffectID? {
-        while let retry = retries.min, effects[retry.id] == nil { dropped(retries.removeMin().id) }
-        let (new, hasRetry) = (effects.first(after: cursor), retries.min.map { $0.due <= now } ?? false)
-        prefersRetry.toggle()
-        if mayRetry, hasRetry, prefersRetry || new == nil { return retries.removeMin().id }
-        cursor = new ?? cursor
-        return new
+    private mutating func enqueue<Machine>(_ context: ApplicationContext<Machine>) {
+        while let id = context.effects.first(after: cursor), let effect = context.effects[id] {
+            let limits = Machine.limits(of: effect)
+            queues[limits.queue, default: EffectQueue()].append(id)
+            queues[limits.queue]?.maximumConcurrent = limits.maximumConcurrent
+            cursor = id
+        }
+    }
+
+    private mutating func fillSlots<Machine>(
+        of name: String, _ context: ApplicationContext<Machine>, slotCount: Int, now: Instant, _ step: inout Step
+    ) {
+        while let id = queues[name]?.next(now: now, usualSlotCount: slotCount) {
+            guard let effect = context.effects[id] else {
+                dropped(id)
+                continue
+            }
+            var limits = Machine.limits(of: effect)
+            limits.queue = name
+            let attempt = Attempt(id: id, number: (failures[id]?.count ?? 0) + 1)
+            running[id] = (attempt.number, now, limits)
+            queues[name]?.takeSlot(isRetry: attempt.number > 1)
+            earliestStart = earliestStart ?? now
+            if let failure = failures[id], failure.isFinal {
+                step.giveUp.append((attempt, failure.reason))
+            } else {
+                step.start.append(attempt)
+            }
+        }
+        if queues[name]?.isIdle == true { queues[name] = nil }
+    }
+
+    private mutating func retry(_ id: EffectID, _ limits: EffectLimits, at due: Instant) {
+        queues[limits.queue, default: EffectQueue()].retry(id, at: due)
+        queues[limits.queue]?.maximumConcurrent = limits.maximumConcurrent
     }
 
     /// Notes that the wake for `time` has come. The clock may still show a little less.
@@ -149,22 +164,28 @@ struct DutyRules {
     /// Notes the end of an attempt. After a failure, returns the pause before the next one.
     mutating func ended(_ attempt: Attempt, failure: String?, now: Instant) -> Duration? {
         let id = attempt.id
-        guard running[id]?.number == attempt.number else {
+        guard let (number, _, limits) = running[id], number == attempt.number else {
             guard let count = stuckCounts[id] else { return nil }
-            if count == Self.maximumStuckCount { retries.insert(Retry(due: now, id: id)) }
+            if count == Self.maximumStuckCount, let failure = failures[id], !failure.isFinal {
+                retry(id, failure.limits, at: now)
+            }
             stuckCounts[id] = count > 1 ? count - 1 : nil
             return nil
         }
         running[id] = nil
-        if attempt.number > 1 { runningRetryCount -= 1 }
+        queues[limits.queue]?.freeSlot(isRetry: attempt.number > 1)
         guard let failure else {
             dropped(id)
             done.append(id)
             return nil
         }
-        let pause = min(Self.pauses.lowerBound * (1 << min(attempt.number - 1, 16)), Self.pauses.upperBound)
-        failures[id] = Failure(count: attempt.number, reason: failure.cut(toBytes: 300))
-        if stuckCounts[id] != Self.maximumStuckCount { retries.insert(Retry(due: now + pause, id: id)) }
+        var pause = min(Self.pauses.lowerBound * (1 << min(attempt.number - 1, 16)), Self.pauses.upperBound)
+        // If the entry that gives up has failed, the application must still learn why the effect has.
+        let final = failures[id].flatMap { $0.isFinal ? $0.reason : nil }
+        let noted = Failure(count: attempt.number, reason: final ?? failure.cut(toBytes: 300), limits: limits)
+        failures[id] = noted
+        if noted.isFinal, final == nil { pause = .zero }
+        if noted.isFinal || stuckCounts[id] != Self.maximumStuckCount { retry(id, limits, at: now + pause) }
         return pause
     }
 

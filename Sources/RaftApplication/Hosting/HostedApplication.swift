@@ -59,6 +59,13 @@ public struct HostedApplication<Machine: Application>: StateMachine {
         case .command(let command, let time, let caller):
             context.begin(id, at: time, for: caller)
             return HostedOutput(content: .output(try application.apply(command, in: &context), caller: caller))
+        case .repair(let time, .giveUp(let effectID, let reason?)):
+            context.begin(id, at: time, for: nil)
+            if let effect = context.effects[effectID] {
+                context.effects.remove(effectID)
+                try application.gaveUp(on: effect, id: effectID, reason: reason, in: &context)
+            }
+            return HostedOutput(content: .upkeep)
         case .repair(let time, let repair):
             context.begin(id, at: time, for: nil)
             try context.apply(repair)

@@ -7,6 +7,8 @@ enum AgendaRepair: ReplicatedCommand, Codable {
     /// Makes a held timer due; all of them for nil.
     case resumeTimer(encoded: [UInt8]?)
     case resetTime(from: Int64, to: Int64, movesTimers: Bool)
+    /// Ends an effect that has no attempt left. The leader proposes it. Without a reason, the application is not told.
+    case giveUp(EffectID, reason: String?)
     /// Stands for a skipped upkeep entry, and is never in a log. A trap does not tell which of its timers was at fault, so
     /// all are held.
     case skippedUpkeep(done: [UInt8])
@@ -23,6 +25,11 @@ extension HostedCommand: ReplacedWhenSkipped {
     package static func replacement(forSkipped payload: [UInt8]) -> [UInt8]? {
         // Decoding the program's command may be what crashes.
         let entry = try? HostedCommand<OpaqueCommand>(decoding: payload[...])
+        if case .repair(let time, .giveUp(let id, _))? = entry?.content {
+            var bytes: [UInt8] = []
+            HostedCommand(.repair(time, .giveUp(id, reason: nil)), requiredVersion: 0).encode(into: &bytes)
+            return bytes
+        }
         guard case .upkeep(let time, let done)? = entry?.content else { return nil }
         var (ids, bytes) = ([UInt8](), [UInt8]())
         for id in done {
@@ -39,6 +46,7 @@ extension ApplicationContext {
         func timer(_ bytes: [UInt8]) throws -> Machine.Timer { try CodedValue.state(Machine.Timer.self, from: bytes) }
         switch repair {
         case .dropTimer(let bytes): timers.cancel(try timer(bytes))
+        case .giveUp(let id, _): effects.remove(id)
         case .resumeTimer(let bytes):
             let named = try bytes.map { [try timer($0)] } ?? timers.records.map(\.timer)
             for timer in named where timers.dueTime(of: timer) == .held { timers.set(timer, at: now) }

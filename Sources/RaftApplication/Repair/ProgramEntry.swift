@@ -50,6 +50,7 @@ extension AgendaRepair {
             bytes.map { "resume timer \(ShownValue(bytes: $0).text)" } ?? "resume all held timers"
         case .resetTime(let from, let to, let movesTimers):
             "set the time back by \((LeaderTime(nanoseconds: from) - LeaderTime(nanoseconds: to)).components.seconds) s, \(movesTimers ? "with" : "without") the timers"
+        case .giveUp(let id, _): "give up effect \(id)"
         case .skippedUpkeep: "hold the due timers"
         }
     }

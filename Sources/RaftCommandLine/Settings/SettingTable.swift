@@ -344,7 +344,7 @@ package enum SettingTable {
                 "The maximum number of concurrent watches."),
             Setting(
                 "--max-effects", .host, .integer(\.process.maximumEffectCount, 1...65_536),
-                "How many effects of each group may run at once."),
+                "How many effects of one kind may run at once in a group."),
             Setting(
                 "--effect-timeout", .host, .time(\.process.effectTimeout, .upToADay),
                 "Cancel and repeat an effect after this time."),

@@ -12,7 +12,7 @@ internal import RaftStorage
 ///   - bootstrap: true for the first start of a new service's first hosts. The lowest id creates the groups
 ///     if all hosts answer and none has ever had any. False for a host that is added, or has lost its disk.
 ///   - options: the zone, backups, metrics and what else all groups share.
-///   - maximumConcurrentEffects: how many effects of each group may run at once.
+///   - maximumConcurrentEffects: how many effects of each kind in each group may run at once.
 ///   - effectTimeout: after this time an attempt of an effect is cancelled, and repeated.
 ///   - configure: changes the settings of every group.
 ///   - logger: hears of the host, and the warnings of its groups.

@@ -39,7 +39,7 @@ public final class ApplicationHost<Machine: Application>: Sendable {
     /// every host, instead of that method. Returns when the task is cancelled or the host stops.
     ///
     /// - Parameters:
-    ///   - maximumConcurrent: how many attempts of each group may run at once.
+    ///   - maximumConcurrent: how many attempts of each queue in each group may run at once.
     ///   - timeout: after this time an attempt is cancelled, and then repeated.
     ///   - perform: does the work. An effect's id is unique only together with the name of its group.
     /// - Throws: `RaftError.Code.invalidConfiguration` for a limit that is not above zero, or a second call at once.

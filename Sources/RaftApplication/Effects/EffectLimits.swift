@@ -1,0 +1,16 @@
+/// How the leader runs an effect: see ``Application/limits(of:)``.
+public struct EffectLimits: Hashable, Sendable {
+    /// Effects with the same name share their slots, and never wait for others.
+    public var queue: String
+    /// How many effects of the queue may run at once in a group, at least 1; nil for the limit of the node or host. Give all
+    /// effects of a queue the same.
+    public var maximumConcurrent: Int?
+    /// After so many failed attempts of one leader, at least 1, the effect is given up; nil for never.
+    public var maximumAttempts: Int?
+
+    public init(queue: String = "", maximumConcurrent: Int? = nil, maximumAttempts: Int? = nil) {
+        self.queue = queue
+        self.maximumConcurrent = maximumConcurrent
+        self.maximumAttempts = maximumAttempts
+    }
+}
