@@ -3241,7 +3241,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__copies__descriptor =
   (ProtobufCMessageInit) raft__admin__v1__copies__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__status_response__field_descriptors[39] =
+static const ProtobufCFieldDescriptor raft__admin__v1__status_response__field_descriptors[40] =
 {
   {
     "id",
@@ -3711,6 +3711,18 @@ static const ProtobufCFieldDescriptor raft__admin__v1__status_response__field_de
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "snapshot_problem",
+    96,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__StatusResponse, snapshot_problem),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__admin__v1__status_response__field_indices_by_name[] = {
   30,   /* field[30] = activity */
@@ -3745,6 +3757,7 @@ static const unsigned raft__admin__v1__status_response__field_indices_by_name[] 
   2,   /* field[2] = role */
   38,   /* field[38] = safeguards */
   10,   /* field[10] = snapshot_index */
+  39,   /* field[39] = snapshot_problem */
   13,   /* field[13] = stop_reason */
   29,   /* field[29] = supported_version */
   3,   /* field[3] = term */
@@ -3753,7 +3766,7 @@ static const unsigned raft__admin__v1__status_response__field_indices_by_name[] 
   20,   /* field[20] = transfer_target */
   36,   /* field[36] = unavailable_reason */
 };
-static const ProtobufCIntRange raft__admin__v1__status_response__number_ranges[6 + 1] =
+static const ProtobufCIntRange raft__admin__v1__status_response__number_ranges[7 + 1] =
 {
   { 1, 0 },
   { 40, 25 },
@@ -3761,7 +3774,8 @@ static const ProtobufCIntRange raft__admin__v1__status_response__number_ranges[6
   { 65, 35 },
   { 80, 36 },
   { 85, 37 },
-  { 0, 39 }
+  { 96, 39 },
+  { 0, 40 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__status_response__descriptor =
 {
@@ -3771,10 +3785,10 @@ const ProtobufCMessageDescriptor raft__admin__v1__status_response__descriptor =
   "Raft__Admin__V1__StatusResponse",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__StatusResponse),
-  39,
+  40,
   raft__admin__v1__status_response__field_descriptors,
   raft__admin__v1__status_response__field_indices_by_name,
-  6,  raft__admin__v1__status_response__number_ranges,
+  7,  raft__admin__v1__status_response__number_ranges,
   (ProtobufCMessageInit) raft__admin__v1__status_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };

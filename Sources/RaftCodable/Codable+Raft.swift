@@ -33,7 +33,7 @@ func read<Value: Decodable>(_ type: Value.Type, as kind: Item.Kind, from bytes: 
 }
 
 /// What an error of a coder says, with the place in the value.
-private func text(of error: any Error) -> String {
+func text(of error: any Error) -> String {
     func say(_ path: [any CodingKey], _ text: String) -> String {
         path.isEmpty ? text : "\(path.map(\.stringValue).joined(separator: ".")): \(text)"
     }

@@ -28,8 +28,8 @@ package enum CodedValue {
 
     /// Nil unless the bytes are UTF-8.
     package static func text(_ bytes: ArraySlice<UInt8>) -> String? {
-        // `init(validating:as:)` is not specialized, and looks up types for each call.
-        bytes.allSatisfy { $0 < 0x80 }
+        // `init(validating:as:)` is not specialized, and looks up types for each call. That pays only for a long text.
+        bytes.count <= 256 && bytes.allSatisfy { $0 < 0x80 }
             ? String(decoding: bytes, as: UTF8.self) : String(validating: bytes, as: UTF8.self)
     }
 
@@ -42,6 +42,11 @@ package enum CodedValue {
 
     package static func state<Value: Decodable>(_: Value.Type, from bytes: [UInt8]) throws -> Value {
         try read(Value.self, as: .state, from: bytes[...])
+    }
+
+    /// What an error of these functions says, with the place in the value.
+    package static func reason(_ error: any Error) -> String {
+        (error as? RaftError)?.message ?? RaftCodable.text(of: error)
     }
 
     /// Shows an encoded value to an operator. `Data` (in hexadecimal), infinity and NaN become strings.

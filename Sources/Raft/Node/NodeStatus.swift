@@ -25,6 +25,8 @@ public struct NodeStatus: Sendable {
     public var lastApplied: LogIndex
     /// The newest durable snapshot; nil when there is none.
     public var snapshot: SnapshotStatus?
+    /// Why the last snapshot could not be made; nil once one has been. Meanwhile the log grows, and backups fail.
+    public var snapshotProblem: String?
     /// The log has been purged through this entry.
     public var purged: LogIndex = 0
     /// The configuration that this node uses, committed or not. Nil on a node that belongs to no cluster.
@@ -93,6 +95,7 @@ public struct NodeStatus: Sendable {
         commitIndex = state.commitIndex
         lastApplied = state.lastApplied
         if snapshot?.id != state.snapshots.newest?.id { snapshot = state.snapshots.newest.map(SnapshotStatus.init) }
+        if state.snapshots.problem != nil || snapshotProblem != nil { snapshotProblem = state.snapshots.problem }
         purged = state.log.purged.index
         let now = (state.membership.changeCount, state.isConfigurationCommitted, state.leader, state.removedBy)
         if source != now {

@@ -20,6 +20,7 @@ enum Snapshotting {
             let callers = state.snapshots.end(id)
             state.snapshots.failed(now: state.now, &state.random)
             state.snapshots.failures = (state.snapshots.failures.count + 1, error.message)
+            if error.isFaultOfSnapshot { state.snapshots.problem = error.message }
             effects.add(.fail(callers, error))
             effects.warn("snapshot \(id) could not be built: \(error.message)")
         case .snapshotUnreadable(let id, let error):

@@ -50,7 +50,7 @@ final class SnapshotBuilder: Sendable {
                 }
                 node.post(.snapshotBuilt(manifest))
             } catch is Aborted {
-                node.post(.snapshotFailed(id, RaftError(.snapshotFailed, "the snapshot is no longer needed")))
+                node.post(.snapshotFailed(id, .snapshotAborted))
             } catch {
                 node.post(.snapshotFailed(id, RaftError(error, or: .snapshotFailed)))
             }

@@ -22,6 +22,8 @@ struct SnapshotState: Sendable {
     var receiver = IncomingSnapshot()
     /// How many builds in a row have failed, and why the last one did.
     var failures = (count: 0, reason: "")
+    /// Why builds fail; nil after a success. One that had to give way to another snapshot does not count.
+    var problem: String?
 
     /// Callers that wait for the current build.
     private var callers: [PendingSnapshot] = []
@@ -68,7 +70,7 @@ struct SnapshotState: Sendable {
     }
 
     mutating func succeeded() {
-        failures = (0, "")
+        (failures, problem) = ((0, ""), nil)
         backoff.reset()
         notBefore = nil
     }
@@ -112,4 +114,11 @@ struct SnapshotState: Sendable {
 /// A caller that waits for a snapshot.
 final class PendingSnapshot: PendingValue<SnapshotManifest>, @unchecked Sendable {
     // @unchecked: as its superclass.
+}
+
+extension RaftError {
+    static let snapshotAborted = RaftError(.snapshotFailed, "the snapshot is no longer needed")
+    static let snapshotUntimely = RaftError(.snapshotFailed, "the state machine cannot make a snapshot at the moment")
+
+    var isFaultOfSnapshot: Bool { message != Self.snapshotAborted.message && message != Self.snapshotUntimely.message }
 }

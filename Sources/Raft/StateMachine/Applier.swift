@@ -197,8 +197,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
 
     private func beginBuild(_ id: SnapshotID) {
         guard let builder, failure == nil, isOpen, !isClosed, !isInstalling, let configuration else {
-            let reason = RaftError(.snapshotFailed, "the state machine cannot make a snapshot at the moment")
-            node.post(.snapshotFailed(id, reason))
+            node.post(.snapshotFailed(id, .snapshotUntimely))
             return
         }
         do {

@@ -164,6 +164,7 @@ package struct ClusterStatus: Hashable {
                 )
             ),
             .init("backupProblem", .string(node.status?.backups?.problem)),
+            .init("snapshotProblem", .string(node.status?.snapshotProblem)),
             .init("noLeaderReason", .string(node.status?.noLeaderReason)),
             .init("unavailableReason", .string(node.status?.unavailableReason)),
             .init("release", .string(node.status?.release)),
@@ -285,6 +286,7 @@ package struct ClusterStatus: Hashable {
                 notes.append("\(name) is repairing damaged files; see its log")
             }
             if let problem = node.status?.backups?.problem { notes.append("\(name) makes no backups: \(problem)") }
+            if let problem = node.status?.snapshotProblem { notes.append("\(name) makes no snapshots: \(problem)") }
             if let reason = node.status?.noLeaderReason { notes.append("\(name) finds no leader: \(reason)") }
             if let reason = node.status?.unavailableReason { notes.append("\(name) serves no clients: \(reason)") }
             if let reason = node.status?.stopReason { notes.append("\(name) has stopped: \(reason)") }

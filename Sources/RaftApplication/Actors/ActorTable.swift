@@ -139,16 +139,26 @@ struct ActorTable<Service: ActorService, Target: ReplicatedActor>: AnyActorTable
                 ids: part.map { $0.key.text }, births: part.map { $0.value.birth }, states: part.map { $0.value.state })
             let bytes: [UInt8]
             do { bytes = try CodedValue.state(page) } catch {
+                let fault = part.lazy.compactMap { Self.fault(of: $0.value.state, $0.key) }.first
                 throw RaftError(
                     .snapshotFailed,
-                    "\(Target.self) could not be restored from its snapshot, so the log is kept: \(error)")
+                    fault ?? "\(Target.kind) cannot be saved and read back: \(CodedValue.reason(error))")
             }
             try sink(bytes)
         }
     }
 
+    private static func fault(of state: Target, _ id: ActorID) -> String? {
+        guard let error = Result(catching: { try CodedValue.state(state) }).failure else { return nil }
+        return "\(Target.kind) \(id.text.debugDescription) cannot be saved and read back: \(CodedValue.reason(error))"
+    }
+
     mutating func add(page bytes: [UInt8]) throws {
-        let page = try CodedValue.state(Page.self, from: bytes)
+        let page: Page
+        do { page = try CodedValue.state(Page.self, from: bytes) } catch {
+            throw RaftError(
+                .corrupt, "the saved actors of kind \(Target.kind) are no \(Target.self): \(CodedValue.reason(error))")
+        }
         guard page.births.count == page.ids.count, page.states.count == page.ids.count else {
             throw RaftError(.corrupt, "a snapshot of \(Target.kind) has different numbers of ids, births and states")
         }

@@ -160,6 +160,7 @@ final class GroupService<Node: ServingNode>: Sendable {
             return "host \(peer.id) cannot be reached\(peer.lastFailure.map { ": \($0)" } ?? "")"
         }
         if let id = node.differingMembers.first { return "the state on host \(id) differs" }
+        if let problem = node.snapshotProblem { return "host \(node.id) makes no snapshots: \(problem)" }
         return node.peers.lazy.compactMap { peer in
             (peer.incompatibility ?? peer.stall).map { "host \(peer.id): \($0)" }
         }.first

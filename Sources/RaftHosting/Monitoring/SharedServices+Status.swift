@@ -111,6 +111,7 @@ extension MemberStatus {
         repairs = status.repairs
         differingMembers = status.differingMembers
         comparedIndex = status.comparedIndex
+        snapshotProblem = status.snapshotProblem?.cut(toBytes: 1000)
         noLeaderReason = status.noLeaderReason
         policy = configuration?.policy ?? .init()
         leaseWindow = configuration?.leaseWindow

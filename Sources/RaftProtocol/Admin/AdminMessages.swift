@@ -28,6 +28,7 @@ extension MemberStatus: MappedMessage {
         field(&snapshot, &message.snapshot_index)
         field(&stopReason, &message.stop_reason)
         field(&logShortage, &message.log_shortage)
+        field(&snapshotProblem, &message.snapshot_problem)
         field(&noLeaderReason, &message.no_leader_reason)
         field(&unavailableReason, &message.unavailable_reason)
         field(&configuration.term, &message.configuration_term)

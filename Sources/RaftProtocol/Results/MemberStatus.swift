@@ -175,6 +175,8 @@ public struct MemberStatus: Hashable, Sendable {
     public var logShortage: String?
     /// Why the node finds no leader; nil while it knows one, or no reason.
     public var noLeaderReason: String?
+    /// Why the node's last snapshot could not be made; nil once one has been.
+    package var snapshotProblem: String?
     /// Why the node serves no clients; nil while it does.
     public var unavailableReason: String?
     /// The reason why the node has stopped; nil while it runs.

@@ -33,12 +33,15 @@ final class DeterminismChecker: ApplyObserver, @unchecked Sendable {
     private var unchecked: [NodeID: LogIndex] = [:]
     private var lastApplied: [NodeID: LogIndex] = [:]
     private var lastCommand: LogIndex = 0
+    /// Whether the last comparison has paid for a look at a state that no node had before.
+    private var isRecordNew = false
 
     func hasSeenLastCommand(on node: NodeID) -> Bool { lastApplied[node].map { $0 >= lastCommand } ?? true }
 
     func began(_ machine: some StateMachine, at index: LogIndex, _ settings: Configuration) {
         unchecked[settings.id] = nil
-        guard let difference = compare(machine, nil, at: index, settings) else { return }
+        let difference = compare(machine, nil, at: index, settings)
+        guard let difference else { return checkSnapshot(of: machine, at: index) }
         failure = RaftError(
             .stateMachine,
             index == 0
@@ -56,7 +59,9 @@ final class DeterminismChecker: ApplyObserver, @unchecked Sendable {
             unchecked[settings.id] = unchecked[settings.id] ?? index
         }
         let first = unchecked[settings.id] ?? index
-        guard let difference = compare(machine, output.flatMap(Self.digest), at: index, settings) else { return }
+        guard let difference = compare(machine, output.flatMap(Self.digest), at: index, settings) else {
+            return checkSnapshot(of: machine, at: index)
+        }
         var command = "no command"
         try? entry.forEachCommand { own, _ in command = "\((own as? any ProgramValue)?.programValue ?? own)" }
         let gap =
@@ -66,6 +71,15 @@ final class DeterminismChecker: ApplyObserver, @unchecked Sendable {
             .stateMachine,
             "the members differ after entry \(index) (\(command.prefix(300))): \(difference)\(gap). `apply` must not use Date(), UUID(), random numbers or the order of a set or dictionary; use context.now, context.random and sorted()"
         )
+    }
+
+    /// A test may end before its first snapshot, or pass the state that cannot be saved between two.
+    private func checkSnapshot(of machine: some StateMachine, at index: LogIndex) {
+        guard exchange(&isRecordNew, with: false), failure == nil, CodedState.of(machine)?.isIndependentCopy == true,
+            let fault = machine.snapshotFault
+        else { return }
+        let state = index == 0 ? "the initial state" : "the state after entry \(index)"
+        failure = RaftError(.snapshotFailed, "no snapshot can be made of \(state): \(fault)")
     }
 
     private static func digest(of output: some Sendable) -> CodedDigest? {
@@ -110,8 +124,9 @@ final class DeterminismChecker: ApplyObserver, @unchecked Sendable {
 
     private func record(_ value: any Encodable, isIndependentCopy: Bool, _ key: Key) {
         credit += Self.creditPerEntry
-        guard credit > 0 || comparesEveryEntry, let digest = try? CodedDigest(of: value, keepsParts: !isIndependentCopy)
-        else { return }
+        guard credit > 0 || comparesEveryEntry else { return }
+        isRecordNew = true
+        guard let digest = try? CodedDigest(of: value, keepsParts: !isIndependentCopy) else { return }
         if !comparesEveryEntry { credit -= digest.cost }
         records[key]?.state = digest.value
         records[key]?.details = { isIndependentCopy ? try? CodedDigest(of: value, keepsParts: true) : digest }

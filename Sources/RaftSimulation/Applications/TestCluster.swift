@@ -16,7 +16,8 @@ public import RaftApplication
 /// invariants are broken. Nodes make a snapshot every ten entries, so a restart also tests restoring.
 ///
 /// They also throw, with `RaftError.Code.stateMachine`, once two nodes have different states or outputs after an entry.
-/// The error names the command and the field. `Configuration.comparesCodableStates` turns this off.
+/// The error names the command and the field. They throw `RaftError.Code.snapshotFailed` for a `Codable` state that cannot be
+/// saved and read back. `Configuration.comparesCodableStates` turns both off.
 public final class TestCluster<Machine: StateMachine> {
     private let simulation: Simulation
     let guest: TestGuest<Machine>

@@ -1,0 +1,62 @@
+import TestSupport
+import Testing
+
+@testable import RaftApplication
+@testable import RaftSimulation
+
+private struct Gauge: ReplicatedActor {
+    static let kind = "gauge"
+    static let messages: [any ActorMessage<Self>.Type] = [Raise.self]
+    var percent = 0
+
+    init() {}
+    init(from decoder: any Decoder) throws {
+        percent = try decoder.container(keyedBy: CodingKeys.self).decode(Int.self, forKey: .percent)
+        guard percent <= 100 else { throw Unexpected("too high") }
+    }
+
+    struct Raise: ActorMessage {
+        static let name = "raise"
+        var count: Int
+        func apply(to gauge: inout Gauge) { gauge.percent += count }
+    }
+}
+
+private enum Gauges: ActorService {
+    static let actors: [any ReplicatedActor.Type] = [Gauge.self]
+    static func allows(_ call: ActorCall) -> Bool { true }
+}
+
+private struct WideTotal: StateMachine, Codable {
+    var total: Int128 = 0
+    func apply(_ command: Reminders.Command, at id: LogID) {}
+}
+
+@Suite("States that cannot be saved")
+struct UnsavedStateTests {
+    @Test("TestCluster names the actor at the message that makes such a state")
+    func actor() throws {
+        let cluster = try TestCluster(Gauges.self)
+        try cluster.send(Gauge.Raise(count: 100), to: "ann")
+        let error = #expect(throws: RaftError.self) { try cluster.send(Gauge.Raise(count: 101), to: "bob") }
+        #expect(error?.code == .snapshotFailed && error?.message.contains("gauge \"bob\"") == true)
+    }
+
+    @Test("TestCluster names the property of an initial state")
+    func initial() {
+        let error = #expect(throws: RaftError.self) { try TestCluster { WideTotal() }.propose(.spin(1)) }
+        #expect(error?.message.contains("initial state") == true && error?.message.contains("total: ") == true)
+    }
+
+    @Test("The status says why snapshots fail, until one succeeds")
+    func status() throws {
+        let cluster = try TestCluster(Gauges.self, nodeCount: 1) { $0.comparesCodableStates = false }
+        var problem: String? { cluster.guest.members[1]?.node.withStatus(\.snapshotProblem) }
+        for _ in 1...12 { try cluster.send(Gauge.Raise(count: 101), to: "bob") }
+        try cluster.advance(by: .seconds(1))
+        #expect(problem?.contains("gauge \"bob\"") == true)
+        try cluster.send(Gauge.Raise(count: -2000), to: "bob")
+        try cluster.advance(by: .seconds(60))
+        #expect(problem == nil)
+    }
+}
