@@ -50,6 +50,9 @@ public protocol Application: StateMachine where Output: ReplicatedOutput {
     mutating func gaveUp(on effect: Effect, id: EffectID, reason: String, in context: inout ApplicationContext<Self>)
         throws
 
+    /// The changes of the state at new versions of the program. The default is none.
+    static var migrations: [StateMigration<Self>] { get }
+
     /// The `Configuration.applicationVersion` in which a plain state machine became this application; 0 (the default) if
     /// it always was one.
     ///
@@ -60,6 +63,8 @@ public protocol Application: StateMachine where Output: ReplicatedOutput {
 
 extension Application {
     public static var firstVersion: UInt32 { 0 }
+
+    public static var migrations: [StateMigration<Self>] { [] }
 
     public static func limits(of effect: Effect) -> EffectLimits { EffectLimits() }
 

@@ -8,6 +8,8 @@ public struct ActorGroup<Service: ActorService>: Application, Sendable {
     let index: Int?
     private let catalog = ActorCatalog<Service>.shared
     private var tables: [any AnyActorTable<Service>]
+    /// The version of the last migration of any kind; 0 before the first.
+    private var migratedVersion: UInt32 = 0
 
     /// Creates a group without actors.
     public init() { self.init(index: nil) }
@@ -24,6 +26,11 @@ public struct ActorGroup<Service: ActorService>: Application, Sendable {
     public subscript<Target: ReplicatedActor>(type: Target.Type, id: String) -> Target? {
         guard let kind = try? catalog.kind(of: type) else { return nil }
         return tables[kind.position].state(of: ActorID(id)) as? Target
+    }
+
+    /// The state of an actor, or the one with which it would begin.
+    func state<Target: ReplicatedActor>(of type: Target.Type, _ id: String) -> Target {
+        self[type, id] ?? Target(migratedTo: migratedVersion)
     }
 
     public func open(logEnd: LogID) throws { try Service.validate() }
@@ -44,11 +51,25 @@ public struct ActorGroup<Service: ActorService>: Application, Sendable {
         tables[try catalog.kind(named: effect.kind).position].gaveUp(on: effect, id: id, reason: reason, in: &context)
     }
 
+    public static var migrations: [StateMigration<Self>] {
+        Set(ActorCatalog<Service>.shared.kinds.flatMap { $0.type.migrationVersions }).map { version in
+            StateMigration(to: version) { $0.migrate(to: version) }
+        }
+    }
+
+    private mutating func migrate(to version: UInt32) {
+        for position in tables.indices { tables[position].migrate(to: version) }
+        migratedVersion = version
+    }
+
     // MARK: Snapshots
 
     public static var makesSnapshots: Bool { true }
 
     private static var header: [UInt8] { Array("RAFTACT1".utf8) }
+
+    /// Stands in the place of a kind, with ``migratedVersion`` as its page.
+    private static var migratedName: String { "(migrated)" }
 
     /// The group's index and the number of groups.
     private var place: [UInt32] { index.map { [UInt32($0), UInt32(Service.groupCount)] } ?? [0, 1] }
@@ -58,6 +79,11 @@ public struct ActorGroup<Service: ActorService>: Application, Sendable {
         StateSnapshot { [self] sink in
             var front = Self.header
             for number in place { front.put(number) }
+            if migratedVersion > 0 {
+                front.put(counted: Array(Self.migratedName.utf8))
+                front.put(UInt64(MemoryLayout<UInt32>.size))
+                front.put(migratedVersion)
+            }
             try sink(front[...])
             for (kind, table) in zip(catalog.kinds, tables) {
                 try table.writePages { page in
@@ -86,8 +112,14 @@ public struct ActorGroup<Service: ActorService>: Application, Sendable {
         }
         self = Self(index: index)
         while !reader.rest.isEmpty {
-            let kind = try catalog.kind(named: String(decoding: try reader.takeCounted(), as: UTF8.self))
-            try tables[kind.position].add(page: Array(reader.take(count: Int(clamping: reader.take(UInt64.self)))))
+            let name = String(decoding: try reader.takeCounted(), as: UTF8.self)
+            var page = ByteReader(try reader.take(count: Int(clamping: reader.take(UInt64.self))), of: "page of actors")
+            if name == Self.migratedName {
+                // It comes first, so there is no actor to change yet.
+                migrate(to: try page.take(UInt32.self))
+            } else {
+                try tables[try catalog.kind(named: name).position].add(page: Array(page.rest))
+            }
         }
     }
 }
@@ -115,5 +147,12 @@ private struct PlainValue: StateMachine, Codable {
 }
 
 extension ReplicatedActor {
+    init(migratedTo version: UInt32) {
+        self.init()
+        if version > 0 { Self.migrations.run(on: &self, after: 0, through: version) }
+    }
+
+    static var migrationVersions: [UInt32] { migrations.map(\.version) }
+
     fileprivate static var storedTypes: [Any.Type] { [Self.self, Timer.self, Effect.self] }
 }

@@ -26,6 +26,6 @@ package struct ActorQuestion<Service: ActorService, Asked: ActorQuery>: Query {
         if let index = group.index, let reason = Service.misrouting(of: Asked.Target.kind, id, to: index) {
             throw RaftError(.invalidConfiguration, reason)
         }
-        return try query.answer(from: group[Asked.Target.self, id] ?? Asked.Target())
+        return try query.answer(from: group.state(of: Asked.Target.self, id))
     }
 }

@@ -14,6 +14,7 @@ protocol AnyActorTable<Service>: Encodable, Sendable {
     mutating func gaveUp(
         on effect: ActorGroup<Service>.Effect, id: EffectID, reason: String,
         in context: inout ApplicationContext<ActorGroup<Service>>)
+    mutating func migrate(to version: UInt32)
     func writePages(to sink: ([UInt8]) throws -> Void) throws
     mutating func add(page: [UInt8]) throws
 }
@@ -37,6 +38,7 @@ struct ActorTable<Service: ActorService, Target: ReplicatedActor>: AnyActorTable
     private var cells: [ActorID: Cell] = [:]
     /// By the type of the message, which saves a search for its conformance each time.
     private var handlers: [ObjectIdentifier: Handler] = [:]
+    private var migratedVersion: UInt32 = 0
 
     init() { for type in Target.messages { add(type) } }
 
@@ -76,11 +78,23 @@ struct ActorTable<Service: ActorService, Target: ReplicatedActor>: AnyActorTable
         change(actor, in: &context) { $0.gaveUp(on: own, reason: reason, in: &$1) }
     }
 
+    mutating func migrate(to version: UInt32) {
+        let due = Target.migrations.filter { migratedVersion < $0.version && $0.version <= version }
+        if !due.isEmpty {
+            cells = cells.mapValues { cell in
+                var state = cell.state
+                due.run(on: &state, after: migratedVersion, through: version)
+                return Cell(state, birth: cell.birth)
+            }
+        }
+        migratedVersion = version
+    }
+
     private mutating func change<Reply>(
         _ id: ActorID, in outer: inout ApplicationContext<Group>,
         _ body: (inout Target, inout ActorContext<Target>) -> Reply
     ) -> Reply {
-        let cell = Self.own(&cells[id], birth: outer.entry.index.rawValue)
+        let cell = Self.own(&cells[id], birth: outer.entry.index.rawValue, version: migratedVersion)
         func key(_ timer: Target.Timer) -> Group.Timer {
             Group.Timer(kind: Target.kind, id: id, birth: cell.birth, value: timer)
         }
@@ -107,9 +121,9 @@ struct ActorTable<Service: ActorService, Target: ReplicatedActor>: AnyActorTable
     }
 
     /// Returns the cell of a slot, after making it one that no snapshot shares.
-    private static func own(_ slot: inout Cell?, birth: UInt64) -> Cell {
+    private static func own(_ slot: inout Cell?, birth: UInt64, version: UInt32) -> Cell {
         if isKnownUniquelyReferenced(&slot), let slot { return slot }
-        let cell = Cell(slot?.state ?? Target(), birth: slot?.birth ?? birth)
+        let cell = Cell(slot?.state ?? Target(migratedTo: version), birth: slot?.birth ?? birth)
         slot = cell
         return cell
     }

@@ -30,8 +30,11 @@ public protocol ReplicatedActor: Codable, Sendable {
     static var messages: [any ActorMessage<Self>.Type] { get }
     /// All queries that it answers. The default is none.
     static var queries: [any ActorQuery<Self>.Type] { get }
+    /// The changes of the state at new versions of the service. An actor that is created later gets them after ``init()``.
+    /// The default is none.
+    static var migrations: [StateMigration<Self>] { get }
 
-    /// Creates the state before the first message.
+    /// Creates the state before the first message. It must never change.
     init()
 
     /// Called once for a timer that is due, on every replica at the same entry.
@@ -47,6 +50,8 @@ public protocol ReplicatedActor: Codable, Sendable {
 
 extension ReplicatedActor {
     public static var queries: [any ActorQuery<Self>.Type] { [] }
+
+    public static var migrations: [StateMigration<Self>] { [] }
 
     public static func limits(of effect: Effect) -> EffectLimits { EffectLimits() }
 

@@ -42,11 +42,21 @@ public struct HostedApplication<Machine: Application>: StateMachine {
     public mutating func apply(
         _ batch: CommandBatch<HostedCommand<Machine.Command>>, into outputs: inout [HostedOutput<Machine.Output>]
     ) throws {
-        let changes = batch.versionChanges
+        var changes = batch.versionChanges[...]
+        context.version = batch.applicationVersion
         try batch.forEachCommand { entry, id in
-            context.version = changes.last { $0.index < id.index }?.version ?? batch.applicationVersion
+            while let change = changes.first, change.index < id.index {
+                raiseVersion(to: changes.removeFirst().version)
+            }
             outputs.append(try apply(entry, at: id))
         }
+        for change in changes { raiseVersion(to: change.version) }
+    }
+
+    /// A cluster's version never falls, not even in a restore. So each migration runs once.
+    private mutating func raiseVersion(to version: UInt32) {
+        Machine.migrations.run(on: &application, after: context.version, through: version)
+        context.version = version
     }
 
     public mutating func apply(_ entry: HostedCommand<Machine.Command>, at id: LogID) throws -> HostedOutput<
