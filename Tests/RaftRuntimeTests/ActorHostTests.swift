@@ -54,6 +54,14 @@ private struct Wallet: ReplicatedActor {
     }
 }
 
+/// The `Purse` of a release that would split the replicas.
+private struct FilledPurse: ReplicatedActor {
+    static let kind = "purse"
+    static let messages: [any ActorMessage<Self>.Type] = []
+    var keys: [String] = []
+    var bonus: Int? = 20
+}
+
 private enum Town<Kind: ReplicatedActor>: ActorService {
     static var actors: [any ReplicatedActor.Type] { [Kind.self] }
     static var groupCount: Int { 2 }
@@ -141,7 +149,8 @@ struct ActorHostTests {
             try await client(town) { client in
                 for count in [1_700_000, TransportLimits().maximumMessageBytes] {
                     let large = Pay(key: String(repeating: "x", count: count))
-                    await expect(.refused, "bytes") { try await client.actor(Purse.self, "a").send(large) }
+                    let limit = count == 1_700_000 ? "maximumCommandBytes" : "bytes"
+                    await expect(.refused, limit) { try await client.actor(Purse.self, "a").send(large) }
                 }
                 await expect(.refused, "1 to 255") { try await client.actor(Purse.self, "").read(Coins()) }
                 await expect(.notAuthorized, "may not") { try await client.actor(Purse.self, "mayor").send(Pay()) }
@@ -180,6 +189,18 @@ struct ActorHostTests {
         try FileManager.default.removeItem(atPath: lab.data(1))
         let error = await #expect(throws: RaftError.self) { try await host(town) { _ in } }
         #expect(error?.message.contains("has had data there") == true)
+    }
+
+    @Test("A release with another initial state starts neither beside the earlier one nor on its data")
+    func otherInitialState() async throws {
+        let filled = Town<FilledPurse>.self
+        try await host(town) { _ in
+            let error = await #expect(throws: RaftError.self) { try await host(filled, 2) { _ in } }
+            #expect(error?.message.contains("host 1: the state of purse begins with bonus = 20") == true)
+        }
+        let error = await #expect(throws: RaftError.self) { try await host(filled) { _ in } }
+        #expect(error?.message.contains("bonus = 20") == true)
+        try await host(town) { _ in }
     }
 
     @Test("An empty host begins no new service beside the backups of a lost one")

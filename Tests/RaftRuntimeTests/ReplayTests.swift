@@ -71,6 +71,16 @@ struct ReplayTests {
         #expect(try await add(Counter()) == 2)
     }
 
+    @Test("Another initial state is refused although a snapshot hides it, until it is accepted")
+    func initialState() async throws {
+        try await add(Counter(), snapshots: true)
+        let error = await #expect(throws: RaftError.self) { try await add(Doubling(total: 5), version: 2) }
+        #expect(error?.message.contains("begins with total = 5 instead of 0") == true)
+        #expect(try await add(Doubling(total: 5), version: 2, accepts: true) == 3)
+        try Data("damaged".utf8).write(to: URL(filePath: lab.data(1) + "/release"))
+        #expect(try await add(Doubling(), version: 3) == 5 && hasWarned("does not compare"))
+    }
+
     @Test("A recovery checks its replay, too")
     func recovery() async throws {
         let members: InitialMembers = [1: "127.0.0.1:9", 2: try RaftRuntimeTests().freeAddresses(1)[0]]

@@ -26,7 +26,9 @@ struct SharedServicesTests {
         onHost: Bool, audit: String? = nil,
         _ body: @escaping @Sendable (RaftNode<Unsaveable>) async throws -> Void = { _ in }
     ) async throws {
-        func configure(_ configuration: inout Configuration) { configuration.scrubInterval = .milliseconds(200) }
+        func configure(_ configuration: inout Configuration) {
+            (configuration.scrubInterval, configuration.acceptsChangedReplay) = (.milliseconds(200), true)
+        }
         guard onHost else {
             var options = NodeOptions<Unsaveable>()
             (options.metrics, options.health, options.audit) = (address + ":7002", health, audit)

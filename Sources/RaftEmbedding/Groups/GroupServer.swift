@@ -37,6 +37,7 @@ final class GroupServer<Node: ServingNode>: Sendable {
                     try GroupServer(start.settings, configuration, shared, rules: rules, machine: machine)
                 }
                 try await server.tryProgram()
+                try await server.checkRelease()
                 return server
             } catch {
                 let failure = error.advising(host: settings.node.id)
@@ -114,6 +115,27 @@ final class GroupServer<Node: ServingNode>: Sendable {
         guard let refusal else { return }
         await shared.close()
         throw refusal
+    }
+
+    /// Closes everything if the program does not fit the last one, or those of the other hosts.
+    private func checkRelease() async throws(RaftError) {
+        let check = ReleaseCheck(of: Machine.self, initial: nil, shared.settings, logger: shared.logger)
+        do {
+            try check.compareWithEarlier(hasData: !host.log.contents.replicas.isEmpty)
+            try await check.compareWithHosts(on: wire)
+        } catch {
+            await withCheckedContinuation { closed in
+                disk.post(
+                    Block { [host] in
+                        host.log.close()
+                        closed.resume()
+                    })
+            }
+            await shared.close()
+            throw error
+        }
+        check.accept()
+        wire.serve(HostWire.release, check.serve)
     }
 
     /// Serves ``HostWire/inGroup`` to this host's own program.

@@ -28,6 +28,11 @@ package final class DurableNode<Node: ServingNode>: Sendable {
             return machine
         }
         do throws(RaftError) {
+            if !(Machine.self is WitnessMachine.Type) {
+                let check = ReleaseCheck(of: Machine.self, initial: machine, settings, logger: logger)
+                try check.compareWithEarlier(hasData: server.recovered.last != .zero)
+                check.accept()
+            }
             var made: NodeServer.Member<Machine>?
             let node = try Node.make(
                 server.checkingReplay(StateFingerprint.of), on: server.shared.loop, logger: logger

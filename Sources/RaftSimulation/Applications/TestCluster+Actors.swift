@@ -13,6 +13,9 @@ extension TestCluster {
                 $0.applicationVersion = Service.version
                 configure(&$0)
             }, TestGuest { try SimulatedMember($0, application: ActorGroup(), in: TestSurroundings($1)) })
+        let outline = ReleaseOutline(of: Machine.self, initial: nil, version: settings.applicationVersion, build: "")
+        _ = try outline.flaws(after: nil, hasData: false)
+            .judge("\(Service.self) would not start", remedy: "Correct it", settings)
     }
 
     /// Sends a message to an actor, and returns its reply.

@@ -87,6 +87,8 @@ public final class TestCluster<Machine: StateMachine> {
         simulation.begin()
     }
 
+    var settings: Configuration { simulation.profile.configuration }
+
     deinit { simulation.end() }
 
     // MARK: Commands and reads
@@ -295,11 +297,22 @@ public final class TestCluster<Machine: StateMachine> {
                 $0.raisesClusterVersion = false
                 configure(&$0)
             }, guest)
+        let outline = new.outline("new")
+        let earlier = old.outline("old").encoded
+        let objections = outline.flaws(after: earlier, hasData: true) + (outline.objections(to: earlier) ?? [])
+        do {
+            _ = try objections.judge(
+                "the later release would not start", remedy: "Use optional properties without a value, and a migration",
+                settings)
+        } catch { upgrade.refusal = error }
         try raiseVersion()
     }
 
     /// Restarts a node with the later release. About three seconds pass.
-    public func upgrade(_ node: NodeID) throws { try replace(node) { $0.insert(node) } }
+    public func upgrade(_ node: NodeID) throws {
+        if let refusal = guest.upgrade?.refusal { throw refusal }
+        try replace(node) { $0.insert(node) }
+    }
 
     /// Restarts a node with the earlier release. It refuses to start once the version has risen above its own.
     public func downgrade(_ node: NodeID) throws { try replace(node) { $0.remove(node) } }

@@ -7,6 +7,7 @@ public struct TestRelease<Machine: StateMachine> {
     let version: UInt32
     let machine: () -> sending Machine
     let makeMember: (NodeParts, TestSurroundings) throws -> SimulatedMember<Machine>
+    let outline: (_ build: String) -> ReleaseOutline
     /// Returns an effect of another release as one of this release.
     var adopt: (Any) throws -> Any = { $0 }
 
@@ -17,6 +18,7 @@ public struct TestRelease<Machine: StateMachine> {
         self.version = version
         self.machine = machine
         makeMember = { parts, _ in try SimulatedMember(parts, machine: machine()) }
+        outline = { ReleaseOutline(of: Machine.self, initial: machine(), version: version, build: $0) }
     }
 
     /// The same for an application.
@@ -24,6 +26,10 @@ public struct TestRelease<Machine: StateMachine> {
         self.version = version
         self.machine = machine
         makeMember = { try SimulatedMember($0, application: machine(), in: $1) }
+        outline = {
+            ReleaseOutline(
+                of: HostedApplication.self, initial: HostedApplication(machine()), version: version, build: $0)
+        }
         adopt = { effect in
             guard let effect = effect as? any Encodable else { return effect }
             return try CodedValue.message(Machine.Effect.self, from: CodedValue.message(effect), isStrict: true)

@@ -5,6 +5,8 @@ internal import RaftApplication
 final class TestUpgrade: @unchecked Sendable {
     // @unchecked: used only by the thread that runs the scheduler.
     var upgraded: Set<NodeID> = []
+    /// Why a host would not start with the later release.
+    var refusal: RaftError?
     private(set) var failure: RaftError?
     private var marks: [NodeID: ReplayMark] = [:]
 

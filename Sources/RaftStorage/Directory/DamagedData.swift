@@ -14,6 +14,7 @@ package struct DamagedData: Sendable {
     private static let names = [
         "identity", "vote", "log", "snapshots", "peers", "skipped", "machine", "state", "served", "outvoted", newDisk,
         "applying", "applied", "superseded", "outdated", ManifestCopy.name, "groups", "reserve",
+        "release",
     ]
     /// The file by which an operator says that an empty directory is not an unmounted disk. It counts once.
     static let newDisk = "new-disk"

@@ -17,6 +17,8 @@ package final class HostWire: Sendable {
     package static let inGroup = Method(id: 8, name: "raft.host.v1.Host/InGroup", purpose: .peer, roles: [.peer])
     /// A step of a regular backup.
     package static let backup = Method(id: 9, name: "raft.host.v1.Host/Backup", purpose: .peer, roles: [.peer])
+    /// Asks what a host's program stores.
+    package static let release = Method(id: 11, name: "raft.host.v1.Host/Release", purpose: .peer, roles: [.peer])
 
     private let calls = Locked<[(Method, ServiceTable.Handler)]>([])
     private let routes: PeerRoutes

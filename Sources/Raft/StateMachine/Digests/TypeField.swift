@@ -13,8 +13,8 @@ private func propertyCount(_: Any.Type) -> Int
 private func propertyType(_: Any.Type, index: Int, _: UnsafeMutablePointer<_FieldReflectionMetadata>) -> Any.Type
 
 /// A stored property, an element of a tuple, or a case of an enum.
-struct TypeField {
-    enum Kind: UInt {
+package struct TypeField {
+    package enum Kind: UInt {
         case object = 0
         case structure = 0x200
         case enumeration = 0x201
@@ -23,14 +23,14 @@ struct TypeField {
         case existential = 0x303
         case constrainedExistential = 0x307
 
-        init?(of type: Any.Type) { self.init(rawValue: metadataKind(type)) }
+        package init?(of type: Any.Type) { self.init(rawValue: metadataKind(type)) }
     }
 
-    let name: String
+    package let name: String
     /// `Any` if it is not known.
-    let type: Any.Type
+    package let type: Any.Type
 
-    static func all(of type: Any.Type) -> [TypeField] {
+    package static func all(of type: Any.Type) -> [TypeField] {
         switch Kind(of: type) {
         case .object, .structure, .tuple: properties(of: type)
         case .enumeration, .optional: cases(of: type)

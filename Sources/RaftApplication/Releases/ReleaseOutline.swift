@@ -1,0 +1,216 @@
+package import Raft
+internal import RaftCodable
+
+/// What all releases of a program must agree on: initial states, migrations, and the shapes of what is stored. Pure.
+package struct ReleaseOutline: @unchecked Sendable {
+    // @unchecked: the types are only looked at, and their initial states are kept as bytes.
+
+    /// The part that is stored, and sent to other hosts. Subjects are named like `message use of quota`.
+    struct Record: Codable, Equatable {
+        var version: UInt32
+        var build: String
+        var shapes: [String: StoredShape] = [:]
+        /// The versions, in order.
+        var migrations: [String: [UInt32]] = [:]
+        /// Before the first migration, and after each.
+        var initialStates: [String: [[UInt8]]] = [:]
+        /// What is wrong whatever the earlier release was.
+        var flaws: [String: String] = [:]
+    }
+
+    /// A reason against a start.
+    package struct Objection: Equatable, Sendable {
+        package let text: String
+        /// False if other checks find the cases in which it does harm.
+        package var isDecisive = true
+    }
+
+    private static let maximumStateBytes = 64 << 10
+
+    private var record: Record
+    private var types: [String: any Codable.Type] = [:]
+    /// Whether the library makes the initial states, and restores them from snapshots at any time.
+    private var isOfActors = false
+
+    /// - Parameter initial: the state before the first command; nil if each group has its own.
+    package init<Machine: StateMachine>(of _: Machine.Type, initial: Machine?, version: UInt32, build: String) {
+        record = Record(version: version, build: build)
+        if let outlined = Machine.self as? any Outlined.Type {
+            outlined.outline(initial, in: &self)
+        } else {
+            add(machine: initial, migrations: [])
+        }
+    }
+
+    package var encoded: [UInt8] { (try? CodedValue.message(record)) ?? [] }
+
+    // MARK: Describing
+
+    private static let machine = "the state"
+
+    fileprivate mutating func add<Machine: StateMachine>(machine: Machine?, migrations: [StateMigration<Machine>]) {
+        add(Machine.Command.self, as: "the command")
+        add(migrations, as: Self.machine)
+        guard Machine.sessions != .kept, Machine.makesSnapshots else { return }
+        add(Machine.self, as: Self.machine)
+        guard let machine, let state = machine as? any Codable, TypeShape.isIndependentCopy(state) else { return }
+        // It may write its snapshots in another way.
+        guard add(initial: machine, migrations, as: Self.machine) != nil, let fault = machine.snapshotFault else {
+            return
+        }
+        record.flaws[Self.machine] = "the initial state cannot be saved and read back: \(fault)"
+    }
+
+    fileprivate mutating func add<Target: ReplicatedActor>(actor _: Target.Type) {
+        let subject = "the state of \(Target.kind)"
+        isOfActors = true
+        add(Target.self, as: subject)
+        add(Target.Timer.self, as: "the timer of \(Target.kind)")
+        add(Target.Effect.self, as: "the effect of \(Target.kind)")
+        for message in Target.messages { add(message, as: "message \(message.name) of \(Target.kind)") }
+        add(Target.migrations, as: subject)
+        if let fault = add(initial: Target(), Target.migrations, as: subject) {
+            record.flaws[subject] = "\(subject) cannot be saved and read back: \(fault)"
+        } else if let path = Self.difference(Target(migratedTo: .max), Target(migratedTo: .max))?.path {
+            record.initialStates[subject] = nil
+            record.flaws[subject] =
+                "\(subject) begins with another \(path) each time; set it in a message, from context.random or context.now"
+        }
+    }
+
+    fileprivate mutating func add(_ type: Any.Type, as subject: String) {
+        guard let coded = type as? any Codable.Type, type != Never.self else { return }
+        (types[subject], record.shapes[subject]) = (coded, StoredShape(of: type))
+    }
+
+    private mutating func add(_ migrations: [StateMigration<some Any>], as subject: String) {
+        let (versions, own) = (Set(migrations.map(\.version)).sorted(), record.version)
+        record.migrations[subject] = versions
+        guard let wrong = versions.first(where: { $0 == 0 || $0 > own }) else { return }
+        record.flaws["the migrations of \(subject)"] =
+            "\(subject) has a migration to version \(wrong), which would never run; the program has version \(own)"
+    }
+
+    /// Returns why the state cannot be saved and read back; nil if it can.
+    private mutating func add<State>(initial: State, _ migrations: [StateMigration<State>], as subject: String)
+        -> String?
+    {
+        var (state, stages, reached) = (initial, [[UInt8]](), UInt32(0))
+        for version in [0] + (record.migrations[subject] ?? []) {
+            migrations.run(on: &state, after: exchange(&reached, with: version), through: version)
+            guard let coded = state as? any Codable else { return nil }
+            do { stages.append(try CodedValue.state(coded)) } catch { return CodedValue.reason(error) }
+        }
+        if stages.allSatisfy({ $0.count <= Self.maximumStateBytes }) { record.initialStates[subject] = stages }
+        return nil
+    }
+
+    // MARK: Comparing
+
+    /// The flaws of this program. One that has already run with them gets no decisive objection.
+    ///
+    /// - Parameters:
+    ///   - earlier: what has last run on this data; nil if that is not known.
+    ///   - hasData: whether anything has.
+    package func flaws(after earlier: [UInt8]?, hasData: Bool) -> [Objection] {
+        let known = earlier.flatMap(Self.record)?.flaws
+        return record.flaws.sorted { $0.key < $1.key }.map { subject, text in
+            Objection(text: text, isDecisive: known.map { $0[subject] == nil } ?? !hasData)
+        }
+    }
+
+    /// Why this program and another one would not keep the same states. A later version has made that comparison itself.
+    ///
+    /// - Returns: nil if the bytes are no outline.
+    package func objections(to other: [UInt8]) -> [Objection]? {
+        guard let other = Self.record(other) else { return nil }
+        // A program's own initial state may depend on its arguments, and it must always be able to start again.
+        let isSame = other.version == record.version && other.build == record.build && !isOfActors
+        guard other.version <= record.version, !isSame else { return [] }
+        var found: [Objection] = []
+        for (subject, earlier) in other.migrations.sorted(by: { $0.key < $1.key }) {
+            guard let own = record.migrations[subject]?.filter({ $0 <= other.version }) else { continue }
+            if let version = Set(own).symmetricDifference(earlier.filter { $0 <= other.version }).min() {
+                let fault = own.contains(version) ? "is new, and needs a version above \(other.version)" : "is missing"
+                found.append(Objection(text: "the migration of \(subject) to version \(version) \(fault)"))
+            } else if let text = changeOfInitialState(of: subject, since: other, stageCount: own.count + 1) {
+                found.append(Objection(text: text))
+            }
+        }
+        for (subject, shape) in other.shapes.sorted(by: { $0.key < $1.key }) {
+            guard let type = types[subject] else { continue }
+            found += shape.obstacles(for: type, mayBeEarlier: other.version == record.version).map {
+                // A state machine whose snapshots are unreadable may still start from its whole log.
+                Objection(text: "in \(subject), \($0)", isDecisive: subject != Self.machine)
+            }
+        }
+        return found
+    }
+
+    private func changeOfInitialState(of subject: String, since other: Record, stageCount: Int) -> String? {
+        guard let type = types[subject], let own = record.initialStates[subject],
+            let earlier = other.initialStates[subject]
+        else { return nil }
+        for (new, old) in zip(own, earlier).prefix(stageCount) where new != old {
+            guard let new = try? CodedValue.state(type, from: new) else { continue }
+            do {
+                guard let found = Self.difference(new, try CodedValue.state(type, from: old)) else { continue }
+                return "\(subject) begins with \(found.path) = \(found.own) instead of \(found.other)"
+            } catch {
+                return isOfActors ? "\(subject) cannot be read: \(CodedValue.reason(error))" : nil
+            }
+        }
+        return nil
+    }
+
+    private static func difference(_ a: some Encodable, _ b: some Encodable) -> (
+        path: String, own: String, other: String
+    )? {
+        guard let own = try? CodedDigest(of: a, keepsParts: true),
+            let other = try? CodedDigest(of: b, keepsParts: true),
+            let found = own.firstDifference(from: other)
+        else { return nil }
+        return (found.path.isEmpty ? "value" : String(found.path.drop { $0 == "." }), found.own, found.other)
+    }
+
+    private static func record(_ bytes: [UInt8]) -> Record? {
+        try? CodedValue.message(Record.self, from: bytes, isStrict: false)
+    }
+}
+
+/// A state machine of this library that holds a program's types.
+private protocol Outlined {
+    static func outline(_ initial: Any?, in outline: inout ReleaseOutline)
+}
+
+extension HostedApplication: Outlined {
+    fileprivate static func outline(_ initial: Any?, in outline: inout ReleaseOutline) {
+        if let outlined = Machine.self as? any Outlined.Type { return outlined.outline(nil, in: &outline) }
+        outline.add(machine: (initial as? Self)?.application, migrations: Machine.migrations)
+        outline.add(Machine.Timer.self, as: "the timer")
+        outline.add(Machine.Effect.self, as: "the effect")
+    }
+}
+
+extension ActorGroup: Outlined {
+    fileprivate static func outline(_ initial: Any?, in outline: inout ReleaseOutline) {
+        for kind in Service.actors { outline.add(actor: kind) }
+    }
+}
+
+extension [ReleaseOutline.Objection] {
+    /// Throws the decisive ones, unless the settings accept them.
+    ///
+    /// - Parameters:
+    ///   - finding: says with what the program was compared.
+    ///   - remedy: how to start all the same.
+    /// - Returns: the warning; nil without objections.
+    package func judge(_ finding: String, remedy: String, _ settings: Configuration) throws(RaftError) -> String? {
+        func text(_ list: Self) -> String { "\(finding): \(list.prefix(8).map(\.text).joined(separator: "; "))" }
+        guard contains(where: \.isDecisive), settings.comparesCodableStates, !settings.acceptsChangedReplay else {
+            return isEmpty ? nil : text(self)
+        }
+        throw RaftError(
+            .stateMachine, "\(text(filter(\.isDecisive))). \(remedy): see docs/library/change-your-program.md")
+    }
+}
