@@ -90,6 +90,7 @@ extension ServePlan {
     {
         try self.init(.host, values) { plan in
             var options = HostOptions()
+            plan.process.node.replacesOutvotedState = true
             defaults(&options, &plan.process.node)
             plan.process.adopt(options)
             (plan.host, plan.process.acceptsUnlistedHosts) = (options.configuration, options.acceptsUnlistedHosts)

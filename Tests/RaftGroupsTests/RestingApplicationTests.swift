@@ -10,10 +10,13 @@ import Testing
 
 private struct Bell: Application, Codable {
     struct Command: ReplicatedCommand, Codable { var seconds: Int }
+    var commandCount = 0
     var ringCount: UInt64 = 0
-    var stateDigest: UInt64? { ringCount }
+    var hasDigest = true
+    var stateDigest: UInt64? { hasDigest ? ringCount : nil }
 
     mutating func apply(_ command: Command, in context: inout Context) -> Bool {
+        commandCount += 1
         context.setTimer(command.seconds, after: .seconds(command.seconds))
         return true
     }
@@ -28,15 +31,16 @@ private final class BellLab {
     let jump = Locked(Duration.zero)
     /// The version of the program at the next start.
     var version: UInt32 = 0
+    let lines = Locked<[String]>([])
     private let disks = (0...3).map { _ in SimulatedFileSystem() }
     private var hosts: [NodeID: GroupHost<HostedApplication<Bell>>] = [:]
     private var loops: [SimulatedLoop] = []
     private var directories: [NodeID: DataDirectory] = [:]
 
     /// - Parameter odd: a host that begins with another state.
-    init(odd: NodeID? = nil) throws {
+    init(odd: NodeID? = nil, hasDigest: Bool = true) throws {
         wires = HostWires(scheduler, seed: 1)
-        for id in [1, 2, 3] as [NodeID] { try start(id, Bell(ringCount: id == odd ? 7 : 0)) }
+        for id in [1, 2, 3] as [NodeID] { try start(id, Bell(ringCount: id == odd ? 7 : 0, hasDigest: hasDigest)) }
         hosts[1]?.create("a", on: [1, 2, 3], within: .seconds(20), HostCall { _ in })
     }
 
@@ -59,7 +63,7 @@ private final class BellLab {
             HostConfiguration(), template: template, hosts: [1: "a:1", 2: "b:1", 3: "c:1"], directory: directory,
             network: HostWires.Station(lifetime, loop, wires),
             loops: .init(loop: loop, disk: loop, preparation: nil, apply: { loop }, reads: { loop }, builds: { loop }),
-            seed: UInt64(loops.count), logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() },
+            seed: UInt64(loops.count), logger: Logger(label: "test") { [lines] _ in WarningLog(lines: lines) },
             machine: { _ in HostedApplication(bell) }, failed: { Issue.record($0) })
         host.owner = BellOwner { [jump, scheduler] in
             LeaderTime(sinceEpoch: .seconds(1 << 30) + scheduler.now + jump.withLock { $0 })
@@ -180,6 +184,31 @@ struct RestingApplicationTests {
         lab.wires.dark.remove(3)
         let isRepaired = lab.pass(60) { lab.node(3)?.raft.gate.isOpen == true }
         #expect(isRepaired && lab.ringCounts == [0, 0, 0])
+    }
+
+    @Test(
+        "A Codable state that differs is replaced once, and its field is named", arguments: [1, 3] as [NodeID],
+        [false, true])
+    func coded(odd: NodeID, isBusy: Bool) throws {
+        let lab = try BellLab(odd: odd, hasDigest: false)
+        var hasStoppedServing = false
+        for round in 0..<3000 {
+            if isBusy && round % 100 < 70 || round % 1000 == 500 {
+                lab.node(2)?.propose(.init(seconds: 999), for: nil, options: .init(forwarding: .toLeader())) { _ in }
+            }
+            let end = lab.scheduler.now + .milliseconds(20)
+            lab.scheduler.schedule(after: 20_000_000) {}
+            lab.pass(1) {
+                if lab.node(odd)?.raft.gate.isOutvoted == true { hasStoppedServing = true }
+                return lab.scheduler.now >= end
+            }
+        }
+        lab.pass(10)
+        let reports = lab.lines.withLock { $0.filter { $0.contains("the replaced state") } }
+        #expect(hasStoppedServing && lab.ringCounts == [0, 0, 0] && lab.node(odd)?.raft.gate.isOpen == true)
+        #expect(reports.count == 1 && reports[0].hasSuffix("state.ringCount"), "\(reports)")
+        let status = try lab.leader().status
+        #expect(status.differingMembers == [] && status.isResting)
     }
 }
 

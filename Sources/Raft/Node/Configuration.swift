@@ -39,10 +39,11 @@ public struct Configuration: Sendable {
     /// apply it. `docs/operations/upgrades.md` has the steps.
     public var applicationVersion: UInt32 = 0
     /// Whether the node takes digests of a `Codable` state machine that has no ``StateMachine/stateDigest``. The leader
-    /// reports members that differ, and does nothing else about them. Turn it off if members encode different values on
+    /// reports members that differ; see also ``replacesOutvotedState``. Turn it off if members encode different values on
     /// purpose.
     public var comparesCodableStates = true
-    /// Whether a node of RaftRuntime starts, with a warning, although its log leads to another state than in its last run.
+    /// Whether a node of RaftRuntime starts, with a warning, although its log leads to another state than in its last run,
+    /// or its program does not fit the last one.
     /// Members whose snapshots cover the changed entries keep the earlier state.
     public var acceptsChangedReplay = false
     /// Whether tasks that wait for ``RaftNode/propose(_:options:)`` are continued in batches. That is several times faster with
@@ -126,8 +127,9 @@ public struct Configuration: Sendable {
     /// ``RaftError/Code/unavailable`` until the node has applied what it had before its start, or what the cluster had when
     /// it joined. The reads of remote clients always do.
     public var refusesReadsUntilCaughtUp = false
-    /// Whether a node whose ``StateMachine/stateDigest`` differs from that of a majority of the voters stops serving, and
-    /// replaces its state with the leader's snapshot. Set it only if every build of the program computes the same digest.
+    /// Whether a node whose state differs from that of a majority of the voters stops serving, and replaces it with the
+    /// leader's snapshot. With a ``StateMachine/stateDigest``, set it only if every build of the program computes the same
+    /// digest. Hosts of actors have it on.
     public var replacesOutvotedState = false
 
     /// When the node builds snapshots on its own, if its state machine supports them. ``RaftNode/triggerSnapshot()``

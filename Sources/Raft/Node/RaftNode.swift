@@ -79,7 +79,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
             machine: machine, loop: Machine.execution == .inline ? loops.loop : loops.apply, node: mailbox,
             reader: reader, maximumBytes: configuration.maximumApplyBytes,
             builder: snapshots.map { SnapshotBuilder(store: $0, builds: loops.builds, reads: loops.reads) },
-            settings: configuration)
+            settings: configuration, logger: logger)
         self.applier = applier
         gate = applier.gate
         gate.begin(bootstrap == nil ? configuration.environment.past : .founding)

@@ -1,4 +1,5 @@
 internal import DequeModule
+internal import Logging
 
 // The applier.
 // Owns the state machine and the index of the last entry that it has applied.
@@ -59,6 +60,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
     @exclusivity(unchecked) var traced: [TracedEntry] = []
 
     let settings: Configuration
+    let logger: Logger?
     private let digester: CodedDigester?
     let codec: OutputCodec<Machine.Output>?
     var sessions = SessionTable()
@@ -71,9 +73,9 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
 
     init(
         machine: sending Machine, loop: any Loop, node: MessageQueue<Message>, reader: LogReader, maximumBytes: Int,
-        builder: SnapshotBuilder? = nil, settings: Configuration = Configuration(id: 1)
+        builder: SnapshotBuilder? = nil, settings: Configuration = Configuration(id: 1), logger: Logger? = nil
     ) {
-        self.settings = settings
+        (self.settings, self.logger) = (settings, logger)
         failedCommand = FailedCommand(marks: settings.environment.applyMarks, cluster: settings.cluster)
         gate = ServingGate(of: settings.id)
         codec = Machine.sessions == .none ? nil : OutputCodec<Machine.Output>.found
@@ -242,6 +244,9 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
 
     private func restore(_ manifest: SnapshotManifest, _ result: Result<any SnapshotReader, RaftError>) {
         guard failure == nil, !isClosed else { return }
+        let isCodedRepair = gate.isOutvoted && digester != nil && machine.stateDigest == nil
+        let outvoted = isCodedRepair ? outvotedState(after: manifest.last) : nil
+        guard failure == nil else { return }
         do {
             var contents = SnapshotContents(try result.get())
             try restore(&contents, through: manifest.last, isStart: false)
@@ -258,10 +263,12 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
         lastAppliedID = manifest.last
         configuration = (manifest.configurationID, manifest.configuration)
         clusterGenerationID = manifest.bootstrap ?? clusterGenerationID
-        digest()
+        if isCodedRepair { digester?.forgetState() } else { digest() }
         settings.environment.applyObserver?.began(machine, at: lastApplied, settings)
         markState(isReplaced: true)
         node.post(.snapshotInstalled(manifest))
+        if isCodedRepair { digest(isUrgent: true) }
+        if let outvoted { logDifference(from: outvoted) }
     }
 
     private func applyAll() {
@@ -302,9 +309,11 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
         mailbox.post(.continueApplying)
     }
 
-    private func digest() {
+    private func digest(isUrgent: Bool = false) {
         guard let value = machine.stateDigest else {
-            digester?.digest(machine, after: lastApplied, now: loop.now) { [node] in node.post(.digested($0)) }
+            digester?.digest(machine, after: lastApplied, now: loop.now, isUrgent: isUrgent) { [node] in
+                node.post(.digested($0))
+            }
             return
         }
         node.post(.digested(StateDigest(index: lastApplied, value: value)))

@@ -13,7 +13,9 @@ enum StateRepair: Hashable, Sendable {
 extension NodeState {
     /// - Parameter digest: the one that has lost. It is void if the state was replaced since.
     mutating func noteOutvoted(_ digest: StateDigest, _ effects: inout Effects) {
-        guard settings.replacesOutvotedState, snapshots.isEnabled, repair == nil, digests.list.contains(digest)
+        guard settings.replacesOutvotedState, snapshots.isEnabled, repair == nil,
+            // A verdict does not name the scope, of which a node has only one.
+            digests.list.contains(where: { $0.index == digest.index && $0.value == digest.value })
         else { return }
         repair = .waiting
         floor = StateFloor(.outvoted, logEnd: log.last.index)
@@ -49,7 +51,8 @@ extension NodeState {
         repair = nil
         let newest = digests.newest
         digests = LocalDigests()
-        if let newest { digests.note(newest) }
+        // The digest of a `Codable` state follows later, so this one is of the replaced state.
+        if let newest, newest.scope == 0 { digests.note(newest) }
         effects.add(.setGate(.repaired))
         // A leader orders them at the end of its step, with their callers.
         if leader != me { orderApply(&effects) }
@@ -59,8 +62,17 @@ extension NodeState {
 extension LeaderRules {
     /// The digest with which a member has lost against a majority of the voters; nil if there is none.
     func losingDigest(of member: NodeID, _ state: borrowing NodeState) -> StateDigest? {
-        guard !states.differing.isEmpty, let configuration = state.membership.current else { return nil }
-        return states.losingDigest(of: member, voters: configuration.voters.filter { !configuration.isWitness($0) })
+        guard let comparison = verdicts(about: member, state), let configuration = state.membership.current else {
+            return nil
+        }
+        return comparison.losingDigest(of: member, voters: configuration.voters.filter { !configuration.isWitness($0) })
+    }
+
+    /// The comparison that may outvote a member; nil if none has found a difference.
+    func verdicts(about member: NodeID, _ state: borrowing NodeState) -> StateComparison? {
+        if !states.differing.isEmpty { return states }
+        guard !codedStates.differing.isEmpty, state.settings.replacesOutvotedState else { return nil }
+        return codedStates.comparison(of: member)
     }
 
     /// Sends a snapshot to each peer that asks for one, and notices if this node needs one. Called once per heartbeat.

@@ -119,7 +119,9 @@ extension LeaderRules {
     func isOutvoted(_ id: NodeID, _ state: borrowing NodeState) -> Bool {
         if id == state.me, state.repair != nil { return true }
         if let at = position(of: id), progress[at].facts.neededState != nil { return true }
-        guard let others = states.outvoted[id], let configuration = state.membership.current else { return false }
+        guard let others = verdicts(about: id, state)?.outvoted[id], let configuration = state.membership.current else {
+            return false
+        }
         return others.contains(where: configuration.contains)
     }
 

@@ -75,6 +75,13 @@ extension LeaderRules {
     /// Whether there is nothing that a later heartbeat would do.
     private func isIdle(_ state: borrowing NodeState) -> Bool {
         guard state.repair == nil, progress.allSatisfy({ $0.facts.neededState == nil }) else { return false }
+        // Heartbeats carry the verdict, and bring the digest that shows the repair.
+        if !codedStates.differing.isEmpty, state.settings.replacesOutvotedState,
+            losingDigest(of: state.me, state) != nil
+                || progress.contains(where: { !isAway($0, state) && losingDigest(of: $0.peer, state) != nil })
+        {
+            return false
+        }
         let last = state.log.last.index
         guard let configuration = state.membership.current, state.commitIndex == last, state.durableIndex == last,
             !configuration.isJoint, state.membership.leaseWindow == nil, state.logShortage == nil, !state.isStopping,

@@ -6,6 +6,8 @@ final class CodedDigester: Sendable {
     static let maximumBlockingCost = 100_000
 
     private let progress: Locked<(pace: DigestPace, isBusy: Bool)>
+    /// Counts the states that were replaced. Reports are made under this lock, so none of an earlier state comes later.
+    private let epoch = Locked(0)
     private let applicationVersion: UInt32
     private let builder: SnapshotBuilder?
 
@@ -15,13 +17,19 @@ final class CodedDigester: Sendable {
         self.builder = builder
     }
 
+    /// Drops the digests that are still being taken.
+    func forgetState() { epoch.withLock { $0 += 1 } }
+
     /// Calls `report`, at once or on another thread, if a digest is due and can be taken.
     func digest(
-        _ machine: some StateMachine, after index: LogIndex, now: Instant,
-        report: @escaping @Sendable (StateDigest) -> Void
+        _ machine: some StateMachine, after index: LogIndex, now: Instant, isUrgent: Bool = false,
+        report deliver: @escaping @Sendable (StateDigest) -> Void
     ) {
         let lastCost = progress.withLock {
-            $0.pace.takesDigest(after: index, now: now) && !$0.isBusy ? $0.pace.cost : nil
+            $0.pace.takesDigest(after: index, now: now) && !$0.isBusy || isUrgent ? $0.pace.cost : nil
+        }
+        let report: @Sendable (StateDigest) -> Void = { [self, begun = epoch.withLock { $0 }] digest in
+            epoch.withLock { if $0 == begun { deliver(digest) } }
         }
         guard let lastCost, let state = CodedState.of(machine) else { return }
         guard state.isIndependentCopy, let builder else {

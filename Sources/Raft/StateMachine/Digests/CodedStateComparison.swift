@@ -1,12 +1,15 @@
 /// A leader's comparison of the digests that nodes take by themselves, among the members of each ``StateDigest/scope``.
 ///
-/// It outvotes nobody. The program has not promised that all it encodes is replicated, and if `apply` depends on chance,
-/// the state that most members have is no better than the others.
+/// Its verdicts count only with ``Configuration/replacesOutvotedState``. Otherwise the program has not promised that all it
+/// encodes is replicated.
 struct CodedStateComparison: Sendable {
     private var newest: [NodeID: StateDigest] = [:]
     private var scopes: [UInt32: StateComparison] = [:]
     private(set) var differing: [NodeID] = []
     private(set) var comparedIndex: LogIndex = 0
+
+    /// The comparison with the members that run the same program; nil if the member has reported no digest.
+    func comparison(of member: NodeID) -> StateComparison? { newest[member].flatMap { scopes[$0.scope] } }
 
     /// - Returns: A message for the operator if another member is found to differ.
     mutating func note(_ digest: StateDigest, of member: NodeID) -> String? {
