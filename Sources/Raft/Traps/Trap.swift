@@ -1,0 +1,102 @@
+/// One trap in a program's code, as a process remembers it.
+package struct Trap: Hashable, Sendable {
+    /// What is known about the entry that was being applied.
+    package enum Standing: UInt8, Sendable {
+        /// This replica has never applied it.
+        case neverApplied = 1
+        /// This replica may have applied it in an earlier run.
+        case perhapsApplied
+        /// The members have decided to pass over it.
+        case passed
+        /// The members have passed over it, but this replica has applied it.
+        case wronglyApplied
+    }
+
+    package struct Place: Hashable, Sendable {
+        package var entry: LogID
+        var incarnation: Incarnation
+        package var standing: Standing
+    }
+
+    /// Drawn at random.
+    package var number: UInt64
+    /// The ``Configuration/cluster`` of the replica.
+    package var cluster: String
+    /// Of the program that has trapped. Another one holds nothing because of it.
+    package var build: String
+    package var subject: TrapSubject
+    /// Nil unless it was applying an entry that is still in the log.
+    package var place: Place?
+    /// Whether an operator has ended the hold.
+    package var isReleased = false
+
+    /// The same on all members for the same subject.
+    package var id: String {
+        let hash = StableHash.fnv("\(cluster) \(subject.activity.rawValue) \(subject.key)".utf8)
+        return String(hash >> 32 | 1 << 31, radix: 16)
+    }
+
+    /// Empty on a single node.
+    package var group: String { String(cluster.drop { $0 != "/" }.dropFirst()) }
+
+    /// What has happened, and what follows from it.
+    package var summary: String {
+        let consequence =
+            switch (place?.standing, subject.activity) {
+            case (.neverApplied?, _):
+                "it is passed over only if all members trap at it; start those that are down, or correct the program"
+            case (.perhapsApplied?, _):
+                "this member may have applied it before, so it cannot be passed over; run a program that applies it"
+            case (.wronglyApplied?, _): "the others have passed over it, and this member has applied it"
+            case (.passed?, .command): "it has no effect, and calls like it are refused"
+            case (nil, .command): "calls like it are refused"
+            case (_, .query): "queries like it are refused"
+            case (_, .timer), (_, .effect): "it is held"
+            case (_, .state): "correct the program"
+            }
+        let entry = place.map { " (entry \($0.entry))" } ?? ""
+        return "the program has trapped in \(MemberText.escaped(subject.text))\(entry): \(consequence)"
+    }
+
+    // MARK: The file
+
+    private static let header = Array("RAFTHLD1".utf8)
+
+    package static func encode(_ traps: [Trap]) -> [UInt8] {
+        var bytes = header
+        for trap in traps {
+            bytes.put(trap.number)
+            bytes.put(trap.cluster)
+            bytes.put(trap.build)
+            bytes.put(trap.subject)
+            bytes += [trap.isReleased ? 1 : 0, trap.place?.standing.rawValue ?? 0]
+            guard let place = trap.place else { continue }
+            bytes.put(place.entry)
+            bytes.put(place.incarnation.rawValue)
+        }
+        bytes.put(StableHash.fnv(bytes))
+        return bytes
+    }
+
+    /// - Throws: ``RaftError/Code/corrupt``.
+    package static func decode(_ bytes: [UInt8]) throws(RaftError) -> [Trap] {
+        var (reader, end) = (ByteReader(bytes.dropLast(8), of: "traps"), ByteReader(bytes.suffix(8), of: "traps"))
+        guard try end.take(UInt64.self) == StableHash.fnv(reader.rest),
+            try reader.take(count: header.count).elementsEqual(header)
+        else { throw RaftError(.corrupt, "the list of traps differs from what was written") }
+        var traps: [Trap] = []
+        while !reader.rest.isEmpty {
+            var trap = Trap(
+                number: try reader.take(UInt64.self), cluster: try reader.takeText(), build: try reader.takeText(),
+                subject: try reader.takeSubject())
+            trap.isReleased = try reader.take(UInt8.self) != 0
+            if let standing = Standing(rawValue: try reader.take(UInt8.self)) {
+                trap.place = Place(
+                    entry: try reader.takeLogID(), incarnation: Incarnation(rawValue: try reader.take(UInt64.self)),
+                    standing: standing)
+            }
+            traps.append(trap)
+        }
+        return traps
+    }
+}

@@ -1,0 +1,77 @@
+/// What a program's code was working on when it trapped or hung.
+package struct TrapSubject: Hashable, Sendable {
+    package enum Activity: UInt8, Sendable {
+        /// Decoding, permitting or applying a command, or encoding its output.
+        case command = 1
+        case timer, query, effect
+        /// Coding the whole state, or applying commands that cannot be told apart.
+        case state
+    }
+
+    package var activity: Activity
+    /// Equal for all calls that are held together. For timers and effects it is the id in `raft timer` and `raft effect`.
+    package var key: String
+    /// Equal for calls that run the same code; empty if they are never held together.
+    package var family: String
+    /// Such as `query "history" of wallet "ann", from raft://shop/client/app`.
+    package var text: String
+
+    package init(_ activity: Activity, key: String, family: String = "", text: String) {
+        (self.activity, self.key, self.family) = (activity, key.cut(toBytes: 500), family.cut(toBytes: 200))
+        self.text = text.cut(toBytes: 800)
+    }
+
+    /// Names an encoded command without running the program's code.
+    package init<Command>(_ bytes: ArraySlice<UInt8>, of _: Command.Type) {
+        self =
+            (Command.self as? any NamedCommand.Type)?.subject(of: bytes)
+            ?? TrapSubject(
+                .command, key: String(StableHash.fnv(bytes), radix: 16),
+                text: "a \(Command.self) of \(bytes.count) bytes")
+    }
+
+    package func from(_ caller: String?) -> TrapSubject {
+        caller.map { TrapSubject(activity, key: key, family: family, text: "\(text), from \($0)") } ?? self
+    }
+
+    static let savingState = TrapSubject(.state, key: "save", text: "encoding the state")
+    static let restoringState = TrapSubject(.state, key: "restore", text: "decoding a snapshot")
+    static let applyingRun = TrapSubject(.state, key: "apply", text: "applying a batch of commands")
+}
+
+/// A command whose bytes say what it is for.
+package protocol NamedCommand: SendableMetatype {
+    /// Must not decode anything of the program, because that may be what traps.
+    static func subject(of bytes: ArraySlice<UInt8>) -> TrapSubject?
+}
+
+extension [UInt8] {
+    mutating func put(_ text: String) { put(counted: Array(text.utf8)) }
+
+    mutating func put(_ subject: TrapSubject) {
+        append(subject.activity.rawValue)
+        for text in [subject.key, subject.family, subject.text] { put(text) }
+    }
+
+    mutating func put(_ id: LogID) {
+        put(id.index.rawValue)
+        put(id.term.rawValue)
+    }
+}
+
+extension ByteReader {
+    mutating func takeText() throws(RaftError) -> String { String(decoding: try takeCounted(), as: UTF8.self) }
+
+    mutating func takeSubject() throws(RaftError) -> TrapSubject {
+        let number = try take(UInt8.self)
+        guard let activity = TrapSubject.Activity(rawValue: number) else {
+            throw RaftError(.corrupt, "activity \(number) of a trap needs a later release")
+        }
+        return TrapSubject(activity, key: try takeText(), family: try takeText(), text: try takeText())
+    }
+
+    mutating func takeLogID() throws(RaftError) -> LogID {
+        let index = LogIndex(try take(UInt64.self))
+        return LogID(term: Term(try take(UInt64.self)), index: index)
+    }
+}
