@@ -106,6 +106,8 @@ struct Proposal: Sendable {
     /// Several commands, in place of `payload`. `call` is then their `TypedGroup.Call`.
     var group: CommandGroup?
 
+    /// Whether it holds a ``TrapNote``.
+    var isNote: Bool { kind == .blank && !payload.isEmpty }
     var entryCount: Int { group?.count ?? 1 }
     /// The size of its entries in the log.
     var byteCount: Int { (group?.payloadBytes ?? payload.count) + entryCount * EntryFormat.headerSize }

@@ -101,7 +101,7 @@ final class ForwardLink: PeerLinkObserver, Sendable {
     /// waits. In that case nothing has happened.
     private func prepare(_ id: UInt64, _ state: inout State) -> ForwardRequest? {
         guard let waiting = state.waiting[id], let proposal = waiting.unsent, !waiting.call.isSettled,
-            let kind = ForwardRequest.Kind(proposal.kind)
+            let kind = proposal.isNote ? .session : ForwardRequest.Kind(proposal.kind)
         else {
             _ = state.take(id)
             return nil

@@ -1,6 +1,8 @@
 /// The decoded content of an entry, for tools that display a log.
 package enum EntryContent: Hashable, Sendable {
     case blank
+    /// A note about a trap, described in words.
+    case note(String)
     /// An encoded command of the state machine.
     case command(ArraySlice<UInt8>)
     case sessionCommand(SessionRequest, ArraySlice<UInt8>)
@@ -11,7 +13,7 @@ package enum EntryContent: Hashable, Sendable {
     /// - Throws: ``RaftError/Code/corrupt`` if the payload does not match the entry's kind.
     package init(_ entry: Entry) throws(RaftError) {
         switch entry.kind {
-        case .blank: self = .blank
+        case .blank: self = TrapNote(entry.payload).map { .note($0.text) } ?? .blank
         case .command: self = .command(entry.payload)
         case .configuration: self = .configuration(try ClusterConfiguration(decoding: entry.payload))
         case .sessionCommand:

@@ -27,6 +27,8 @@ package struct NodeEnvironment: Sendable {
     package var replayCheck: ReplayCheck?
     /// Where the node notes the command that it is applying.
     package var applyMarks: ApplyMarks?
+    /// Nil if nothing notices traps.
+    package var traps: TrapLedger?
 
     // MARK: The state machine
 

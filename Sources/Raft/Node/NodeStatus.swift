@@ -105,7 +105,7 @@ public struct NodeStatus: Sendable {
         let reason = state.noLeaderReason
         if reason != nil || noLeaderReason != nil { noLeaderReason = reason }
         isResting = state.isResting
-        if (logShortage == nil) != (state.logShortage == nil) { logShortage = state.logShortage }
+        if (logShortage == nil) != (state.room.ofDisk == nil) { logShortage = state.room.ofDisk }
     }
 
     private mutating func updateMembers(_ state: borrowing NodeState) {

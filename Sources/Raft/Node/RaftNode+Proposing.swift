@@ -92,6 +92,10 @@ extension RaftNode {
     private func post(_ command: Machine.Command, _ options: ProposalOptions, _ call: PendingCall) {
         let payload: [UInt8]
         do { payload = try encode(command, options) } catch { return call.fail(error) }
+        let start = options.session == nil ? 0 : SessionRequest.headerSize
+        if let refusal = traps?.refusal(of: payload.dropFirst(start), Machine.Command.self) {
+            return call.fail(refusal)
+        }
         call.trace = trace(options)
         let proposal = Proposal(
             kind: options.session == nil ? .command : .sessionCommand, payload: payload, term: options.term, call: call,

@@ -14,6 +14,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
     let mailbox: MessageQueue<Message>
     let applier: any ApplierProtocol
     package let gate: ServingGate
+    package let traps: ReplicaTraps?
     private let bootstrap: ClusterConfiguration?
     package let loop: any Loop
     let deadlines: Deadlines
@@ -69,7 +70,8 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
         settings = configuration
         groupLimits = CommandGroup.Limits(configuration)
         hasTracer = configuration.tracer != nil
-        usesFastPath = configuration.usesFastPath
+        // A group of commands cannot be refused in part.
+        usesFastPath = configuration.usesFastPath && configuration.environment.traps?.isHolding != true
         loop = loops.loop
         deadlines = Deadlines(loop: loops.loop)
         self.bootstrap = bootstrap
@@ -82,6 +84,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
             settings: configuration, logger: logger)
         self.applier = applier
         gate = applier.gate
+        traps = applier.traps
         gate.begin(bootstrap == nil ? configuration.environment.past : .founding)
         supervisor = Supervisor(
             settings: configuration, loops: loops, store: store, transport: transport, mailbox: mailbox,

@@ -20,6 +20,7 @@ package final class ServingGate: Sendable {
     private let wanted = Locked<(floor: UInt64, hold: String?)>((.max, nil))
     private let isWrong = Atomic(false)
     private let isFounding = Atomic(false)
+    private let explanation = Locked<String?>(nil)
     private let verdicts = LockedFunction<Bool>()
 
     init(of id: NodeID) { self.id = id }
@@ -47,6 +48,7 @@ package final class ServingGate: Sendable {
     private var obstacle: String {
         if isOutvoted { return "its state differs from that of most members, and it waits for the leader's snapshot" }
         if let hold = wanted.withLock({ $0.hold }) { return hold }
+        if let text = explanation.withLock({ $0 }) { return text }
         let floor = floor.load(ordering: .acquiring)
         guard floor != .max else { return "it has not caught up with a leader since it started" }
         return "it has applied entry \(lastApplied), and must catch up through entry \(floor)"
@@ -70,6 +72,9 @@ package final class ServingGate: Sendable {
             floor.store(wanted.hold == nil ? wanted.floor : .max, ordering: .releasing)
         }
     }
+
+    /// Says why the state does not catch up; nil if it does.
+    func explain(_ text: String?) { explanation.withLock { $0 = text } }
 
     func noteApplied(_ index: LogIndex) { applied.store(index.rawValue, ordering: .releasing) }
 

@@ -12,7 +12,8 @@ extension Applier {
         // The mark of an outvoted state is wrong, and the state is about to be replaced.
         guard settings.environment.past != .outvoted else { return }
         let (first, last) = (lastAppliedID.index.next, mark.entry.index)
-        guard first <= last, last <= start.logEnd.index,
+        guard first <= last, last <= start.logEnd.index, trapped.nextIndex.map({ $0 > last }) ?? true,
+            traps?.refusal(of: .savingState) == nil,
             !settings.skippedEntries.contains(where: { (first...last).contains($0.index) }),
             try reader.readNow(from: last, through: last, maximumBytes: 1).last == mark.entry
         else { return }
@@ -65,7 +66,8 @@ extension Applier {
         let entry = lastAppliedID
         guard check.state.withLock({ exchange(&$0.marked, with: entry) }) != entry || isReplaced else { return }
         // A state in files is not replayed.
-        let state = machine.lastApplied == nil ? check.fingerprint(machine) : nil
+        let state =
+            machine.lastApplied == nil ? try? traps.runOnState(.savingState) { check.fingerprint(machine) } : nil
         check.state.withLock { $0.isSmall = state?.valueCount ?? .max <= ReplayCheck.maximumValueCount }
         guard let state, !state.fields.isEmpty, entry != .zero else { return }
         check.save(ReplayMark(entry: entry, version: settings.applicationVersion, build: check.build, state: state))

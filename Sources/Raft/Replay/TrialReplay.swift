@@ -29,7 +29,8 @@ package struct TrialReplay {
         defer { applier.abandon() }
         let start = ApplierStart(
             logEnd: last, purged: recovery.log.purged, snapshots: snapshot.map { [$0] } ?? [],
-            configurations: recovery.configurations, clusterGenerationID: recovery.membership.clusterGenerationID)
+            configurations: recovery.configurations, clusterGenerationID: recovery.membership.clusterGenerationID,
+            incarnation: recovery.log.incarnation)
         let opened = Locked<Result<LogID?, RaftError>?>(nil)
         applier.open(start) { result in opened.withLock { $0 = result } }
         loop.run()

@@ -169,9 +169,9 @@ extension NodeState {
     /// The last entry of the log that this node skips; 0 if there is none. It is purged as soon as possible: a member that
     /// is added later does not skip it, and must get a snapshot instead.
     func lastSkipped(through index: LogIndex) -> LogIndex {
-        guard !settings.skippedEntries.isEmpty else { return 0 }
+        let passed = room.lastPassed <= index ? room.lastPassed : 0
+        guard !settings.skippedEntries.isEmpty else { return passed }
         return settings.skippedEntries.filter { $0.index <= index && log.term(at: $0.index) == $0.term }.map(\.index)
-            .max()
-            ?? 0
+            .reduce(passed, max)
     }
 }

@@ -22,7 +22,7 @@ struct NodeState: ~Copyable, Sendable {
     private(set) var writes = OutstandingWrites()
     /// Why the log or the state machine has no room for more entries, or will soon have none. Nil while there is room.
     private(set) var logShortage: RaftError?
-    var room = StateRoom() { didSet { logShortage = room.ofLog ?? room.ofState ?? room.ofReserve } }
+    var room = StateRoom() { didSet { logShortage = room.ofDisk ?? room.trap } }
     private(set) var membership: MembershipHistory
 
     // MARK: Volatile state (Raft, Figure 2)
@@ -318,7 +318,7 @@ struct NodeState: ~Copyable, Sendable {
     /// Whether this node waits three times as long before it campaigns, so that others can win first. True if it should
     /// never lead, if its log has no room for the commands that a leader gets, if it has stepped down for others, or if it
     /// rebuilds its state.
-    private var delaysElection: Bool { preference == .never || logShortage != nil || standsBack || isRebuilding }
+    private var delaysElection: Bool { preference == .never || room.ofDisk != nil || standsBack || isRebuilding }
 
     var isRebuilding: Bool {
         repair != nil || lastApplied < min(settings.environment.leadsAfterApplying, log.last.index)
@@ -558,6 +558,7 @@ extension NodeState {
     ) {
         guard case .none = repair else { return }
         let through = min(commitIndex, durableIndex)
+        if room.trap != nil, applyOrdered < through { return orderWhileTrapped(through: through, &effects, calls) }
         while applyOrdered < through, applyingBytes < 2 * settings.maximumApplyBytes {
             if !applying.isEmpty, settings.shouldInject(.lateApply) { break }
             let first = applyOrdered.next
@@ -576,6 +577,16 @@ extension NodeState {
             applyingBytes += bytes
         }
         if applyOrdered < through { settings.reached(.applyHeldBack) }
+    }
+
+    /// An Applier that waits must learn of all committed entries, because the end of its wait is among them. They take no
+    /// memory: it reads them from disk.
+    private mutating func orderWhileTrapped(
+        through: LogIndex, _ effects: inout Effects, _ calls: (LogIndex) -> [(index: LogIndex, call: PendingCall)]
+    ) {
+        let waiting = handedOver.take(through: through) + calls(through)
+        effects.add(.apply(CommittedRun(first: applyOrdered.next, through: through, entries: nil, calls: waiting)))
+        applyOrdered = through
     }
 
     /// Ends the wait for a successor that has not committed the commands of these callers.

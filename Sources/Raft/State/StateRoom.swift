@@ -22,11 +22,20 @@ struct StateRoom {
         /// Why the state machine lives on its reserve; nil once that is whole again.
         case reserve(RaftError?)
         case budget(StateBudget)
+        /// Why the state machine waits before an entry at which it has trapped; nil if it continues.
+        case trap(RaftError?)
+        /// The members have passed over this entry, and its retries through that one.
+        case passed(LogID, through: LogIndex)
     }
 
     var ofLog: RaftError?
     var ofState: RaftError?
     var ofReserve: RaftError?
+    var ofDisk: RaftError? { ofLog ?? ofState ?? ofReserve }
+    /// Such a node leads as one with a full disk does: only while no other can, and without taking commands.
+    var trap: RaftError?
+    /// The last entry that was passed over after a trap.
+    var lastPassed: LogIndex = 0
     /// Replaces ``NodeEnvironment/stateBudget``.
     var budget: StateBudget?
 }
@@ -64,6 +73,12 @@ extension NodeState {
     mutating func noteRoom(_ change: StateRoom.Change, _ effects: inout Effects) {
         switch change {
         case .budget(let budget): room.budget = budget
+        case .trap(let reason):
+            room.trap = reason
+            if let reason { effects.warn(reason.message) }
+        case .passed(let entry, let last):
+            room.lastPassed = last
+            effects.warn("entry \(entry) is passed over, because all members have trapped at it")
         case .reserve(let shortage):
             room.ofReserve = shortage
             guard let shortage else { return effects.info("the state's disk has room again") }

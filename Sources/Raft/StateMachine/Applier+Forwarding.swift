@@ -7,6 +7,7 @@ extension Applier {
     ) throws(RaftError) -> Proposal {
         let payload = request.payload
         func command(_ bytes: ArraySlice<UInt8>, _ kind: EntryKind) throws -> Proposal {
+            if let refusal = traps?.refusal(of: bytes, Machine.Command.self) { throw refusal }
             func decode() throws {
                 let command = try Machine.Command(decoding: bytes)
                 guard let check = settings.environment.forwardCheck as? ForwardCheck<Machine.Command>,
@@ -30,6 +31,8 @@ extension Applier {
             case .sessionCommand:
                 _ = try SessionRequest(decoding: payload[...])
                 return try command(payload[SessionRequest.headerSize...], .sessionCommand)
+            case .session where TrapNote(payload[...]) != nil:
+                return Proposal(kind: .blank, payload: payload, call: PendingBarrier { done($0.map { _ in [] }) })
             case .session:
                 let call = PendingSessionCall { result in
                     done(

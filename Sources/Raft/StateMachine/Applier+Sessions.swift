@@ -30,7 +30,7 @@ extension Applier {
     /// Restores a snapshot: the sessions from its beginning, then the state machine's state.
     func restore(_ contents: inout SnapshotContents, through last: LogID, isStart: Bool) throws {
         var table = try contents.takeSessions()
-        try machine.restore(&contents, through: last, sessions: table.records)
+        try traps.runOnState(.restoringState) { try machine.restore(&contents, through: last, sessions: table.records) }
         localProperties.restore(&machine)
         // Until the configuration says that this node is a witness, it may get a snapshot with state.
         if settings.environment.isWitness, codec == nil { table = SessionTable() }
@@ -76,10 +76,12 @@ extension Applier {
 
     private func record(_ run: SessionRun, _ outputs: [Machine.Output]) {
         guard let codec else { return }
+        defer { failedCommand.mark(.zero) }
         for step in run.steps {
             guard let request = step.request, case .applied(let place) = step.outcome, place < outputs.count else {
                 continue
             }
+            failedCommand.mark(step.id)
             let dropped = sessions.record(encode(outputs[place], codec), of: request.sequence, in: request.session)
             if dropped > 0 { settings.reached(.sessionReplyDropped) }
         }

@@ -36,11 +36,15 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
     private var clusterGenerationID: UInt64?
     /// The number of installed snapshots. A result that belongs to an earlier one is ignored.
     private var installs = 0
-    private var isInstalling = false
+    private(set) var isInstalling = false
     @exclusivity(unchecked) private var runs: Deque<CommittedRun> = []
     @exclusivity(unchecked) private var waitingReads: [(index: LogIndex, calls: [PendingCall])] = []
     private var isLoading = false
     let failedCommand: FailedCommand
+    nonisolated let traps: ReplicaTraps?
+    @exclusivity(unchecked) var trapped = TrappedEntries()
+    /// The last committed entry that the node has passed on.
+    var lastOrdered: LogIndex { runs.last?.through ?? lastApplied }
     /// How long this actor has applied commands since it last read its mailbox.
     private var applyTime = Duration.zero
     /// How long it may apply commands before it reads its mailbox again.
@@ -76,7 +80,9 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
         builder: SnapshotBuilder? = nil, settings: Configuration = Configuration(id: 1), logger: Logger? = nil
     ) {
         (self.settings, self.logger) = (settings, logger)
-        failedCommand = FailedCommand(marks: settings.environment.applyMarks, cluster: settings.cluster)
+        traps = settings.environment.traps.map { ReplicaTraps($0, cluster: settings.cluster, node: node) }
+        failedCommand = FailedCommand(
+            marks: settings.environment.applyMarks, cluster: settings.cluster, isNamed: traps != nil)
         gate = ServingGate(of: settings.id)
         codec = Machine.sessions == .none ? nil : OutputCodec<Machine.Output>.found
         self.builder = Machine.makesSnapshots ? builder : nil
@@ -151,6 +157,10 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
             case .apply(let run):
                 if isClosed || failure != nil {
                     failCallers(of: run)
+                } else if trapped.wait != nil, run.entries == nil, let last = runs.last, last.entries == nil, !isLoading
+                {
+                    runs[runs.count - 1].through = run.through
+                    runs[runs.count - 1].calls += run.calls
                 } else {
                     runs.append(run)
                     if !run.traced.isEmpty { traced += run.traced }
@@ -161,7 +171,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
             case .restore(let manifest, let result, let generation):
                 if generation == installs { restore(manifest, result) }
             case .serve(let calls, let index): waitingReads.append((index, calls))
-            case .listSessions(let done): waitingLists.append((runs.last?.through ?? lastApplied, done))
+            case .listSessions(let done): waitingLists.append((lastOrdered, done))
             case .continueApplying: hasPostedContinuation = false
             case .retryRun: isPaused = false
             case .digestState: if failure == nil, isOpen, !isClosed { digest() }
@@ -178,12 +188,14 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
 
     private func begin(_ start: ApplierStart, _ done: (Result<LogID?, RaftError>) -> Void) {
         do throws(RaftError) {
+            traps?.open(start)
             let applied = try opened(start)
             isOpen = true
             lastApplied = applied?.index ?? 0
             lastAppliedID = applied ?? .zero
             configuration = start.configurations.last { $0.id.index <= lastApplied }
             clusterGenerationID = start.clusterGenerationID
+            try beginTraps(isStart: true)
             try checkReplay(start)
             markRegularly()
             digest()
@@ -198,7 +210,10 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
     // MARK: Snapshots
 
     private func beginBuild(_ id: SnapshotID) {
-        guard let builder, failure == nil, isOpen, !isClosed, !isInstalling, let configuration else {
+        // A member that began between an entry and its retries would not know that those are passed over, too.
+        guard let builder, failure == nil, isOpen, !isClosed, !isInstalling, trapped.lastPassed <= lastApplied,
+            let configuration
+        else {
             node.post(.snapshotFailed(id, .snapshotUntimely))
             return
         }
@@ -208,11 +223,15 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
             let version = configuration.configuration.policy.applicationVersion
             let (form, known) = (settings.environment.dataForm, configuration.configuration.policy.version)
             // A state with objects is encoded at once.
-            func take() throws -> StateSnapshot { try machine.snapshot(for: version) }
+            func take() throws -> StateSnapshot {
+                try traps.runOnState(.savingState) { try machine.snapshot(for: version) }
+            }
             let state = isEmpty ? StateSnapshot { _ in } : try form?.using({ known }, take) ?? take()
-            let view = StateSnapshot { sink in
-                guard let form else { return try state.write(to: sink) }
-                try form.using({ known }, { try state.write(to: sink) })
+            let view = StateSnapshot { [traps] sink in
+                try traps.runOnState(.savingState) {
+                    guard let form else { return try state.write(to: sink) }
+                    try form.using({ known }, { try state.write(to: sink) })
+                }
             }
             let sessions = isEmpty ? SessionTable() : sessions
             builder.build(
@@ -263,6 +282,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
         lastAppliedID = manifest.last
         configuration = (manifest.configurationID, manifest.configuration)
         clusterGenerationID = manifest.bootstrap ?? clusterGenerationID
+        do { try beginTraps(isStart: false) } catch { return fail(error) }
         if isCodedRepair { digester?.forgetState() } else { digest() }
         settings.environment.applyObserver?.began(machine, at: lastApplied, settings)
         markState(isReplaced: true)
@@ -274,6 +294,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
     private func applyAll() {
         while failure == nil, !isLoading, !isInstalling, !isClosed, !isPaused, let run = runs.first {
             guard applyTime < maximumApplyTime else { return continueLater() }
+            if trapped.wait != nil || !trapped.ahead.isEmpty, waits(before: run.first) { return }
             guard let entries = run.entries else {
                 isLoading = true
                 reader.read(from: run.first, through: run.through, maximumBytes: maximumBytes) {
@@ -300,7 +321,8 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
         if settings.environment.applyObserver != nil { return first }
         let spacing = StateDigest.spacing
         let next = (first.previous.rawValue / spacing + 1).multipliedReportingOverflow(by: spacing)
-        return min(first.advanced(by: pace.limit - 1), next.overflow ? LogIndex(.max) : LogIndex(next.partialValue))
+        let end = min(first.advanced(by: pace.limit - 1), next.overflow ? LogIndex(.max) : LogIndex(next.partialValue))
+        return trapped.nextIndex.map { min(end, max($0.previous, first)) } ?? end
     }
 
     private func continueLater() {
@@ -311,7 +333,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
 
     private func digest(isUrgent: Bool = false) {
         guard let value = machine.stateDigest else {
-            digester?.digest(machine, after: lastApplied, now: loop.now, isUrgent: isUrgent) { [node] in
+            digester?.digest(machine, after: lastApplied, now: loop.now, isUrgent: isUrgent, traps) { [node] in
                 node.post(.digested($0))
             }
             return
@@ -343,7 +365,8 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
     }
 
     func apply(_ given: [EntryBatch], calls all: [(index: LogIndex, call: PendingCall)]) {
-        let (entries, calls) = settings.skippedEntries.isEmpty ? (given, all) : leaveOut(given, all)
+        let kept = settings.skippedEntries.isEmpty ? (given, all) : leaveOut(given, all)
+        let (entries, calls) = trapped.passed.isEmpty ? kept : passOver(kept.0, kept.1)
         guard let first = entries.first, first.firstIndex == lastApplied.next else {
             fail(
                 RaftError(
@@ -362,12 +385,13 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
         let isTimed = Machine.execution == .worker || through.index.distance(above: first.firstIndex) >= 16
         let began = isTimed || !traced.isEmpty ? loop.now : .zero
         do {
-            if entries.contains(where: \.mayHoldSessions) {
-                run = try applyWithSessions(entries)
-            } else {
+            if let traps { try readNotes(in: entries, traps) }
+            run = try naming(entries) {
+                if entries.contains(where: \.mayHoldSessions) { return try applyWithSessions(entries) }
                 try machine.apply(
                     CommandBatch<Machine.Command>(
                         entries, applying: [], failure: failedCommand, version: applicationVersion), into: &outputs)
+                return nil
             }
         } catch let reason as RunPostponed {
             let run = CommittedRun(first: first.firstIndex, through: through.index, entries: given, calls: calls)
@@ -386,6 +410,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
             pace.note(count: outputs.count, time: time)
         }
         if !traced.isEmpty { noteTraced(first.firstIndex...through.index, since: began) }
+        traps?.noteApplied(through: through.index)
         lastApplied = through.index
         lastAppliedID = through
         if through.index.rawValue % StateDigest.spacing == 0 { digest() }
@@ -439,6 +464,8 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
             } else if let shortage {
                 // This code sends clients to another member.
                 for call in calls { call.fail(RaftError(.stopped, "\(shortage.message); ask another node")) }
+            } else if trapped.wait != nil, let text = traps?.wait.withLock({ $0 }) {
+                for call in calls { call.fail(RaftError(.unavailable, text)) }
             } else {
                 later.append((index, calls))
             }
@@ -457,7 +484,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
         for (_, call) in run.calls { call.fail(error ?? unknown) }
     }
 
-    private func fail(_ error: RaftError) {
+    func fail(_ error: RaftError) {
         guard failure == nil else { return }
         failure = error
         for run in runs { failCallers(of: run) }
@@ -646,7 +673,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
         var left: Set<LogIndex> = []
         let replaced = Machine.Command.self as? any ReplacedWhenSkipped.Type
         let entries = entries.map { batch in
-            batch.leavingOut(settings.skippedEntries, &left) { replaced?.replacement(forSkipped: $0) }
+            batch.leavingOut(settings.skippedEntries, &left) { replaced?.replacement(forSkipped: $0, timers: []) }
         }
         guard !left.isEmpty else { return (entries, calls) }
         let error = RaftError(
@@ -704,5 +731,7 @@ package enum RunPostponed: Error {
 /// A command that its leader would only propose again if it were left out.
 package protocol ReplacedWhenSkipped: SendableMetatype {
     /// Returns the command to apply in place of a skipped one; nil for none.
-    static func replacement(forSkipped payload: [UInt8]) -> [UInt8]?
+    ///
+    /// - Parameter timers: the ``TrapSubject/key`` of those that have trapped in it; empty if they are not known.
+    static func replacement(forSkipped payload: [UInt8], timers: Set<String>) -> [UInt8]?
 }

@@ -54,6 +54,7 @@ struct ApplierStart: Sendable {
     /// The configurations of the snapshots, then those in the log, in order of index.
     var configurations: [(id: LogID, configuration: ClusterConfiguration)] = []
     var clusterGenerationID: UInt64?
+    var incarnation = Incarnation(rawValue: 0)
     /// Filled in by the Applier: the snapshots that it could not restore, and lines for the log.
     let findings = Locked<(unusable: [SnapshotID], warnings: [String])>(([], []))
 }

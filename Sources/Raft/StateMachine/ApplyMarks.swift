@@ -8,10 +8,12 @@ package final class ApplyMarks: @unchecked Sendable {
     package static let byteCount = 16_384
     private static let slotSize = 256
     private static let nameOffset = 17
+    /// Room for the owner of the memory, in the last slot, whose index stays 0.
+    package static let spare = byteCount - slotSize + 8..<byteCount
 
     private let memory: UnsafeMutableRawPointer
     private let release: () -> Void
-    private let free = Locked(Array(stride(from: 0, to: byteCount, by: slotSize).reversed()))
+    private let free = Locked(Array(stride(from: 0, to: byteCount - slotSize, by: slotSize).reversed()))
 
     /// - Parameter memory: ``byteCount`` zeros, valid until `release` is called.
     package init(_ memory: UnsafeMutableRawPointer, release: @escaping () -> Void) {

@@ -1,3 +1,5 @@
+internal import Synchronization
+
 /// A run of committed entries, as passed to a state machine: its commands, and the id of its last entry.
 public struct CommandBatch<Command: ReplicatedCommand>: Sendable {
     @usableFromInline let entries: [EntryBatch]
@@ -35,6 +37,9 @@ public struct CommandBatch<Command: ReplicatedCommand>: Sendable {
             (try? ClusterConfiguration(decoding: entry.payload)).map { (entry.id.index, $0.policy.applicationVersion) }
         }
     }
+
+    /// Says which part of the current command is at work, for the case that it traps; nil for the whole.
+    package func notePart(_ subject: (@Sendable () -> TrapSubject)?) { failure?.notePart(subject) }
 
     /// The same run, for another type that decodes the same bytes.
     package func decoded<Other>(as: Other.Type) -> CommandBatch<Other> {
@@ -106,8 +111,19 @@ final class FailedCommand: @unchecked Sendable {
     private let marks: ApplyMarks?
     private let cluster: String
     private var slot: UnsafeMutableRawPointer?
+    private let isNamed: Bool
+    // The search for hangs reads these two on another thread.
+    private let current = Atomic<UInt64>(0)
+    private let currentPart = Locked<Part?>(nil)
+    private struct Part { let subject: @Sendable () -> TrapSubject }
 
-    init(marks: ApplyMarks? = nil, cluster: String = "") {
+    /// 0 between commands.
+    var currentIndex: LogIndex { LogIndex(current.load(ordering: .relaxed)) }
+    var part: TrapSubject? { currentPart.withLock { $0 }?.subject() }
+    func notePart(_ subject: (@Sendable () -> TrapSubject)?) { currentPart.withLock { $0 = subject.map(Part.init) } }
+
+    init(marks: ApplyMarks? = nil, cluster: String = "", isNamed: Bool = false) {
+        self.isNamed = isNamed
         self.marks = marks
         self.cluster = cluster
     }
@@ -116,17 +132,23 @@ final class FailedCommand: @unchecked Sendable {
     @usableFromInline
     func beginRun() -> Bool {
         id = nil
-        guard let marks, slot == nil else { return false }
+        guard let marks, slot == nil else { return isNamed }
         slot = marks.take(for: cluster)
-        return slot != nil
+        return slot != nil || isNamed
     }
 
     /// Not inlined: the optimizer may drop a store that only a trap would leave visible.
     @usableFromInline @inline(never)
-    func mark(_ id: LogID) { if let slot { ApplyMarks.note(id, in: slot) } }
+    func mark(_ id: LogID) {
+        current.store(id.index.rawValue, ordering: .relaxed)
+        if let slot { ApplyMarks.note(id, in: slot) }
+    }
 
     @usableFromInline
-    func endRun() { if let slot = slot.take() { marks?.giveBack(slot) } }
+    func endRun() {
+        current.store(0, ordering: .relaxed)
+        if let slot = slot.take() { marks?.giveBack(slot) }
+    }
 
     @usableFromInline
     func note(_ id: LogID, isDecoded: Bool) {

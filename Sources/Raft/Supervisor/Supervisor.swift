@@ -172,7 +172,8 @@ actor Supervisor: Activated {
         let start = ApplierStart(
             logEnd: recovery.log.last, purged: recovery.log.purged,
             snapshots: recovery.snapshots.filter { !recovery.unusable.contains($0.id) },
-            configurations: recovery.configurations, clusterGenerationID: recovery.membership.clusterGenerationID)
+            configurations: recovery.configurations, clusterGenerationID: recovery.membership.clusterGenerationID,
+            incarnation: recovery.log.incarnation)
         applier.open(start) { [self] applied in
             let recovery = noting(start, in: recovery)
             loops.loop.post(

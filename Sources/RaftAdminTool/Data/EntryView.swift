@@ -29,7 +29,7 @@ struct EntryView {
         case .success(.command(let bytes)): text(bytes)
         case .success(.sessionCommand(let request, let bytes)):
             "session \(request.session), command \(request.sequence): \(text(bytes))"
-        case .success(.session(let text)): text
+        case .success(.session(let text)), .success(.note(let text)): text
         case .success(.configuration(let configuration)): "\(configuration)"
         }
     }
@@ -45,6 +45,7 @@ struct EntryView {
             switch content {
             case .failure(let error): [.init("unreadable", .string(error.message))]
             case .success(.blank): []
+            case .success(.note(let text)): [.init("note", .string(text))]
             case .success(.command(let bytes)): fields(bytes)
             case .success(.sessionCommand(let request, let bytes)):
                 [

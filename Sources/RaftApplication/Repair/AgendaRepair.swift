@@ -12,6 +12,8 @@ enum AgendaRepair: ReplicatedCommand, Codable {
     /// Stands for a skipped upkeep entry, and is never in a log. A trap does not tell which of its timers was at fault, so
     /// all are held.
     case skippedUpkeep(done: [UInt8])
+    /// The same if the timers that have trapped are known by their ids. The others stay due.
+    case passedUpkeep(done: [UInt8], timers: [String])
 
     static let clusterVersion = ClusterVersion.standbys
 }
@@ -22,7 +24,7 @@ extension LeaderTime {
 }
 
 extension HostedCommand: ReplacedWhenSkipped {
-    package static func replacement(forSkipped payload: [UInt8]) -> [UInt8]? {
+    package static func replacement(forSkipped payload: [UInt8], timers: Set<String>) -> [UInt8]? {
         // Decoding the program's command may be what crashes.
         let entry = try? HostedCommand<OpaqueCommand>(decoding: payload[...])
         if case .repair(let time, .giveUp(let id, _))? = entry?.content {
@@ -36,7 +38,9 @@ extension HostedCommand: ReplacedWhenSkipped {
             ids.put(id.index.rawValue)
             ids.put(id.number)
         }
-        HostedCommand(.repair(time, .skippedUpkeep(done: ids)), requiredVersion: 0).encode(into: &bytes)
+        let repair: AgendaRepair =
+            timers.isEmpty ? .skippedUpkeep(done: ids) : .passedUpkeep(done: ids, timers: timers.sorted())
+        HostedCommand(.repair(time, repair), requiredVersion: 0).encode(into: &bytes)
         return bytes
     }
 }
@@ -56,18 +60,28 @@ extension ApplicationContext {
             for record in timers.records where movesTimers && record.due < LeaderTime.held.nanoseconds {
                 timers.set(record.timer, at: LeaderTime(nanoseconds: record.due) + (to - from))
             }
-        case .skippedUpkeep(let done):
-            var ids = ByteReader(done[...], of: "skipped entry")
-            var report: [EffectID] = []
-            while !ids.rest.isEmpty {
-                report.append(EffectID(index: LogIndex(try ids.take(UInt64.self)), number: try ids.take(UInt32.self)))
+        case .passedUpkeep(let done, let ids):
+            try finishEffects(done)
+            for record in timers.records
+            where record.due <= now.nanoseconds && ids.contains(ShownValue(record.timer).id) {
+                timers.set(record.timer, at: .held)
             }
-            effects.finish(report)
+        case .skippedUpkeep(let done):
+            try finishEffects(done)
             let mark = timers.mark
             for _ in 0..<HostedApplication<Machine>.maximumTimersPerEntry {
                 guard let timer = timers.takeDue(at: now, setBefore: mark) else { break }
                 timers.set(timer, at: .held)
             }
         }
+    }
+
+    private mutating func finishEffects(_ done: [UInt8]) throws {
+        var ids = ByteReader(done[...], of: "skipped entry")
+        var report: [EffectID] = []
+        while !ids.rest.isEmpty {
+            report.append(EffectID(index: LogIndex(try ids.take(UInt64.self)), number: try ids.take(UInt32.self)))
+        }
+        effects.finish(report)
     }
 }

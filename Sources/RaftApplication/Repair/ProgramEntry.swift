@@ -51,7 +51,7 @@ extension AgendaRepair {
         case .resetTime(let from, let to, let movesTimers):
             "set the time back by \((LeaderTime(nanoseconds: from) - LeaderTime(nanoseconds: to)).components.seconds) s, \(movesTimers ? "with" : "without") the timers"
         case .giveUp(let id, _): "give up effect \(id)"
-        case .skippedUpkeep: "hold the due timers"
+        case .skippedUpkeep, .passedUpkeep: "hold the due timers"
         }
     }
 }

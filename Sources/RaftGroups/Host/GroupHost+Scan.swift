@@ -36,7 +36,10 @@ extension GroupHost {
                 counted.leaderlessCount += 1
             }
             if summary.role == .leader { leading.append(replica) }
-            if !summary.hasBacklog || summary.applied != replica.applying.index {
+            // A group that waits after a trap says nothing about this host.
+            if !summary.hasBacklog || summary.applied != replica.applying.index
+                || replica.node?.traps?.isWaiting == true
+            {
                 replica.applying = (summary.applied, connections.beatCount)
             } else if hasLasted(connections.beatCount - replica.applying.since, patience) {
                 counted.stalledGroups.insert(replica.name)

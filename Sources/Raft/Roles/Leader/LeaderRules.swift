@@ -135,7 +135,12 @@ struct LeaderRules: RoleRules {
             effects.add(.fail([proposal.call], error))
         } else if membershipWork.stepDownDeadline != nil {
             effects.add(.fail([proposal.call], state.notLeader()))
-        } else if let shortage = state.logShortage, !state.admitsWhenFull(proposal) {
+        } else if state.settings.environment.traps != nil, state.membership.current?.contains(state.me) == false {
+            // It would apply the entry, although `PassOverRules` would not wait for its word.
+            effects.add(.fail([proposal.call], state.notLeader()))
+        } else if let trap = state.room.trap, !proposal.isNote {
+            effects.add(.fail([proposal.call], trap))
+        } else if let shortage = state.room.ofDisk, !state.admitsWhenFull(proposal) {
             state.settings.reached(.proposalRefusedWhenFull)
             let error = RaftError(
                 .outOfSpace,

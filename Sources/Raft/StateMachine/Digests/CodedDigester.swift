@@ -23,7 +23,7 @@ final class CodedDigester: Sendable {
     /// Calls `report`, at once or on another thread, if a digest is due and can be taken.
     func digest(
         _ machine: some StateMachine, after index: LogIndex, now: Instant, isUrgent: Bool = false,
-        report deliver: @escaping @Sendable (StateDigest) -> Void
+        _ traps: ReplicaTraps? = nil, report deliver: @escaping @Sendable (StateDigest) -> Void
     ) {
         let lastCost = progress.withLock {
             $0.pace.takesDigest(after: index, now: now) && !$0.isBusy || isUrgent ? $0.pace.cost : nil
@@ -33,23 +33,26 @@ final class CodedDigester: Sendable {
         }
         guard let lastCost, let state = CodedState.of(machine) else { return }
         guard state.isIndependentCopy, let builder else {
-            hash(state, index, report) { $0 <= Self.maximumBlockingCost }
+            hash(state, index, traps, report) { $0 <= Self.maximumBlockingCost }
             return
         }
-        if lastCost <= Self.smallCost, hash(state, index, report, while: { $0 <= Self.smallCost }) { return }
+        if lastCost <= Self.smallCost, hash(state, index, traps, report, while: { $0 <= Self.smallCost }) { return }
         progress.withLock { $0.isBusy = true }
-        builder.betweenBuilds { [self] in hash(state, index, report) { _ in !builder.hasStopped } }
+        builder.betweenBuilds { [self] in hash(state, index, traps, report) { _ in !builder.hasStopped } }
     }
 
     @discardableResult
     private func hash(
-        _ state: CodedState, _ index: LogIndex, _ report: (StateDigest) -> Void, while allows: @escaping (Int) -> Bool
+        _ state: CodedState, _ index: LogIndex, _ traps: ReplicaTraps?, _ report: (StateDigest) -> Void,
+        while allows: @escaping (Int) -> Bool
     ) -> Bool {
         var spent = 0
         // A state that cannot be encoded has no snapshots either, and the node logs that.
-        let coded = try? CodedDigest(of: state.value) {
-            spent = $0
-            return allows($0)
+        let coded = try? traps.runOnState(.savingState) {
+            try CodedDigest(of: state.value) {
+                spent = $0
+                return allows($0)
+            }
         }
         if let coded {
             var digest = StateDigest(index: index, value: coded.value)

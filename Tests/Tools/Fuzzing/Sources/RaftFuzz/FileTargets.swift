@@ -11,7 +11,7 @@ enum FileTargets {
     static let all: [Target] = [
         Target(
             name: "marks",
-            readers: [skipped, served, applied, hostApplied, applying, recovery, index, backupName, backupEnds])
+            readers: [skipped, served, applied, hostApplied, applying, recovery, index, backupName, backupEnds, held])
     ]
 
     private static func disk(with name: String, _ bytes: [UInt8]) throws -> SimulatedFileSystem {
@@ -75,6 +75,13 @@ enum FileTargets {
         let found = ApplyMarks.unfinished(in: input)
         require(found.allSatisfy { $0.entry.index > 0 }, "\(found) has an unused slot")
         _ = try accepted(found.first)
+    }
+
+    private static let held = Reader([Trap.encode([])]) { input in
+        var bytes = Array(input.dropLast(8))
+        bytes.put(StableHash.fnv(bytes))
+        _ = TrapNote(input[...])?.text
+        _ = try roundTrip("list of traps", bytes, Trap.decode, Trap.encode).map(\.summary)
     }
 
     private static let recovery = Reader(

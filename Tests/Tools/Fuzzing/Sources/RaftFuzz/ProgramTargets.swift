@@ -89,7 +89,7 @@ enum ProgramTargets {
 
     /// An entry is shown, replaced as a skipped one, and applied. The state after it must have a snapshot.
     private static let entry = Reader(try exampleEntries().map { written($0.encode) }) { input in
-        _ = (ProgramEntry(input[...]), Entry.replacement(forSkipped: input))
+        _ = (ProgramEntry(input[...]), Entry.replacement(forSkipped: input, timers: []))
         let entry = try roundTrip("entry", input, { try Entry(decoding: $0[...]) }, { written($0.encode) })
         var machine = try exampleMachine()
         _ = try machine.apply(entry, at: LogID(term: 1, index: 2))

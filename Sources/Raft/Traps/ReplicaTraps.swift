@@ -1,0 +1,182 @@
+internal import Synchronization
+
+/// One replica's use of the ``TrapLedger``: runs the program's code in scopes, and says what is held.
+package final class ReplicaTraps: @unchecked Sendable {
+    // @unchecked: `slot` belongs to the Applier.
+    let ledger: TrapLedger
+    let cluster: String
+    private let node: MessageQueue<Message>
+    private let incarnation = Atomic<UInt64>(0)
+    /// No entry above it was applied, in this run or an earlier one.
+    private let appliedBound = Atomic<UInt64>(.max)
+    private var slot: UnsafeMutablePointer<UInt64>?
+    /// Why the replica waits before an entry.
+    let wait = Locked<String?>(nil)
+
+    init(_ ledger: TrapLedger, cluster: String, node: MessageQueue<Message>) {
+        (self.ledger, self.cluster, self.node) = (ledger, cluster, node)
+    }
+
+    package var isWaiting: Bool { wait.withLock { $0 != nil } }
+
+    /// What an operator should know.
+    package var problems: [String] {
+        let hangs = ledger.hangs.filter { $0.cluster == cluster }.map(\.text)
+        if let wait = wait.withLock({ $0 }) { return hangs + [wait] }
+        var ids: Set<String> = []
+        return hangs
+            + ledger.held.filter { $0.cluster == cluster && ids.insert($0.id).inserted }.map {
+                "\($0.summary); see `raft held list`"
+            }
+    }
+
+    // MARK: Running the program's code
+
+    /// Why something must not run; nil if it may. Makes the subject only while anything is held.
+    package func refusal(of subject: @autoclosure () -> TrapSubject) -> RaftError? {
+        ledger.isHolding ? ledger.hold(of: subject(), in: cluster)?.refusal : nil
+    }
+
+    package func refusal(of bytes: ArraySlice<UInt8>, _ command: (some Any).Type) -> RaftError? {
+        guard ledger.isHolding else { return nil }
+        let subject = TrapSubject(bytes, of: command)
+        return subject.activity == .command ? refusal(of: subject) : nil
+    }
+
+    /// - Parameters:
+    ///   - subject: called after a trap or during a hang, on any thread.
+    ///   - refuse: answers the caller after a trap.
+    package func run<Value, Failure>(
+        _ subject: @escaping @Sendable () -> TrapSubject, refuse: (@Sendable (RaftError) -> Void)? = nil,
+        _ body: () throws(Failure) -> Value
+    ) throws(Failure) -> Value {
+        try run(TrapScope(self, thread: ledger.thread(), refuse: refuse) { (subject(), nil) }, mayHang: true, body)
+    }
+
+    /// For code that has a timeout of its own.
+    package func runTask(_ subject: @escaping @Sendable () -> TrapSubject, _ body: () async throws -> Void) async throws
+    {
+        _ = ledger.thread()
+        let scope = TrapScope(self, thread: nil) { (subject(), nil) }
+        defer { scope.isOver.store(true, ordering: .relaxed) }
+        try await TrapScope.$current.withValue(scope) { try await body() }
+    }
+
+    /// For work on the whole state, which may take long.
+    ///
+    /// - Throws: a refusal if it has trapped before.
+    func runOnState<Value>(_ subject: TrapSubject, _ body: () throws -> Value) throws -> Value {
+        if let refusal = refusal(of: subject) { throw refusal }
+        return try run(TrapScope(self, thread: ledger.thread()) { (subject, nil) }, mayHang: false, body)
+    }
+
+    func run<Value, Failure>(_ scope: TrapScope, mayHang: Bool, _ body: () throws(Failure) -> Value) throws(Failure)
+        -> Value
+    {
+        if mayHang { ledger.running.withLock { $0[ObjectIdentifier(scope)] = scope } }
+        defer {
+            scope.isOver.store(true, ordering: .relaxed)
+            if mayHang { ledger.running.withLock { $0[ObjectIdentifier(scope)] = nil } }
+        }
+        return try TrapScope.$current.withValue(scope) { Result(catching: body) }.get()
+    }
+
+    // MARK: Records
+
+    var own: Incarnation { Incarnation(rawValue: incarnation.load(ordering: .relaxed)) }
+
+    /// Forgets the entries that are no longer in the log.
+    func open(_ start: ApplierStart) {
+        incarnation.store(start.incarnation.rawValue, ordering: .relaxed)
+        slot = ledger.applied?.slot(of: cluster, logEnd: start.logEnd.index)
+        appliedBound.store(slot?.pointee ?? start.logEnd.index.rawValue, ordering: .relaxed)
+        ledger.change { traps in
+            traps = traps.compactMap { trap in
+                guard trap.cluster == cluster, let place = trap.place else { return trap }
+                if place.incarnation == own, place.entry.index > start.purged.index || place.standing == .wronglyApplied
+                {
+                    return trap
+                }
+                var hold = trap
+                hold.place = nil
+                return place.standing == .passed ? hold : nil
+            }
+        }
+    }
+
+    /// The traps at entries of this log, by index.
+    var atEntries: [Trap] {
+        ledger.all.filter { $0.cluster == cluster && $0.place != nil }.sorted {
+            $0.place?.entry.index ?? 0 < $1.place?.entry.index ?? 0
+        }
+    }
+
+    /// Call it before anybody can see the results.
+    func noteApplied(through index: LogIndex) {
+        guard index.rawValue > appliedBound.load(ordering: .relaxed) else { return }
+        slot?.pointee = index.rawValue
+        appliedBound.store(index.rawValue, ordering: .releasing)
+    }
+
+    @discardableResult
+    func record(_ subject: TrapSubject, at entry: LogID?, as standing: Trap.Standing? = nil) -> Trap {
+        var trap = Trap(number: ledger.drawNumber(), cluster: cluster, build: ledger.build, subject: subject)
+        if let entry {
+            let isNew = entry.index.rawValue > appliedBound.load(ordering: .acquiring)
+            trap.place = Trap.Place(
+                entry: entry, incarnation: own, standing: standing ?? (isNew ? .neverApplied : .perhapsApplied))
+        }
+        ledger.change { traps in
+            traps.removeAll { entry != nil && $0.cluster == cluster && $0.place?.entry == entry }
+            traps.append(trap)
+        }
+        return trap
+    }
+
+    /// Takes over the hold of another member. An operator's release outlasts a replay of the note.
+    func learn(_ subject: TrapSubject, number: UInt64, build: String) {
+        guard build == ledger.build else { return }
+        ledger.change { traps in
+            guard !traps.contains(where: { $0.number == number }) else { return }
+            traps.append(Trap(number: number, cluster: cluster, build: build, subject: subject))
+        }
+    }
+
+    func forget(_ trap: Trap) { ledger.change { $0.removeAll { $0.number == trap.number } } }
+
+    func notePassed(_ trap: Trap) {
+        ledger.change { traps in
+            for at in traps.indices where traps[at].number == trap.number { traps[at].place?.standing = .passed }
+        }
+    }
+
+    /// - Parameter done: gets false if it is worth sending again at once. A leader that waits itself does not answer.
+    func send(_ note: TrapNote, done: @escaping @Sendable (Bool) -> Void) {
+        let call = PendingBarrier { result in
+            // A leader of 0.4.0 cannot read it, and logs each attempt.
+            if case .failure(let error) = result { done(error.code == .corrupt) } else { done(true) }
+        }
+        let forward = ForwardCall(nil, deadline: nil) { _ in call.succeed(0) }
+        if node.offer(.propose(Proposal(kind: .blank, payload: note.encoded, call: call, forward: forward)))
+            != .accepted
+        {
+            call.fail(RaftError(.overloaded, "the node takes no more calls"))
+        }
+    }
+}
+
+extension ReplicaTraps? {
+    /// Runs `body` in a scope if there is a ledger.
+    package func run<Value, Failure>(
+        _ subject: @escaping @Sendable () -> TrapSubject, refuse: (@Sendable (RaftError) -> Void)? = nil,
+        _ body: () throws(Failure) -> Value
+    ) throws(Failure) -> Value {
+        guard let traps = self else { return try body() }
+        return try traps.run(subject, refuse: refuse, body)
+    }
+
+    func runOnState<Value>(_ subject: TrapSubject, _ body: () throws -> Value) throws -> Value {
+        guard let traps = self else { return try body() }
+        return try traps.runOnState(subject, body)
+    }
+}

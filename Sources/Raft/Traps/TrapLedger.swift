@@ -1,0 +1,99 @@
+internal import Synchronization
+
+/// The traps that a process knows of, for all its replicas, and the program's code that runs at the moment.
+package final class TrapLedger: Sendable {
+    /// Older ones are forgotten, except those whose entries are still in a log.
+    static let maximumCount = 512
+    /// After traps in so many queries of a family, all of it is refused: the fault is not in the arguments.
+    static let familyLimit = 3
+
+    let build: String
+    let applied: AppliedMarks?
+    /// Returns a number for the calling thread.
+    let thread: @Sendable () -> UInt
+    /// Hears that the process is about to end because of a trap outside an entry.
+    package let onTrap = LockedFunction<Void>()
+    let running = Locked<[ObjectIdentifier: TrapScope]>([:])
+    private let state: Locked<(traps: [Trap], random: RandomSource)>
+    private let holdsAny = Atomic(false)
+    /// Held while the file is written, so that readers of `state` do not wait for the disk.
+    private let save: Locked<Saver>
+    private struct Saver { let write: @Sendable ([Trap]) -> Bool }
+
+    /// - Parameters:
+    ///   - traps: must be durable.
+    ///   - save: replaces them, and returns whether that is durable.
+    package init(
+        _ traps: [Trap], build: String, applied: AppliedMarks?, seed: UInt64,
+        thread: @escaping @Sendable () -> UInt = { 0 }, save: @escaping @Sendable ([Trap]) -> Bool
+    ) {
+        (self.build, self.applied, self.thread) = (build, applied, thread)
+        self.save = Locked(Saver(write: save))
+        state = Locked((traps, RandomSource(seed: seed)))
+        holdsAny.store(traps.contains(where: isHeld), ordering: .releasing)
+    }
+
+    var all: [Trap] { state.withLock { $0.traps } }
+    package var isHolding: Bool { holdsAny.load(ordering: .acquiring) }
+    package var held: [Trap] { isHolding ? all.filter(isHeld) : [] }
+
+    func isHeld(_ trap: Trap) -> Bool { !trap.isReleased && trap.build == build }
+    func drawNumber() -> UInt64 { state.withLock { $0.random.next() } }
+
+    /// The trap because of which something must not run.
+    func hold(of subject: TrapSubject, in cluster: String) -> Trap? {
+        let like = state.withLock { $0.traps.filter { $0.subject.activity == subject.activity && isHeld($0) } }
+        if let same = like.first(where: { $0.subject.key == subject.key && $0.cluster == cluster }) { return same }
+        let family = like.filter { !subject.family.isEmpty && $0.subject.family == subject.family }
+        return Set(family.map(\.subject.key)).count >= Self.familyLimit ? family.first : nil
+    }
+
+    /// Ends the holds with this ``Trap/id``, or all of them, and returns them.
+    package func release(_ id: String?) -> [Trap] {
+        var released: [Trap] = []
+        change { traps in
+            for at in traps.indices where isHeld(traps[at]) && traps[at].id == id ?? traps[at].id {
+                released.append(traps[at])
+                traps[at].isReleased = true
+            }
+        }
+        return released
+    }
+
+    /// Waits for the disk if `body` changes anything.
+    func change(_ body: (inout [Trap]) -> Void) {
+        save.withLock { saver in
+            let before = all
+            var traps = before
+            body(&traps)
+            if traps.count > Self.maximumCount,
+                let old = traps.firstIndex(where: { $0.place == nil && !isHeld($0) })
+                    ?? traps.firstIndex(where: { $0.place == nil })
+            {
+                traps.remove(at: old)
+            }
+            guard traps != before else { return }
+            state.withLock { $0.traps = traps }
+            holdsAny.store(traps.contains(where: isHeld), ordering: .releasing)
+            // A change that is lost costs another trap. No promise rests on it: those are read at a start.
+            _ = saver.write(traps)
+        }
+    }
+
+    // MARK: Hangs
+
+    /// Code that ``watch()`` has seen so often hangs.
+    package static let hangCount = 5
+
+    /// Call it every second. Returns what has just been found to hang.
+    package func watch() -> [(cluster: String, text: String)] {
+        running.withLock { Array($0.values) }.compactMap { scope in
+            scope.sightings.add(1, ordering: .relaxed).newValue == Self.hangCount ? scope.hang : nil
+        }
+    }
+
+    package var hangs: [(cluster: String, text: String)] {
+        running.withLock { Array($0.values) }.filter { $0.sightings.load(ordering: .relaxed) >= Self.hangCount }
+            .map(\.hang)
+    }
+}

@@ -1,0 +1,104 @@
+import TestSupport
+import Testing
+
+@testable import Raft
+
+@Suite("What a process remembers of traps")
+struct TrapLedgerTests {
+    private let saved = Locked<[UInt8]>(Trap.encode([]))
+    private let mailbox = MessageQueue<Message>(loop: ManualLoop())
+
+    private func start(build: String = "a", applied: AppliedMarks? = nil, logEnd: LogIndex = 0) throws -> ReplicaTraps {
+        let ledger = TrapLedger(try Trap.decode(saved.withLock { $0 }), build: build, applied: applied, seed: 1) {
+            [saved] traps in
+            saved.withLock { $0 = Trap.encode(traps) }
+            return true
+        }
+        let traps = ReplicaTraps(ledger, cluster: "shop/actors-1", node: mailbox)
+        traps.open(ApplierStart(logEnd: LogID(term: 1, index: logEnd)))
+        return traps
+    }
+
+    private static let ann: @Sendable () -> TrapSubject = { query("ann") }
+
+    private static func query(_ id: String) -> TrapSubject {
+        TrapSubject(.query, key: id, family: "history", text: "query history of \(id)")
+    }
+
+    @Test("A trap answers its caller, and is held after a restart, until an operator or another build ends that")
+    func held() throws {
+        let told = Locked<RaftError?>(nil)
+        let refuse: @Sendable (RaftError) -> Void = { error in told.withLock { $0 = error } }
+        try start().run(Self.ann, refuse: refuse) {
+            #expect(TrapScope.noteTrap())
+        }
+        #expect(told.withLock { $0 }?.message.contains("query history of ann") == true)
+        #expect(try start(build: "b").refusal(of: Self.query("ann")) == nil)
+        let again = try start()
+        #expect(again.refusal(of: Self.query("ann")) != nil && again.refusal(of: Self.query("bob")) == nil)
+        let released = again.ledger.release(again.ledger.held.first?.id)
+        let trap = try #require(released.first)
+        again.learn(trap.subject, number: trap.number, build: "a")
+        #expect(try start().refusal(of: Self.query("ann")) == nil)
+    }
+
+    @Test("A task that outlives its scope blames nothing")
+    func outside() async throws {
+        let (go, signal) = AsyncStream.makeStream(of: Void.self)
+        let task = try start().run(Self.ann) {
+            Task {
+                for await _ in go {}
+                return TrapScope.noteTrap()
+            }
+        }
+        signal.finish()
+        #expect(await !task.value && !TrapScope.noteTrap())
+    }
+
+    @Test("A query that has trapped for three actors is refused for all")
+    func family() throws {
+        let traps = try start()
+        for id in ["a", "b", "c"] {
+            #expect(traps.refusal(of: Self.query("z")) == nil)
+            traps.record(Self.query(id), at: nil)
+        }
+        #expect(traps.refusal(of: Self.query("z")) != nil)
+    }
+
+    @Test("Without marks of earlier runs, every entry that was in the log at the start may have been applied")
+    func standing() throws {
+        let memory = UnsafeMutableRawPointer.allocate(byteCount: AppliedMarks.byteCount, alignment: 8)
+        memory.initializeMemory(as: UInt8.self, repeating: 0, count: AppliedMarks.byteCount)
+        let marks = AppliedMarks(memory) { memory.deallocate() }
+        func standings(_ traps: ReplicaTraps) -> [Trap.Standing?] {
+            [5, 6, 10].map { traps.record(Self.query("a"), at: LogID(term: 1, index: $0)).place?.standing }
+        }
+        try start(applied: marks).noteApplied(through: 5)
+        #expect(standings(try start(applied: marks, logEnd: 9)) == [.perhapsApplied, .neverApplied, .neverApplied])
+        #expect(standings(try start(logEnd: 9)) == [.perhapsApplied, .perhapsApplied, .neverApplied])
+    }
+
+    @Test("Code that goes on running is named once, and listed until it ends")
+    func hang() throws {
+        let traps = try start()
+        traps.run(Self.ann) {
+            let found = (0..<2 * TrapLedger.hangCount).flatMap { _ in traps.ledger.watch().map(\.text) }
+            #expect(found == ["the program hangs in query history of ann"] && traps.problems == found)
+        }
+        #expect(traps.problems.isEmpty)
+    }
+
+    @Test("A changed or cut list is refused, and a cut note is none")
+    func damage() throws {
+        try start().record(Self.query("ann"), at: LogID(term: 1, index: 4))
+        let bytes = saved.withLock { $0 }
+        for at in bytes.indices {
+            var changed = bytes
+            changed[at] ^= 1
+            #expect((try? Trap.decode(changed)) == nil && (try? Trap.decode(Array(bytes[..<at]))) == nil)
+        }
+        let note = TrapNote.hold(number: 1, build: "a", Self.query("ann"))
+        #expect(TrapNote(note.encoded[...]) == note)
+        #expect(note.encoded.indices.allSatisfy { TrapNote(note.encoded[..<$0]) == nil })
+    }
+}
