@@ -79,6 +79,17 @@ extension ActorGroup {
     }
 }
 
+extension ActorGroup.Command: NamedCommand {
+    package static func subject(of bytes: ArraySlice<UInt8>) -> TrapSubject? {
+        var reader = ByteReader(bytes.dropFirst(), of: "message to an actor")
+        guard let kind = try? Head.text(from: &reader), let id = try? Head.text(from: &reader),
+            let name = try? Head.text(from: &reader)
+        else { return nil }
+        return TrapSubject(
+            .command, key: "\(kind)/\(name)/\(id)", text: "message \(name) to \(kind) \(id.debugDescription)")
+    }
+}
+
 extension ActorGroup.Output: ProgramValue {
     package var programValue: any Sendable { (content as? any ProgramValue)?.programValue ?? content }
 }

@@ -23,7 +23,15 @@ package struct EffectRunner: Sendable {
         EffectPerformer(maximumConcurrent: maximumConcurrent, timeout: timeout) {
             [weak node] effect, id, which, ended in
             guard let node else { return ended(CancellationError()) }
-            let attempt = Attempt(term: which.term, run: { try await perform(effect, id, which) }, ended: ended)
+            let subject: @Sendable () -> TrapSubject = { TrapSubject(effect: effect, id) }
+            if let refusal = node.traps?.refusal(of: TrapSubject(.effect, key: "\(id)", text: "")) {
+                return ended(refusal)
+            }
+            let run: @Sendable () async throws -> Void = { [traps = node.traps] in
+                guard let traps else { return try await perform(effect, id, which) }
+                try await traps.runTask(subject) { try await perform(effect, id, which) }
+            }
+            let attempt = Attempt(term: which.term, run: run, ended: ended)
             let result = queue.continuation.yield { await attempt.make(on: node, within: timeout) }
             if case .terminated = result { ended(CancellationError()) }
         }

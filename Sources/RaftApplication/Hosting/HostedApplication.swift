@@ -48,7 +48,7 @@ public struct HostedApplication<Machine: Application>: StateMachine {
             while let change = changes.first, change.index < id.index {
                 raiseVersion(to: changes.removeFirst().version)
             }
-            outputs.append(try apply(entry, at: id))
+            outputs.append(try apply(entry, at: id, noting: batch.notePart))
         }
         for change in changes { raiseVersion(to: change.version) }
     }
@@ -61,7 +61,11 @@ public struct HostedApplication<Machine: Application>: StateMachine {
 
     public mutating func apply(_ entry: HostedCommand<Machine.Command>, at id: LogID) throws -> HostedOutput<
         Machine.Output
-    > {
+    > { try apply(entry, at: id) { _ in } }
+
+    private mutating func apply(
+        _ entry: HostedCommand<Machine.Command>, at id: LogID, noting part: ((@Sendable () -> TrapSubject)?) -> Void
+    ) throws -> HostedOutput<Machine.Output> {
         switch entry.content {
         case .bare(let command):
             context.begin(id, at: context.now, for: nil)
@@ -87,6 +91,8 @@ public struct HostedApplication<Machine: Application>: StateMachine {
             let mark = context.timers.mark
             for _ in 0..<Self.maximumTimersPerEntry {
                 guard let timer = context.timers.takeDue(at: context.now, setBefore: mark) else { break }
+                part { TrapSubject(timer: timer) }
+                defer { part(nil) }
                 do { try application.fire(timer, in: &context) } catch { throw TimerFailure(timer, error) }
             }
             return HostedOutput(content: .upkeep)

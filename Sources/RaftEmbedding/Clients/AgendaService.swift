@@ -13,7 +13,7 @@ struct AgendaService<Machine: Application>: Sendable {
         (status.timerCount, status.heldTimerCount) = (UInt64(own.timerCount), UInt64(own.heldTimerCount))
         (status.effectCount, status.failingEffectCount) = (UInt64(own.effectCount), UInt64(own.failingEffectCount))
         status.offsetMilliseconds = UInt64(max(own.offset, .zero) / .milliseconds(1))
-        status.problems = own.problems
+        status.problems = (node.raft.traps?.problems.prefix(20) ?? []) + own.problems
         return status
     }
 

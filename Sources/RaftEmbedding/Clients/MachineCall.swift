@@ -10,6 +10,11 @@ struct MachineCall<Machine: StateMachine>: Sendable {
         do { try body() } catch { call.fail(error as? RPCStatus ?? RPCStatus(refusing: "\(error)")) }
     }
 
+    private var traps: ReplicaTraps? { node.traps }
+    private var caller: String? { service.isForHosts ? nil : call.principal.uri }
+    /// Ends the call after a trap, so that the client does not take it to the next member.
+    private var refuse: @Sendable (RaftError) -> Void { { [call] in call.fail(RPCStatus($0)) } }
+
     // MARK: Commands
 
     private var acceptsCommands: Bool { service.isForHosts || service.rules.allowsCommand != nil }
@@ -22,19 +27,32 @@ struct MachineCall<Machine: StateMachine>: Sendable {
     func propose() throws(RPCStatus) {
         guard acceptsCommands, let outputs = service.outputs else { throw denial("send commands") }
         let request = try ProposeRequest(decoding: call.request)
+        if let refusal = traps?.refusal(of: request.command[...], Machine.Command.self) { throw RPCStatus(refusal) }
+        let subject: @Sendable () -> TrapSubject = { [caller] in
+            TrapSubject(request.command[...], of: Machine.Command.self).from(caller)
+        }
+        try traps.run(subject, refuse: refuse) { () throws(RPCStatus) in try propose(request, subject, outputs) }
+    }
+
+    private func propose(
+        _ request: ProposeRequest, _ subject: @escaping @Sendable () -> TrapSubject,
+        _ outputs: OutputCodec<Machine.Output>
+    ) throws(RPCStatus) {
         let command = try Self.reading("command") { try Machine.Command(decoding: request.command[...]) }
         if let reason = service.rules.check?(group, command) { throw RPCStatus(refusing: reason) }
         guard service.isForHosts || service.rules.allowsCommand?(group, command, call.principal) == true else {
             throw denial("send this command")
         }
         let options = ProposalOptions(call, forwards: request.forwards, session: request.session)
-        node.propose(command, for: service.isForHosts ? nil : call.principal.uri, options: options) {
-            [call, loop = service.loop] result in
+        node.propose(command, for: caller, options: options) {
+            [call, traps, loop = service.loop] result in
             loop.post(
                 Block {
                     call.answer(result) { output in
-                        ProposeResponse(output: DataForm.$allowsBytes.withValue(.always) { outputs.encode(output) })
-                            .encoded()
+                        let bytes = traps.run(subject) {
+                            DataForm.$allowsBytes.withValue(.always) { outputs.encode(output) }
+                        }
+                        return ProposeResponse(output: bytes).encoded()
                     }
                 })
         }
@@ -54,8 +72,19 @@ struct MachineCall<Machine: StateMachine>: Sendable {
 
     func answer<Asked: Query>(_ request: AskRequest, _ isAllowed: (String, Asked, Principal) -> Bool) throws(RPCStatus)
     where Asked.Machine == Machine {
+        let subject: @Sendable () -> TrapSubject = { [caller] in
+            TrapSubject(query: request.query, of: Asked.self).from(caller)
+        }
+        if let refusal = traps?.refusal(of: subject()) { throw RPCStatus(refusal) }
+        try traps.run(subject, refuse: refuse) { () throws(RPCStatus) in try answer(request, subject, isAllowed) }
+    }
+
+    private func answer<Asked: Query>(
+        _ request: AskRequest, _ subject: @escaping @Sendable () -> TrapSubject,
+        _ isAllowed: (String, Asked, Principal) -> Bool
+    ) throws(RPCStatus) where Asked.Machine == Machine {
         // A waiting query must not keep its node alive.
-        let (call, service) = (call, service)
+        let (call, service, traps, refuse) = (call, service, traps, refuse)
         let query = try Self.reading("query") {
             try CodedValue.message(Asked.self, from: request.query, isStrict: true)
         }
@@ -77,15 +106,21 @@ struct MachineCall<Machine: StateMachine>: Sendable {
         }
         node.state.add(wait) { machine, index in
             let result: Result<Asked.Answer, any Error>
-            do { result = .success(try query.answer(from: machine)) } catch { result = .failure(error) }
+            do {
+                // It may have waited since before the hold.
+                if let refusal = traps?.refusal(of: subject()) { throw refusal }
+                result = .success(try traps.run(subject, refuse: refuse) { try query.answer(from: machine) })
+            } catch { result = .failure(error) }
             // An answer with NaN, or with a property that is not coded, differs from its own decoded form.
             if let known, case .success(let answer) = result,
-                answer == known || (try? CodedValue.message(answer)) == request.known
+                traps.run(
+                    subject, refuse: refuse, { answer == known || (try? CodedValue.message(answer)) == request.known })
             {
                 seen.withLock { $0 = index }
                 return false
             }
-            if wait.settle() { service.loop.post(Block { Self.respond(call, result, at: index) }) }
+            guard wait.settle() else { return true }
+            service.loop.post(Block { traps.run(subject, refuse: refuse) { Self.respond(call, result, at: index) } })
             return true
         }
     }
@@ -121,6 +156,7 @@ struct MachineCall<Machine: StateMachine>: Sendable {
 }
 
 extension ServingNode {
+    fileprivate var traps: ReplicaTraps? { raft.traps }
     /// Nil if outputs cannot be stored.
     fileprivate var sessionServer: (any ServesSessions)? { raft as? any ServesSessions }
 }

@@ -148,6 +148,7 @@ final class GroupService<Node: ServingNode>: Sendable {
             if status.stalledGroups.contains(name) {
                 replica.problem = "the state machine on host \(host.id) applies nothing"
             }
+            replica.problem = groups[name]?.node.traps?.problems.first ?? replica.problem
             replica.problem = replica.problem?.cut(toBytes: 300)
             list.replicas.append(replica)
         }
