@@ -2122,6 +2122,141 @@ void   raft__admin__v1__repair_agenda_request__free_unpacked
   assert(message->base.descriptor == &raft__admin__v1__repair_agenda_request__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
+void   raft__admin__v1__held_request__init
+                     (Raft__Admin__V1__HeldRequest         *message)
+{
+  static const Raft__Admin__V1__HeldRequest init_value = RAFT__ADMIN__V1__HELD_REQUEST__INIT;
+  *message = init_value;
+}
+size_t raft__admin__v1__held_request__get_packed_size
+                     (const Raft__Admin__V1__HeldRequest *message)
+{
+  assert(message->base.descriptor == &raft__admin__v1__held_request__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t raft__admin__v1__held_request__pack
+                     (const Raft__Admin__V1__HeldRequest *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &raft__admin__v1__held_request__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t raft__admin__v1__held_request__pack_to_buffer
+                     (const Raft__Admin__V1__HeldRequest *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &raft__admin__v1__held_request__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Raft__Admin__V1__HeldRequest *
+       raft__admin__v1__held_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Raft__Admin__V1__HeldRequest *)
+     protobuf_c_message_unpack (&raft__admin__v1__held_request__descriptor,
+                                allocator, len, data);
+}
+void   raft__admin__v1__held_request__free_unpacked
+                     (Raft__Admin__V1__HeldRequest *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &raft__admin__v1__held_request__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   raft__admin__v1__held_item__init
+                     (Raft__Admin__V1__HeldItem         *message)
+{
+  static const Raft__Admin__V1__HeldItem init_value = RAFT__ADMIN__V1__HELD_ITEM__INIT;
+  *message = init_value;
+}
+size_t raft__admin__v1__held_item__get_packed_size
+                     (const Raft__Admin__V1__HeldItem *message)
+{
+  assert(message->base.descriptor == &raft__admin__v1__held_item__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t raft__admin__v1__held_item__pack
+                     (const Raft__Admin__V1__HeldItem *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &raft__admin__v1__held_item__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t raft__admin__v1__held_item__pack_to_buffer
+                     (const Raft__Admin__V1__HeldItem *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &raft__admin__v1__held_item__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Raft__Admin__V1__HeldItem *
+       raft__admin__v1__held_item__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Raft__Admin__V1__HeldItem *)
+     protobuf_c_message_unpack (&raft__admin__v1__held_item__descriptor,
+                                allocator, len, data);
+}
+void   raft__admin__v1__held_item__free_unpacked
+                     (Raft__Admin__V1__HeldItem *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &raft__admin__v1__held_item__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   raft__admin__v1__held_response__init
+                     (Raft__Admin__V1__HeldResponse         *message)
+{
+  static const Raft__Admin__V1__HeldResponse init_value = RAFT__ADMIN__V1__HELD_RESPONSE__INIT;
+  *message = init_value;
+}
+size_t raft__admin__v1__held_response__get_packed_size
+                     (const Raft__Admin__V1__HeldResponse *message)
+{
+  assert(message->base.descriptor == &raft__admin__v1__held_response__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t raft__admin__v1__held_response__pack
+                     (const Raft__Admin__V1__HeldResponse *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &raft__admin__v1__held_response__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t raft__admin__v1__held_response__pack_to_buffer
+                     (const Raft__Admin__V1__HeldResponse *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &raft__admin__v1__held_response__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Raft__Admin__V1__HeldResponse *
+       raft__admin__v1__held_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Raft__Admin__V1__HeldResponse *)
+     protobuf_c_message_unpack (&raft__admin__v1__held_response__descriptor,
+                                allocator, len, data);
+}
+void   raft__admin__v1__held_response__free_unpacked
+                     (Raft__Admin__V1__HeldResponse *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &raft__admin__v1__held_response__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
 #define raft__admin__v1__status_request__field_descriptors NULL
 #define raft__admin__v1__status_request__field_indices_by_name NULL
 #define raft__admin__v1__status_request__number_ranges NULL
@@ -6456,6 +6591,185 @@ const ProtobufCMessageDescriptor raft__admin__v1__repair_agenda_request__descrip
   raft__admin__v1__repair_agenda_request__field_indices_by_name,
   1,  raft__admin__v1__repair_agenda_request__number_ranges,
   (ProtobufCMessageInit) raft__admin__v1__repair_agenda_request__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor raft__admin__v1__held_request__field_descriptors[1] =
+{
+  {
+    "release",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__HeldRequest, release),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned raft__admin__v1__held_request__field_indices_by_name[] = {
+  0,   /* field[0] = release */
+};
+static const ProtobufCIntRange raft__admin__v1__held_request__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 1 }
+};
+const ProtobufCMessageDescriptor raft__admin__v1__held_request__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "raft.admin.v1.HeldRequest",
+  "HeldRequest",
+  "Raft__Admin__V1__HeldRequest",
+  "raft.admin.v1",
+  sizeof(Raft__Admin__V1__HeldRequest),
+  1,
+  raft__admin__v1__held_request__field_descriptors,
+  raft__admin__v1__held_request__field_indices_by_name,
+  1,  raft__admin__v1__held_request__number_ranges,
+  (ProtobufCMessageInit) raft__admin__v1__held_request__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor raft__admin__v1__held_item__field_descriptors[5] =
+{
+  {
+    "id",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__HeldItem, id),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "group",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__HeldItem, group),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "kind",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__HeldItem, kind),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "key",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__HeldItem, key),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "text",
+    5,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__HeldItem, text),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned raft__admin__v1__held_item__field_indices_by_name[] = {
+  1,   /* field[1] = group */
+  0,   /* field[0] = id */
+  3,   /* field[3] = key */
+  2,   /* field[2] = kind */
+  4,   /* field[4] = text */
+};
+static const ProtobufCIntRange raft__admin__v1__held_item__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 5 }
+};
+const ProtobufCMessageDescriptor raft__admin__v1__held_item__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "raft.admin.v1.HeldItem",
+  "HeldItem",
+  "Raft__Admin__V1__HeldItem",
+  "raft.admin.v1",
+  sizeof(Raft__Admin__V1__HeldItem),
+  5,
+  raft__admin__v1__held_item__field_descriptors,
+  raft__admin__v1__held_item__field_indices_by_name,
+  1,  raft__admin__v1__held_item__number_ranges,
+  (ProtobufCMessageInit) raft__admin__v1__held_item__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor raft__admin__v1__held_response__field_descriptors[2] =
+{
+  {
+    "node",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__HeldResponse, node),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "items",
+    2,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_MESSAGE,
+    offsetof(Raft__Admin__V1__HeldResponse, n_items),
+    offsetof(Raft__Admin__V1__HeldResponse, items),
+    &raft__admin__v1__held_item__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned raft__admin__v1__held_response__field_indices_by_name[] = {
+  1,   /* field[1] = items */
+  0,   /* field[0] = node */
+};
+static const ProtobufCIntRange raft__admin__v1__held_response__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 2 }
+};
+const ProtobufCMessageDescriptor raft__admin__v1__held_response__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "raft.admin.v1.HeldResponse",
+  "HeldResponse",
+  "Raft__Admin__V1__HeldResponse",
+  "raft.admin.v1",
+  sizeof(Raft__Admin__V1__HeldResponse),
+  2,
+  raft__admin__v1__held_response__field_descriptors,
+  raft__admin__v1__held_response__field_indices_by_name,
+  1,  raft__admin__v1__held_response__number_ranges,
+  (ProtobufCMessageInit) raft__admin__v1__held_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
 static const ProtobufCEnumValue raft__admin__v1__leadership_preference__enum_values_by_number[3] =

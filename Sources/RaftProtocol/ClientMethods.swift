@@ -74,6 +74,7 @@ package enum ClientMethods {
         id: 28, name: "raft.admin.v1.Node/ListAgenda", purpose: .admin, roles: [.admin])
     package static let repairAgenda = Method(
         id: 29, name: "raft.admin.v1.Node/RepairAgenda", purpose: .admin, roles: [.admin])
+    package static let held = Method(id: 40, name: "raft.admin.v1.Node/Held", purpose: .admin, roles: [.admin])
 
     /// Only members call this, and they may forward it.
     package static let requestBackupTurn = Method(

@@ -168,4 +168,9 @@ void raft_fault_forget(raft_fault_region *region);
 /// Attributes every fault and abort of this thread to a region, or to none.
 void raft_fault_blame(raft_fault_region *region);
 
+/// Calls `on_trap` on a thread that traps, aborts or overflows its stack, before the process ends.
+void raft_trap_listen(void (*on_trap)(void));
+/// Gives this thread a stack for that call, unless it has one. Call it after `raft_trap_listen`.
+void raft_trap_prepare_thread(void);
+
 #endif

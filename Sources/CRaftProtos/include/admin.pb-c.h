@@ -62,6 +62,9 @@ typedef struct Raft__Admin__V1__ListAgendaRequest Raft__Admin__V1__ListAgendaReq
 typedef struct Raft__Admin__V1__AgendaItem Raft__Admin__V1__AgendaItem;
 typedef struct Raft__Admin__V1__ListAgendaResponse Raft__Admin__V1__ListAgendaResponse;
 typedef struct Raft__Admin__V1__RepairAgendaRequest Raft__Admin__V1__RepairAgendaRequest;
+typedef struct Raft__Admin__V1__HeldRequest Raft__Admin__V1__HeldRequest;
+typedef struct Raft__Admin__V1__HeldItem Raft__Admin__V1__HeldItem;
+typedef struct Raft__Admin__V1__HeldResponse Raft__Admin__V1__HeldResponse;
 
 
 /* --- enums --- */
@@ -1253,6 +1256,57 @@ struct  Raft__Admin__V1__RepairAgendaRequest
     , 0, (char *)protobuf_c_empty_string }
 
 
+/*
+ * Asks one node or host what it holds after traps of its program, and what hangs.
+ */
+struct  Raft__Admin__V1__HeldRequest
+{
+  ProtobufCMessage base;
+  /*
+   * Ends the holds with this id instead. The response has those that were ended.
+   */
+  char *release;
+};
+#define RAFT__ADMIN__V1__HELD_REQUEST__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__held_request__descriptor) \
+    , (char *)protobuf_c_empty_string }
+
+
+struct  Raft__Admin__V1__HeldItem
+{
+  ProtobufCMessage base;
+  /*
+   * The same on all members; empty for a hang.
+   */
+  char *id;
+  char *group;
+  /*
+   * command, timer, query, effect, state or hang.
+   */
+  char *kind;
+  /*
+   * Of a timer or an effect, the id of its AgendaItem.
+   */
+  char *key;
+  char *text;
+};
+#define RAFT__ADMIN__V1__HELD_ITEM__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__held_item__descriptor) \
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string }
+
+
+struct  Raft__Admin__V1__HeldResponse
+{
+  ProtobufCMessage base;
+  uint64_t node;
+  size_t n_items;
+  Raft__Admin__V1__HeldItem **items;
+};
+#define RAFT__ADMIN__V1__HELD_RESPONSE__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__held_response__descriptor) \
+    , 0, 0,NULL }
+
+
 /* Raft__Admin__V1__StatusRequest methods */
 void   raft__admin__v1__status_request__init
                      (Raft__Admin__V1__StatusRequest         *message);
@@ -2146,6 +2200,63 @@ Raft__Admin__V1__RepairAgendaRequest *
 void   raft__admin__v1__repair_agenda_request__free_unpacked
                      (Raft__Admin__V1__RepairAgendaRequest *message,
                       ProtobufCAllocator *allocator);
+/* Raft__Admin__V1__HeldRequest methods */
+void   raft__admin__v1__held_request__init
+                     (Raft__Admin__V1__HeldRequest         *message);
+size_t raft__admin__v1__held_request__get_packed_size
+                     (const Raft__Admin__V1__HeldRequest   *message);
+size_t raft__admin__v1__held_request__pack
+                     (const Raft__Admin__V1__HeldRequest   *message,
+                      uint8_t             *out);
+size_t raft__admin__v1__held_request__pack_to_buffer
+                     (const Raft__Admin__V1__HeldRequest   *message,
+                      ProtobufCBuffer     *buffer);
+Raft__Admin__V1__HeldRequest *
+       raft__admin__v1__held_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   raft__admin__v1__held_request__free_unpacked
+                     (Raft__Admin__V1__HeldRequest *message,
+                      ProtobufCAllocator *allocator);
+/* Raft__Admin__V1__HeldItem methods */
+void   raft__admin__v1__held_item__init
+                     (Raft__Admin__V1__HeldItem         *message);
+size_t raft__admin__v1__held_item__get_packed_size
+                     (const Raft__Admin__V1__HeldItem   *message);
+size_t raft__admin__v1__held_item__pack
+                     (const Raft__Admin__V1__HeldItem   *message,
+                      uint8_t             *out);
+size_t raft__admin__v1__held_item__pack_to_buffer
+                     (const Raft__Admin__V1__HeldItem   *message,
+                      ProtobufCBuffer     *buffer);
+Raft__Admin__V1__HeldItem *
+       raft__admin__v1__held_item__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   raft__admin__v1__held_item__free_unpacked
+                     (Raft__Admin__V1__HeldItem *message,
+                      ProtobufCAllocator *allocator);
+/* Raft__Admin__V1__HeldResponse methods */
+void   raft__admin__v1__held_response__init
+                     (Raft__Admin__V1__HeldResponse         *message);
+size_t raft__admin__v1__held_response__get_packed_size
+                     (const Raft__Admin__V1__HeldResponse   *message);
+size_t raft__admin__v1__held_response__pack
+                     (const Raft__Admin__V1__HeldResponse   *message,
+                      uint8_t             *out);
+size_t raft__admin__v1__held_response__pack_to_buffer
+                     (const Raft__Admin__V1__HeldResponse   *message,
+                      ProtobufCBuffer     *buffer);
+Raft__Admin__V1__HeldResponse *
+       raft__admin__v1__held_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   raft__admin__v1__held_response__free_unpacked
+                     (Raft__Admin__V1__HeldResponse *message,
+                      ProtobufCAllocator *allocator);
 /* --- per-message closures --- */
 
 typedef void (*Raft__Admin__V1__StatusRequest_Closure)
@@ -2289,6 +2400,15 @@ typedef void (*Raft__Admin__V1__ListAgendaResponse_Closure)
 typedef void (*Raft__Admin__V1__RepairAgendaRequest_Closure)
                  (const Raft__Admin__V1__RepairAgendaRequest *message,
                   void *closure_data);
+typedef void (*Raft__Admin__V1__HeldRequest_Closure)
+                 (const Raft__Admin__V1__HeldRequest *message,
+                  void *closure_data);
+typedef void (*Raft__Admin__V1__HeldItem_Closure)
+                 (const Raft__Admin__V1__HeldItem *message,
+                  void *closure_data);
+typedef void (*Raft__Admin__V1__HeldResponse_Closure)
+                 (const Raft__Admin__V1__HeldResponse *message,
+                  void *closure_data);
 
 /* --- services --- */
 
@@ -2343,6 +2463,9 @@ extern const ProtobufCMessageDescriptor raft__admin__v1__list_agenda_request__de
 extern const ProtobufCMessageDescriptor raft__admin__v1__agenda_item__descriptor;
 extern const ProtobufCMessageDescriptor raft__admin__v1__list_agenda_response__descriptor;
 extern const ProtobufCMessageDescriptor raft__admin__v1__repair_agenda_request__descriptor;
+extern const ProtobufCMessageDescriptor raft__admin__v1__held_request__descriptor;
+extern const ProtobufCMessageDescriptor raft__admin__v1__held_item__descriptor;
+extern const ProtobufCMessageDescriptor raft__admin__v1__held_response__descriptor;
 
 PROTOBUF_C__END_DECLS
 

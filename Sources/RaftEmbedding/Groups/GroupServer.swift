@@ -67,7 +67,7 @@ final class GroupServer<Node: ServingNode>: Sendable {
                 "made a new data directory \(directory.path). If host \(template.id) had replicas, `raft group list` shows them as missing; bring them back with `raft group replace-host \(template.id) \(template.id)`"
             )
         }
-        template.environment.applyMarks = ApplyMarks.open(in: directory.path, hasGroups: true, logger: logger)
+        shared.watchProgram(&template, hasGroups: true)
         wire = HostWire(settings, shared.routes, shared.server, shared.peerServer, loop)
         // Each replica keeps a timer on its loop of the first pool.
         let timers = GridLoop(loop)
@@ -91,6 +91,9 @@ final class GroupServer<Node: ServingNode>: Sendable {
             loops: loops, seed: .random(in: .min ... .max), logger: logger, machine: machine,
             failed: { failed.yield($0) })
         host.onSuperseded = { [generation = shared.generation] in failed.yield(generation.superseded(by: $0)) }
+        template.environment.traps?.onTrap.set { [weak host] in
+            host?.drain(true, within: .seconds(1), HostCall { _ in })
+        }
         replays = HostReplayChecks(shared)
         replicas = LocalReplicas(replays)
         host.owner = replicas

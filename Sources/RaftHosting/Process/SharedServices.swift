@@ -32,6 +32,7 @@ package final class SharedServices: Sendable {
     let revocations: KeptRevocations
     let activity = NodeActivity()
     package let logger: Logger
+    let traps = Locked<TrapLedger?>(nil)
     let backups = Locked<BackupMaker?>(nil)
     private let tasks = Locked<[RepeatedTask]>([])
 
@@ -115,6 +116,8 @@ package final class SharedServices: Sendable {
 
     /// Offers methods to administrators, and begins to watch the certificates and the audit log.
     package func serve(admin: ServiceTable, onReload: (@Sendable (_ text: String, _ isUsed: Bool) -> Void)? = nil) {
+        var admin = admin
+        admin.register(ClientMethods.held, HeldRequest.init(decoding:)) { [weak self] in self?.serveHeld($0, $1) }
         server.serve(.admin, admin)
         every(AuditLog.tick) { [audit] in audit.check() }
         every(.seconds(1), atOnce: true) { [preparation, revocations] in preparation.post(Block { revocations.save() })

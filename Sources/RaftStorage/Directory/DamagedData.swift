@@ -13,8 +13,7 @@ package struct DamagedData: Sendable {
     /// Other names are the operator's, and stay. The identity is first: without it no release starts on the rest.
     private static let names = [
         "identity", "vote", "log", "snapshots", "peers", "skipped", "machine", "state", "served", "outvoted", newDisk,
-        "applying", "applied", "superseded", "outdated", ManifestCopy.name, "groups", "reserve",
-        "release",
+        "applying", "held", "applied", "superseded", "outdated", ManifestCopy.name, "groups", "reserve", "release",
     ]
     /// The file by which an operator says that an empty directory is not an unmounted disk. It counts once.
     static let newDisk = "new-disk"

@@ -171,6 +171,10 @@ enum ClientTargets {
             ChangeAccessRequest(.grantPermission(role: "r", .init(KeyRange(prefix: [1]), .readWrite))),
             ChangeAccessRequest(.setLimits(user: "a", [.bytes: 9]))),
         Kind(AccessStatusResponse.self, AccessStatusResponse(isEnforced: true)),
+        Kind(HeldRequest.self, HeldRequest(release: "a")),
+        Kind(
+            HeldResponse.self,
+            HeldResponse(node: 2, items: [.init(id: "a", group: "g", kind: "query", key: "k", text: "t")])),
     ]
 
     /// Watch messages, outputs of session commands, and the records of a snapshot. The records arrive in chunks and
@@ -319,6 +323,8 @@ extension KnownGroups: ClientMessage {}
 extension ListAgendaRequest: ClientMessage {}
 extension ListAgendaResponse: ClientMessage {}
 extension RepairAgendaRequest: ClientMessage {}
+extension HeldRequest: ClientMessage {}
+extension HeldResponse: ClientMessage {}
 extension ReadTraceRequest: ClientMessage {}
 extension ReadTraceResponse: ClientMessage {}
 extension ReadAccessResponse: ClientMessage {}

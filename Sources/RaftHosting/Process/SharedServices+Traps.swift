@@ -1,0 +1,62 @@
+internal import Logging
+package import Raft
+internal import RaftPlatform
+internal import RaftProtocol
+internal import RaftStorage
+internal import RaftTransport
+
+extension SharedServices {
+    /// Makes the process name the traps and hangs of its program, and hold what has trapped in earlier runs.
+    package func watchProgram(_ configuration: inout Configuration, hasGroups: Bool) {
+        let file = TrapFile(in: directory.path)
+        var traps: [Trap] = []
+        do { traps = try file.read() } catch {
+            logger.warning("\(file.path) cannot be read, so what has trapped before runs again: \(error)")
+        }
+        let marks = ApplyMarks.open(
+            in: directory.path, hasGroups: hasGroups, besides: Set(traps.compactMap(\.place?.entry)), logger: logger)
+        raft_trap_listen {
+            // The other threads use this time to answer the caller, tell the other members and hand leaderships over.
+            if TrapScope.noteTrap() { usleep(300_000) }
+        }
+        let ledger = TrapLedger(
+            traps, build: "\(Release.build ?? "") \(configuration.applicationVersion)", applied: marks?.applied,
+            seed: .random(in: .min ... .max),
+            thread: {
+                raft_trap_prepare_thread()
+                return raft_thread_id()
+            }, save: { (try? file.write($0)) != nil })
+        (configuration.environment.applyMarks, configuration.environment.traps) = (marks?.applying, ledger)
+        self.traps.withLock { $0 = ledger }
+        for trap in ledger.held { logger.error("\(Self.place(trap.cluster))\(trap.summary); see `raft held list`") }
+        every(.seconds(1)) { [logger] in
+            for (cluster, text) in ledger.watch() { logger.error("\(Self.place(cluster))\(text)") }
+        }
+    }
+
+    private static func place(_ cluster: String) -> String {
+        cluster.firstIndex(of: "/").map { "group \(MemberText.escaped(String(cluster[$0...].dropFirst()))): " } ?? ""
+    }
+
+    /// Lists what this process holds and what hangs in it, or ends holds.
+    func serveHeld(_ call: ServerCall, _ request: HeldRequest) {
+        let ledger = traps.withLock { $0 }
+        @Sendable func respond(_ call: ServerCall, _ traps: [Trap], hangs: [(cluster: String, text: String)] = []) {
+            let items = traps.map {
+                HeldResponse.Item(
+                    id: $0.id, group: $0.group, kind: "\($0.subject.activity)", key: $0.subject.key, text: $0.summary)
+            }
+            let hanging = hangs.prefix(100).map {
+                HeldResponse.Item(
+                    id: "", group: String($0.cluster.drop { $0 != "/" }.dropFirst()), kind: "hang", key: "",
+                    text: $0.text)
+            }
+            call.respond(HeldResponse(node: settings.node.id, items: items + hanging).encoded())
+        }
+        guard !request.release.isEmpty else { return respond(call, ledger?.held ?? [], hangs: ledger?.hangs ?? []) }
+        audit.serve(call, .application, "end the hold \(MemberText.escaped(request.release.cut(toBytes: 64)))") {
+            [preparation] call in
+            preparation.post(Block { respond(call, ledger?.release(request.release) ?? []) })
+        }
+    }
+}
