@@ -55,7 +55,9 @@ package enum AdminCommands {
         ]
     }
     package static var application: CommandGroup {
-        CommandGroup(name: "Application", subcommands: [TimerCommand.self, EffectCommand.self, TimeCommand.self])
+        CommandGroup(
+            name: "Application",
+            subcommands: [HeldCommand.self, TimerCommand.self, EffectCommand.self, TimeCommand.self])
     }
     package static var testing: [any ParsableCommand.Type] { [Check.self] }
 

@@ -125,6 +125,11 @@ extension ClusterAdministration {
         try await router.call(ClientMethods.repairAgenda, request.encoded(), isRead: false, timeout) { _ in }
     }
 
+    /// Lists or ends what one node or host holds after traps. Needs a certificate of role `admin`.
+    package func held(_ request: HeldRequest, at endpoint: String) async throws(RaftClientError) -> HeldResponse {
+        try await router.ask(endpoint, ClientMethods.held, request.encoded(), nil, decode: HeldResponse.init)
+    }
+
     /// Returns the sessions in the state of one node. Needs a certificate of role `admin`, but no leader.
     public func listSessions(of endpoint: String, timeout: Duration? = nil) async throws(RaftClientError) -> SessionList
     {
