@@ -56,6 +56,7 @@ struct SeedRun: Hashable, Sendable {
         switch profile {
         case .hosts: try HostSimulation(seed: seed, onLine: onLine).run()
         case .repairs: try RepairSimulation(seed: seed, onLine: onLine).run()
+        case .traps: try TrapSimulation(seed: seed, onLine: onLine).run()
         default: try PlacementSimulation(seed: seed, onLine: onLine).run()
         }
     }

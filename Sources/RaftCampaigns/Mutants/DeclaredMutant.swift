@@ -43,7 +43,19 @@ package struct DeclaredMutant: Sendable, Hashable {
         all.first { $0.number == wanted || $0.name == wanted }
     }
 
-    package static let all = ofRaft + ofAddedRules + ofApplications + ofHosts + ofRepairs
+    package static let all = ofRaft + ofAddedRules + ofApplications + ofHosts + ofRepairs + ofTraps
+
+    private static let ofTraps: [DeclaredMutant] = [
+        .init(
+            "75.1", "majority-passes-over", "An entry is passed over once a majority has trapped at it",
+            from: "the rule for traps", in: "Raft/Traps/PassOverRules", profile: .traps),
+        .init(
+            "75.2", "withdrawn-testimony-counts", "The word of a member that has tried the entry again still counts",
+            from: "the rule for traps", in: "Raft/Traps/PassOverRules", profile: .traps),
+        .init(
+            "75.3", "replay-testifies", "A member that traps in a replay says that it has never applied the entry",
+            from: "the rule for traps", in: "Raft/Traps/ReplicaTraps", profile: .traps),
+    ]
 
     private static let ofRaft: [DeclaredMutant] = [
         .init(
