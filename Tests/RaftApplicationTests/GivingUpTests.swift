@@ -92,7 +92,7 @@ struct GivingUpTests {
         let send = try ActorGroup<Post>.Command(Outbox.Send(address: "bad"), to: "ann")
         _ = try machine.apply(entry(.command(send, .unstamped, caller: nil)), at: LogID(term: 1, index: 1))
         entry(.repair(.unstamped, .giveUp(EffectID(index: 1, number: 0), reason: "x"))).encode(into: &bytes)
-        let replacement = try #require(Entry.replacement(forSkipped: bytes))
+        let replacement = try #require(Entry.replacement(forSkipped: bytes, timers: []))
         _ = try machine.apply(Entry(decoding: replacement[...]), at: LogID(term: 1, index: 2))
         #expect(machine.pendingEffectCount == 0 && machine.application[Outbox.self, "ann"]?.failures == [])
     }
