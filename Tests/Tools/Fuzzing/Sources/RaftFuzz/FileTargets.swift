@@ -113,12 +113,14 @@ enum FileTargets {
         require(name.hasPrefix("prod-") && backup.stage != .plain, "\(name) is taken for \(backup)")
     }
 
-    /// The format that the beginning of a file suggests, and the date at its end.
-    private static let backupEnds = Reader([[0x1F, 0x8B, 0x08] + BackupDate.bytes(1_797_781_035, after: 3)]) { input in
+    /// The format that the beginning of a file suggests, and the label at its end.
+    private static let backupEnds = Reader([
+        [0x1F, 0x8B, 0x08] + BackupLabel(time: 1_797_781_035, cluster: "prod").bytes(after: 3)
+    ]) { input in
         _ = ForeignFormat(input)?.advice
         let file = try disk(with: "one", sealed(date: input)).open("/data/one", .read)
         defer { file.close() }
-        _ = try accepted(BackupDate.time(in: file))
+        _ = try accepted(BackupLabel.of(file))
     }
 
     private static func sealed(date input: [UInt8]) -> [UInt8] { input.dropLast(32) + sealed(Array(input.suffix(32))) }
