@@ -16,6 +16,7 @@ struct ServingGateTests {
     /// Every other method of the node's tables must be refused, so a new one is either behind the gate or listed here.
     static let served: Set = [
         "Status", "ChangeMembership", "TransferLeadership", "ReloadCertificates", "AddRevocations", "PushSnapshot",
+        "Held",
     ]
 
     let lab: ServiceLab
