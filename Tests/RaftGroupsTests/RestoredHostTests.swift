@@ -38,11 +38,11 @@ struct RestoredHostTests {
     @Test("A later attempt to replace the same hosts supersedes the earlier ones, and a drill none")
     func attempts() {
         let disk = Incarnation(rawValue: 9)
-        let (first, second) = (
-            HostGeneration(id: 1 << 48, superseded: [7]), HostGeneration(id: 2 << 48, superseded: [7])
-        )
+        let first = HostGeneration(id: 3 << 48, superseded: [7])
+        let second = HostGeneration(
+            id: 2 << 48, superseded: ClusterGeneration(id: 0, attempt: 2, superseded: [7]).records)
         #expect(second.supersedes(first, on: disk) && !first.supersedes(second, on: disk))
-        #expect(!HostGeneration(id: 3 << 48).supersedes(first, on: disk))
+        #expect(!HostGeneration(id: 4 << 48).supersedes(first, on: disk))
     }
 
     @Test("A restored host without replicas begins no new service with hosts that were left empty")
