@@ -180,12 +180,18 @@ struct CertRevoke: AsyncParsableCommand {
                 endpoint: endpoint, result: result.map { ($0.certificates, $0.droppedCount) })
             try Console.out(answer.line + "\n", orExitWith: .unwritten)
         }
-        guard let error = answers.compactMap(\.result.failure).first else { return }
+        let errors = answers.compactMap(\.result.failure)
+        // The context refuses a node that the list revokes, as the other members now do.
+        let isTaken = errors.count < answers.count
+        guard
+            let error = errors.first(where: {
+                !(isTaken && $0.code == .notAuthorized && $0.message.contains("revoked"))
+            })
+        else { return }
         let failure = Failure(error)
         let advice =
-            answers.allSatisfy { $0.result.failure != nil }
-            ? "no member has the list; repeat the command"
-            : "the others pass the list on, but a member before 0.5.0 needs the file and --crl"
+            (isTaken ? "the others pass the list on, but" : "no member has the list; repeat the command, but")
+            + " a member before 0.5.0 needs the file and --crl"
         throw Failure(failure.code, "\(failure.message); \(advice)")
     }
 }
