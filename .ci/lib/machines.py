@@ -48,8 +48,9 @@ def changed(text, changes):
 
 
 def manual(page, heading, number=0, changes={}):
-    """Returns a code block of the manual, with the changes that a reader would make."""
-    return changed(textwrap.dedent(re.findall(r"^ *```\w+\n(.*?)^ *```", section(page, heading), re.M | re.S)[number]), changes)
+    """Returns a code block of the manual, or with None all of the section, with the changes that a reader would make."""
+    blocks = [textwrap.dedent(block) for block in re.findall(r"^ *```\w+\n(.*?)^ *```", section(page, heading), re.M | re.S)]
+    return changed("".join(blocks) if number is None else blocks[number], changes)
 
 
 def quoted(page, heading, command, changes={}):

@@ -12,7 +12,8 @@ import machines
 from cluster import Failed
 from machines import Machine, manual, quoted, require, sh, shift_clock, step, until
 
-DEPLOY, ACTORS = "Deploy in eight steps", "Deploy a service of actors"
+DEPLOY, ACTORS = "Deploy the key-value server", "Deploy a service of actors"
+RENEW = "Renew a certificate"
 BACKUPS = "/srv/shared"
 SETTINGS = f"--set RAFT_BACKUP={BACKUPS} --set RAFT_EVERY=10s --set RAFT_KEEP=1000 --set RAFT_AUDIT=/var/lib/raft/audit"
 NAMES = {1: "a", 2: "b", 3: "c", 4: "d"}
@@ -139,16 +140,16 @@ class Operator:
         """Sets up a new machine with its bundle."""
         site = self.sites[n] = Machine(n)
         site.sh("cat > /etc/systemd/system/raft.service.d/backups.conf", input=f"[Service]\nReadWritePaths={BACKUPS}\n")
-        if self.is_for_actors: commands = manual("deploy", ACTORS, 1)
-        else: commands = "\n".join(line for line in manual("deploy", DEPLOY).splitlines() if "root@10.0.0.1" in line)
+        if self.is_for_actors: commands = manual("deploy", ACTORS, 2)
+        else: commands = "\n".join(line for line in manual("deploy", DEPLOY, None).splitlines() if "root@10.0.0.1" in line)
         sh(machines.changed(commands, {"10.0.0.1": site.address, "a.bundle": f"{NAMES[n]}.bundle", "--bootstrap": start}))
         return site
 
     def deploy(self):
         step("day 0: deploy")
-        line = manual("deploy", ACTORS).splitlines()[-1] + " --set RAFT_METRICS=0.0.0.0:7101" if self.is_for_actors else manual("deploy", DEPLOY).splitlines()[0]
+        line = manual("deploy", ACTORS, 1).strip() + " --set RAFT_METRICS=0.0.0.0:7101" if self.is_for_actors else manual("deploy", DEPLOY).strip()
         sh(machines.changed(line, {f"=10.0.0.{n}@": f"={address(n)}@" for n in (1, 2, 3)}) + " " + SETTINGS)
-        sh("cd prod\n" + manual("peer-listener", "With bundles"))
+        sh("cd prod\n" + manual("authorities", "Set it up with bundles"))
         for name in "eve", "mallory": sh(f"cd prod && raft cert issue --cluster prod --role admin --name {name} --days 3650")
         sh("cp -p prod/admin-{eve,mallory}* stolen")
         for n in 1, 2, 3: self.begin(n, "--bootstrap")
@@ -173,10 +174,10 @@ class Operator:
         step("day 360: renew everything")
         set_day(360)
         require("the status warns the operator", "the administrator in the context file" in sh(f"{self.status} 2>&1"))
-        sh(quoted("deploy", DEPLOY, "raft bundle update --folder prod --renew"))
+        sh(quoted("security", RENEW, "raft bundle update --folder prod --renew"))
         for n, site in self.sites.items():
             site.receive(f"prod/{NAMES[n]}.bundle")
-            site.sh(quoted("deploy", DEPLOY, "raft bundle install a.bundle --replace", {"a.bundle": f"{NAMES[n]}.bundle"}))
+            site.sh(quoted("security", RENEW, "raft bundle install a.bundle --replace", {"a.bundle": f"{NAMES[n]}.bundle"}))
         until("the warnings end", lambda: re.findall(r".*expire.*", sh(f"{self.status} 2>&1")), [], 30)
         self.check()
         step("day 400: the first certificates have expired")
@@ -189,7 +190,7 @@ class Operator:
         for n in 1, 2:
             step(f"replace machine {n}, which is dead")
             self.sites[n].lose()
-            remove, _, add = manual("members", "Replace a dead member", 0, {
+            remove, *_, add = manual("members", "Replace a dead member", None, {
                 "remove 2": f"remove {n} --timeout 60s", "add 2 10.0.0.2:7001": f"add {n} {address(n)}", "promote 2": f"promote {n}"}).splitlines()
             if not self.is_for_actors: sh(remove)
             self.check_keys(self.begin(n, "--join"))
@@ -197,12 +198,12 @@ class Operator:
             self.check()
 
         step("replace machine 3 by a further one, and revoke it")
-        hints = sh(quoted("deploy", DEPLOY, "raft bundle add d=10.0.0.4@oslo --folder prod", {"10.0.0.4": address(4)}))
+        hints = sh(quoted("members", "Add a member", "raft bundle add d=10.0.0.4@oslo --folder prod", {"10.0.0.4": address(4)}))
         self.check_keys(self.begin(4, "--join"))
         sh(hints.split("Then here: ")[1])
         self.sites[4].sh("raft health --timeout 5m")
         sh("cp -p prod/member-3* stolen")
-        hints = sh(quoted("deploy", DEPLOY, "raft bundle remove d --folder prod", {"remove d": "remove c"})).splitlines()
+        hints = sh(quoted("members", "Remove a member", "raft bundle remove d --folder prod", {"remove d": "remove c"})).splitlines()
         sh(hints[1].split(": ")[1] + " --timeout 5m")
         hint = sh(f"cd prod && {hints[2].split(': ')[1]} 2>&1")
         sh("cd prod && raft cert revoke --context . " + hint.split("repeat this command with ")[1].splitlines()[0])
@@ -220,7 +221,7 @@ class Operator:
         """Returns the generation id."""
         site.receive("backup")
         return generation(site.sh(manual("backup", "Restore a backup", 0, {
-            "1=10.0.0.1:7001,2=10.0.0.2:7001,3=10.0.0.3:7001": members, "--members $M": f"--members $M {flags}"})))
+            "1=10.0.0.1:7001,2=10.0.0.2:7001,3=10.0.0.3:7001": members, "--supersede": flags})))
 
     def practice(self):
         step("run drills on a clone of machine 1")
@@ -258,7 +259,7 @@ class Operator:
             return ids.pop()
 
         step("restore on the same machines")
-        for site in self.sites.values(): site.sh(quoted("generations", "Fence the old cluster", "sudo systemctl disable --now raft", {"sudo ": ""}))
+        for site in self.sites.values(): site.sh(quoted("backup", "Fence the old cluster", "sudo systemctl disable --now raft", {"sudo ": ""}))
         self.check_backups()
         self.keeps_all, self.total = False, self.saved
         self.generation = restore(self.sites.values(), "--supersede")

@@ -50,7 +50,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "Groups on the host {{ $labels.instance }} make no progress"
-          description: "`raft group list` names them; see docs/operations/hosts.md."
+          description: "`raft group list` names them; see docs/operations/monitoring.md."
 
       - alert: RaftReplicasMissing
         expr: max by (job) (raft_votes_missing) > 0 or raft_replicas_missing > 0
