@@ -190,8 +190,8 @@ class Operator:
         for n in 1, 2:
             step(f"replace machine {n}, which is dead")
             self.sites[n].lose()
-            remove, *_, add = manual("members", "Replace a dead member", None, {
-                "remove 2": f"remove {n} --timeout 60s", "add 2 10.0.0.2:7001": f"add {n} {address(n)}", "promote 2": f"promote {n}"}).splitlines()
+            remove = manual("members", "Replace a dead member", 0, {"remove 2": f"remove {n} --timeout 60s"})
+            add = manual("members", "Replace a dead member", 2, {"add 2 10.0.0.2:7001": f"add {n} {address(n)}", "promote 2": f"promote {n}"})
             if not self.is_for_actors: sh(remove)
             self.check_keys(self.begin(n, "--join"))
             if not self.is_for_actors: sh(add)
