@@ -36,9 +36,9 @@ struct GettingStartedTests {
         }
     }
 
-    @Test("The program in the article about upgrades is one that is compiled")
+    @Test("The program in the article about changing a program is one that is compiled")
     func upgrades() throws {
-        let article = try Self.text("docs/operations/upgrades.md")
+        let article = try Self.text("docs/library/change-your-program.md")
         let source = "Tests/RaftCodableTests/Orders.swift"
         #expect(
             article.contains("`Orders.swift`:\n\n```swift\n\(try Self.text(source))```\n"),

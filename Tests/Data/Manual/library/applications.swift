@@ -1,5 +1,4 @@
 import RaftRuntime
-import ServiceLifecycle
 
 func send(_ text: String, key: String) async throws {}
 func pollSupplier(fencing term: Term) async throws {}
@@ -10,8 +9,4 @@ func start(listen: String, tls: TLSFiles, members: InitialMembers) async throws 
 
 func lead(node: ApplicationNode<Reminders>) async throws {
     // block: try await withThrowingDiscardingTaskGroup
-}
-
-func serve(listen: String, tls: TLSFiles, members: InitialMembers, web: any Service, logger: Logger) async throws {
-    // block: let raft = try await ApplicationService
 }

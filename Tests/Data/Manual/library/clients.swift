@@ -12,3 +12,7 @@ func serve(id: NodeID, directory: String, listen: String, tls: TLSFiles, members
 func administer() async throws {
     // block: let tls = TLSFiles(certificate: "admin
 }
+
+func wait(node: RaftNode<Votes>) async throws {
+    // block: let index
+}

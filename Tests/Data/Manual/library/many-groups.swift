@@ -1,12 +1,32 @@
-struct Cart: StateMachine, Codable {
+import RaftRuntime
+
+struct Cart: Application, Codable {
     enum Command: ReplicatedCommand, Codable { case add(String) }
-    mutating func apply(_ command: Command, at id: LogID) -> Int { 0 }
+    struct Items: Query {
+        func answer(from cart: Cart) -> [String] { [] }
+    }
+    typealias Effect = String
+    mutating func apply(_ command: Command, in context: inout Context) -> Int { 0 }
 }
 
-func start(tls: TLSFiles) async throws {
-    // block: try await withRaftHost
+func send(_ text: String, key: String) async throws {}
+
+func start(tls: TLSFiles, hosts: [NodeID: String]) async throws {
+    // block: var clients
 }
 
-func skip(options: inout HostOptions) {
-    // block: options.configuration.skippedEntries
+func call(tls: TLSFiles) async throws {
+    // block: try await withClusterClient
+}
+
+// The first block has a cart that is a plain state machine.
+enum Plain {
+    struct Cart: StateMachine, Codable {
+        enum Command: ReplicatedCommand, Codable { case add(String) }
+        mutating func apply(_ command: Command, at id: LogID) -> Int { 0 }
+    }
+
+    static func start(tls: TLSFiles) async throws {
+        // block: try await withRaftHost
+    }
 }

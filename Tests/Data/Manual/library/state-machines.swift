@@ -1,6 +1,4 @@
-// with: Examples/StateMachines/Durable/Votes.swift
 import Raft
-import RaftSimulation
 
 // block: struct Add
 
@@ -11,8 +9,4 @@ struct Counter: StateMachine {
 
     // block: static let makesSnapshots
     // block: var stateDigest
-}
-
-func pin() throws {
-    // block: let conformance
 }

@@ -1,1 +1,8 @@
 // with: docs/library/applications.md
+// with: Examples/StateMachines/Durable/Votes.swift
+import Raft
+import RaftSimulation
+
+func pin() throws {
+    // block: let conformance
+}

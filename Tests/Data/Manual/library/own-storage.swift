@@ -1,3 +1,6 @@
+// with: Examples/StateMachines/SQLite/Connection.swift
+// with: Examples/StateMachines/SQLite/Database.swift
+// with: Examples/StateMachines/SQLite/SQLGuard.swift
 import Raft
 import RaftSimulation
 import Testing
@@ -14,3 +17,7 @@ final class OurStore: LogStore {
 }
 
 // block: @Test
+
+func visit(node: RaftNode<Database>, now: String) async throws {
+    // block: _ = try await node.propose
+}

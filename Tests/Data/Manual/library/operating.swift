@@ -1,6 +1,0 @@
-// with: Examples/StateMachines/Durable/Votes.swift
-import RaftRuntime
-
-func configure() {
-    // block: var options
-}
