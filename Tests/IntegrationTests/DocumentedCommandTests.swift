@@ -42,6 +42,7 @@ struct DocumentedCommandTests {
         var isBlock = false
         let joined = text.replacing("\\\n", with: " ")
         for line in joined.split(separator: "\n", omittingEmptySubsequences: false) {
+            let line = line.drop { $0 == " " }
             if line.hasPrefix("```") {
                 isBlock.toggle()
                 isShell = isBlock && line.dropFirst(3) == "sh"

@@ -36,7 +36,7 @@ public struct Configuration: Sendable {
     public var raisesClusterVersion = true
     /// The newest version of your commands that this program can apply. Count it up with each release that adds a command, or
     /// a field to one. Such a command says so (``ReplicatedCommand/requiredVersion``), and is refused until every member can
-    /// apply it. `docs/operations/upgrades.md` has the steps.
+    /// apply it. `docs/library/change-your-program.md` has the steps.
     public var applicationVersion: UInt32 = 0
     /// Whether the node takes digests of a `Codable` state machine that has no ``StateMachine/stateDigest``. The leader
     /// reports members that differ; see also ``replacesOutvotedState``. Turn it off if members encode different values on

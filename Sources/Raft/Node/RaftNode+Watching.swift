@@ -112,7 +112,7 @@ extension RaftNode {
     /// Waits until every member can apply commands of this version (``Configuration/applicationVersion``), so that they may be
     /// proposed. Members that are added later must be able to apply them, too.
     ///
-    /// ``NodeStatus/applicationVersion`` says the same without waiting. `docs/operations/upgrades.md` shows how to add a command, or a field to
+    /// ``NodeStatus/applicationVersion`` says the same without waiting. `docs/library/change-your-program.md` shows how to add a command, or a field to
     /// one, while the cluster runs.
     ///
     /// - Throws: The same errors as ``until(within:_:)``.
