@@ -146,7 +146,7 @@ public struct Configuration: Sendable {
     /// least 100 ms.
     public var scrubInterval: Duration = .seconds(86_400)
     /// Flow control of snapshot transfers: the bytes of state in one message, the most unanswered messages to one peer,
-    /// and the most bytes per second for all peers together. Nil means no rate limit.
+    /// and the most bytes per second to one peer. Nil means no rate limit.
     public var snapshotPieceBytes = 256 << 10
     public var maximumInflightSnapshotPieces = 32
     public var maximumSnapshotBytesPerSecond: Int?

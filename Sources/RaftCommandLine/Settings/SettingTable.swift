@@ -303,7 +303,7 @@ package enum SettingTable {
                 .integer((64 << 10)...(1 << 40), unit: " bytes a second") {
                     ($0.process.node.maximumSnapshotBytesPerSecond, $0.host.maximumSnapshotBytesPerSecond) = ($1, $1)
                 }, default: "no limit",
-                "The maximum rate at which this node sends snapshots, in bytes per second."),
+                "The maximum rate of snapshots, in bytes per second: to each member for a node, in all for a host."),
             Setting(
                 "--max-snapshot-bytes", .both,
                 .integer(\.process.node.maximumSnapshotBytes, 1...Int.max, unit: " bytes"),
