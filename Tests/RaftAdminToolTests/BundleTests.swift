@@ -83,7 +83,10 @@ struct BundleTests {
         let (own, usual) = (try lines(text("etc/systemd/system/raft.service")), try lines(PlainFile.text(packaged)))
         #expect(own.contains("ExecStart=/opt/Shop serve"))
         let differing = Set(own.symmetricDifference(usual).map { $0.prefix { $0 != "=" } })
-        #expect(differing == ["Description", "Documentation", "ExecStart", "LimitMEMLOCK"])
+        #expect(
+            differing == [
+                "Description", "Documentation", "ExecStart", "LimitMEMLOCK", "RestartSec", "StartLimitIntervalSec",
+            ])
     }
 
     @Test("The bundles of actors refuse what a host or its unit cannot do")

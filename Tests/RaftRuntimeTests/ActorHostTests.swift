@@ -69,6 +69,21 @@ private enum Town<Kind: ReplicatedActor>: ActorService {
     static func allows(_ call: ActorCall) -> Bool { call.id != "mayor" }
 }
 
+private enum Sleepy: ActorService {
+    static let actors: [any ReplicatedActor.Type] = [Purse.self]
+    static let groupCount = 2
+    static let replicaCount = 1
+    static let isAsleep = Locked(false)
+    static let alarm = DispatchSemaphore(value: 0)
+
+    static func allows(_ call: ActorCall) -> Bool {
+        guard call.id == "sleeper", !isAsleep.withLock({ $0 }) else { return true }
+        isAsleep.withLock { $0 = true }
+        alarm.wait()
+        return true
+    }
+}
+
 private enum City: ActorService {
     static let actors: [any ReplicatedActor.Type] = [Purse.self]
     static func allows(_ call: ActorCall) -> Bool { true }
@@ -139,6 +154,21 @@ struct ActorHostTests {
                     }
                     try await client.actor(Purse.self, "fund").until(Coins(), within: patience) { $0 == ids.count }
                 }
+            }
+        }
+    }
+
+    @Test("A permission that hangs holds up no other group")
+    func hangingPermission() async throws {
+        let group = Sleepy.groupIndex(of: "purse", "sleeper")
+        let other = try #require((1...99).map { "p\($0)" }.first { Sleepy.groupIndex(of: "purse", $0) != group })
+        try await host(Sleepy.self) { _ in
+            try await client(Sleepy.self) { client in
+                async let late = client.actor(Purse.self, "sleeper").send(Pay())
+                try await eventually("the hang", limit: patience) { Sleepy.isAsleep.withLock { $0 } }
+                let count = try? await client.actor(Purse.self, other).send(Pay())
+                Sleepy.alarm.signal()
+                #expect(try await [count, late] == [1, 1])
             }
         }
     }

@@ -13,12 +13,63 @@ struct TrapTests {
         }
     }
 
+    private struct Shares: Application, Codable {
+        static let divisor = Locked(0)
+        static let migrations = [StateMigration<Self>(to: 2) { if $0.total > 0 { $0.total /= divisor.withLock { $0 } } }]
+        var total = 0
+        mutating func apply(_ command: Counter.Add, in context: inout Context) -> Int {
+            total += command.amount
+            return total
+        }
+    }
+
+    /// The process that traps runs the test again, and must use the same directory.
+    private func directory(_ name: String) -> String {
+        let owner = ProcessInfo.processInfo.environment["RAFT_TRAP_MARK"] == nil ? getpid() : getppid()
+        return FileManager.default.temporaryDirectory.appending(path: "raft-trap-\(name)-\(owner)").path
+    }
+
+    private func requireTrap(_ body: @escaping @Sendable () async throws -> Void) async throws {
+        let hasTrapped = try await endsInTrap {
+            let ended = DispatchSemaphore(value: 0)
+            Task {
+                try? await body()
+                ended.signal()
+            }
+            ended.wait()
+        }
+        try #require(hasTrapped)
+    }
+
+    @Test("A migration that traps is named, stops its replica instead of the process, and costs no command")
+    func migration() async throws {
+        let (lab, directory) = (try RuntimeLab(), directory("migration"))
+        defer { try? FileManager.default.removeItem(atPath: directory) }
+        let (files, logger) = (lab.files(1), lab.logger)
+        @Sendable func add(_ amount: Int, inVersion version: UInt32) async throws -> Int {
+            try await withRaftNode(
+                id: 1, directory: directory, application: Shares(), listen: "127.0.0.1:0", tls: files,
+                members: [1: "127.0.0.1:9"],
+                configure: {
+                    RuntimeLab.quick(&$0)
+                    ($0.applicationVersion, $0.acceptsChangedReplay) = (version, true)
+                }, logger: logger
+            ) { node in
+                _ = try await node.raft.untilEveryMemberApplies(version: version, within: .seconds(600))
+                return try await node.propose(.init(amount: amount))
+            }
+        }
+        try await requireTrap { for version: UInt32 in [1, 2] { _ = try await add(8, inVersion: version) } }
+        let error = await #expect(throws: RaftError.self) { try await add(0, inVersion: 2) }
+        #expect("\(String(describing: error))".contains("trapped in the migration to version 2"))
+        Shares.divisor.withLock { $0 = 2 }
+        #expect(try await add(0, inVersion: 3) == 4)
+    }
+
     @Test("The next start names the entry, passes over it, refuses its command, and keeps everything else")
     func passedOver() async throws {
         let lab = try RuntimeLab()
-        // The process that traps runs this test again, and must use the same directory.
-        let owner = ProcessInfo.processInfo.environment["RAFT_TRAP_MARK"] == nil ? getpid() : getppid()
-        let directory = FileManager.default.temporaryDirectory.appending(path: "raft-trap-\(owner)").path
+        let directory = directory("entry")
         defer { try? FileManager.default.removeItem(atPath: directory) }
         let (files, logger) = (lab.files(1), lab.logger)
         @Sendable func run(_ body: @escaping @Sendable (RaftNode<Divider>) async throws -> Void) async throws {
@@ -26,15 +77,9 @@ struct TrapTests {
                 id: 1, directory: directory, machine: Divider(), listen: "127.0.0.1:0", tls: files,
                 members: [1: "127.0.0.1:9"], configure: RuntimeLab.quick, logger: logger, body)
         }
-        let hasTrapped = try await endsInTrap {
-            let ended = DispatchSemaphore(value: 0)
-            Task {
-                try? await run { for amount in [1, 0] { try await RuntimeLab.propose(.init(amount: amount), $0) } }
-                ended.signal()
-            }
-            ended.wait()
+        try await requireTrap {
+            try await run { for amount in [1, 0] { try await RuntimeLab.propose(.init(amount: amount), $0) } }
         }
-        try #require(hasTrapped)
         for total in [150, 200] {
             try await run { node in
                 _ = try await node.until(within: .seconds(600)) {

@@ -54,13 +54,15 @@ extension Applier {
         guard let traps else { return try body() }
         if let refusal = traps.refusal(of: .applyingRun) { throw refusal }
         let scope = TrapScope(traps, thread: traps.ledger.thread()) { [failedCommand] in
-            let index = failedCommand.currentIndex
+            let (index, part) = (failedCommand.currentIndex, failedCommand.part)
+            // A migration runs between commands, and the next one is not to blame.
+            if let part, part.activity == .state { return (part, nil) }
             guard let batch = entries.first(where: { $0.firstIndex <= index && index <= $0.lastIndex }) else {
                 return (.applyingRun, nil)
             }
             let entry = batch[index.distance(above: batch.firstIndex)]
             let bytes = entry.payload.dropFirst(entry.kind == .sessionCommand ? SessionRequest.headerSize : 0)
-            return (failedCommand.part ?? TrapSubject(bytes, of: Machine.Command.self), entry.id)
+            return (part ?? TrapSubject(bytes, of: Machine.Command.self), entry.id)
         }
         return try traps.run(scope, mayHang: true, body)
     }

@@ -4,7 +4,7 @@ package struct TrapSubject: Hashable, Sendable {
         /// Decoding, permitting or applying a command, or encoding its output.
         case command = 1
         case timer, query, effect
-        /// Coding the whole state, or applying commands that cannot be told apart.
+        /// Coding or migrating the whole state, or applying commands that cannot be told apart. No entry is passed over for it.
         case state
     }
 
@@ -37,6 +37,10 @@ package struct TrapSubject: Hashable, Sendable {
     static let savingState = TrapSubject(.state, key: "save", text: "encoding the state")
     static let restoringState = TrapSubject(.state, key: "restore", text: "decoding a snapshot")
     static let applyingRun = TrapSubject(.state, key: "apply", text: "applying a batch of commands")
+
+    package static func migration(to version: UInt32) -> TrapSubject {
+        TrapSubject(.state, key: applyingRun.key, text: "the migration to version \(version)")
+    }
 }
 
 /// A command whose bytes say what it is for.

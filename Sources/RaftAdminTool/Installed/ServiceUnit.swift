@@ -25,13 +25,15 @@ enum ServiceUnit {
             "/usr/sbin/useradd", options + group + ["raft"], log: "/run/raft-useradd-\(getpid())")
     }
 
-    /// The package's unit, which explains its lines, with another program.
+    /// The package's unit, which explains its lines, with another program. It restarts sooner and never gives up,
+    /// because each trap in the program costs a restart.
     static func text(program: String) -> String {
         """
         [Unit]
         Description=Service of actors (swift-raft)
         Wants=network-online.target
         After=network-online.target
+        StartLimitIntervalSec=0
 
         [Service]
         Type=notify
@@ -44,7 +46,7 @@ enum ServiceUnit {
         ExecStartPost=+/bin/rm -f /run/raft-first-start
         ExecReload=/bin/kill -HUP $MAINPID
         Restart=on-failure
-        RestartSec=5
+        RestartSec=1
         RestartPreventExitStatus=2
         TimeoutStopSec=30
         LimitNOFILE=65536

@@ -46,15 +46,17 @@ public struct HostedApplication<Machine: Application>: StateMachine {
         context.version = batch.applicationVersion
         try batch.forEachCommand { entry, id in
             while let change = changes.first, change.index < id.index {
-                raiseVersion(to: changes.removeFirst().version)
+                raiseVersion(to: changes.removeFirst().version, in: batch)
             }
             outputs.append(try apply(entry, at: id, noting: batch.notePart))
         }
-        for change in changes { raiseVersion(to: change.version) }
+        for change in changes { raiseVersion(to: change.version, in: batch) }
     }
 
     /// A cluster's version never falls, not even in a restore. So each migration runs once.
-    private mutating func raiseVersion(to version: UInt32) {
+    private mutating func raiseVersion(to version: UInt32, in batch: CommandBatch<HostedCommand<Machine.Command>>) {
+        batch.notePart { .migration(to: version) }
+        defer { batch.notePart(nil) }
         Machine.migrations.run(on: &application, after: context.version, through: version)
         context.version = version
     }
@@ -77,6 +79,8 @@ public struct HostedApplication<Machine: Application>: StateMachine {
             context.begin(id, at: time, for: nil)
             if let effect = context.effects[effectID] {
                 context.effects.remove(effectID)
+                part { TrapSubject(givingUp: effect, effectID) }
+                defer { part(nil) }
                 try application.gaveUp(on: effect, id: effectID, reason: reason, in: &context)
             }
             return HostedOutput(content: .upkeep)

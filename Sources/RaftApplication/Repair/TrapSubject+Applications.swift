@@ -13,6 +13,10 @@ extension TrapSubject {
         self.init(.effect, key: "\(id)", text: "effect \(id) (\(Self.label(of: effect)))")
     }
 
+    init(givingUp effect: some Any, _ id: EffectID) {
+        self.init(.command, key: "gaveUp/\(id)", text: "gaveUp for effect \(id) (\(Self.label(of: effect)))")
+    }
+
     /// Names an encoded query without running the program's code.
     package init<Asked: Query>(query bytes: [UInt8], of _: Asked.Type) {
         let name = Asked.queryName

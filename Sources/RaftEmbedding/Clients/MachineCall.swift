@@ -4,6 +4,7 @@ struct MachineCall<Machine: StateMachine>: Sendable {
     let node: any ServingNode<Machine>
     let group: String
     let service: MachineService<Machine>
+    let loop: any Loop
 
     /// Runs `body`, and fails the call with its error.
     func failing(_ body: () throws -> Void) {
@@ -45,7 +46,7 @@ struct MachineCall<Machine: StateMachine>: Sendable {
         }
         let options = ProposalOptions(call, forwards: request.forwards, session: request.session)
         node.propose(command, for: caller, options: options) {
-            [call, traps, loop = service.loop] result in
+            [call, traps, loop] result in
             loop.post(
                 Block {
                     call.answer(result) { output in
@@ -84,7 +85,7 @@ struct MachineCall<Machine: StateMachine>: Sendable {
         _ isAllowed: (String, Asked, Principal) -> Bool
     ) throws(RPCStatus) where Asked.Machine == Machine {
         // A waiting query must not keep its node alive.
-        let (call, service, traps, refuse) = (call, service, traps, refuse)
+        let (call, loop, traps, refuse) = (call, loop, traps, refuse)
         let query = try Self.reading("query") {
             try CodedValue.message(Asked.self, from: request.query, isStrict: true)
         }
@@ -120,7 +121,7 @@ struct MachineCall<Machine: StateMachine>: Sendable {
                 return false
             }
             guard wait.settle() else { return true }
-            service.loop.post(Block { traps.run(subject, refuse: refuse) { Self.respond(call, result, at: index) } })
+            loop.post(Block { traps.run(subject, refuse: refuse) { Self.respond(call, result, at: index) } })
             return true
         }
     }

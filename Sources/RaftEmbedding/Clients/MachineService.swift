@@ -7,17 +7,17 @@ final class MachineService<Machine: StateMachine>: Sendable {
     /// Nil if outputs cannot be sent.
     let outputs = OutputCodec<Machine.Output>.found
     let audit: AuditLog
-    /// Decodes requests, asks the rules and encodes answers, so that neither heartbeats nor commands wait for that.
-    let loop: any Loop
 
     init(_ rules: ClientRules<Machine>, _ shared: SharedServices, isForHosts: Bool = false) {
         (self.rules, self.isForHosts) = (rules, isForHosts)
-        (audit, loop) = (shared.audit, shared.thread(named: "raft-clients"))
+        audit = shared.audit
     }
 
-    /// - Parameter group: empty on a single node.
-    func serve(_ call: ServerCall, on node: any ServingNode<Machine>, group: String = "") {
-        let own = MachineCall(call: call, node: node, group: group, service: self)
+    /// - Parameters:
+    ///   - group: empty on a single node.
+    ///   - loop: decodes requests, asks the rules and encodes answers, so that neither heartbeats nor commands wait for that.
+    func serve(_ call: ServerCall, on node: any ServingNode<Machine>, group: String = "", loop: any Loop) {
+        let own = MachineCall(call: call, node: node, group: group, service: self, loop: loop)
         switch call.method.id {
         case ClientMethods.propose.id: loop.post(Block { own.failing { try own.propose() } })
         case ClientMethods.ask.id, ClientMethods.awaitChange.id: loop.post(Block { own.failing { try own.ask() } })
@@ -52,8 +52,8 @@ extension ServiceTable {
             }
             return
         }
-        let service = MachineService(rules, shared)
-        for method in ClientMethods.ofMachines { register(method) { service.serve($0, on: node) } }
+        let (service, loop) = (MachineService(rules, shared), shared.thread(named: "raft-clients"))
+        for method in ClientMethods.ofMachines { register(method) { service.serve($0, on: node, loop: loop) } }
         onRefusal = shared.audit.recordRefusal(of:_:)
         self = behind(node.raft.gate)
     }

@@ -45,7 +45,7 @@ final class GroupClientService<Node: ServingNode>: Sendable {
         }
         if let reason = forClients.rules.refusalOfGroup?(request.group) { throw RPCStatus(refusing: reason) }
         // The caller may know only this host, so a replica that cannot serve must name another one, too.
-        guard let node = replicas[request.group], node.raft.gate.refusal == nil,
+        guard let (node, loop) = replicas.serving(request.group), node.raft.gate.refusal == nil,
             node.raft.withStatus({ $0.role != .stopped && !$0.isRemoved })
         else { return redirect(call, from: request.group) }
         guard let method = ClientMethods.ofMachines.first(where: { $0.id == request.method }) else {
@@ -56,7 +56,7 @@ final class GroupClientService<Node: ServingNode>: Sendable {
             throw RPCStatus(.permissionDenied, method.refusal(of: call.principal))
         }
         let inner = ServerCall(method, principal: call.principal, request: request.request, forwardedBy: call)
-        (forHost ? forHosts : forClients).serve(inner, on: node, group: request.group)
+        (forHost ? forHosts : forClients).serve(inner, on: node, group: request.group, loop: loop)
     }
 
     private func redirect(_ call: ServerCall, from name: String) {

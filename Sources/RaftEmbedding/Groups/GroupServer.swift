@@ -73,10 +73,11 @@ final class GroupServer<Node: ServingNode>: Sendable {
         let timers = GridLoop(loop)
         let apply = WorkerPool(name: "raft-apply", threadCount: 4, timers: timers)
         let reads = WorkerPool(name: "raft-reads", threadCount: 2, timers: timers)
+        let calls = WorkerPool(name: "raft-clients", threadCount: 2, timers: timers)
         let builds = WorkerPool(
             name: "raft-builds", threadCount: 2, isBackground: true, deadline: .seconds(30), timers: timers)
         shared.onClose { [disk] in
-            for pool in [apply, reads, builds] { pool.stop() }
+            for pool in [apply, reads, calls, builds] { pool.stop() }
             timers.end()
             disk.stop()
         }
@@ -95,7 +96,7 @@ final class GroupServer<Node: ServingNode>: Sendable {
             host?.drain(true, within: .seconds(1), HostCall { _ in })
         }
         replays = HostReplayChecks(shared)
-        replicas = LocalReplicas(replays)
+        replicas = LocalReplicas(replays, clients: calls)
         host.owner = replicas
         clients = GroupClientService(host, replicas, rules, shared)
     }

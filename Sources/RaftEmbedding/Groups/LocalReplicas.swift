@@ -2,19 +2,23 @@
 final class LocalReplicas<Node: ServingNode>: ReplicaOwner {
     /// Hears of each node once it can be found.
     let onNew = LockedFunction<(name: String, node: Node)>()
-    private let nodes = Locked<[String: Node]>([:])
+    private let nodes = Locked<[String: (node: Node, clientLoop: any Loop)]>([:])
     private let replays: HostReplayChecks
+    private let clients: WorkerPool
 
-    init(_ replays: HostReplayChecks) { self.replays = replays }
+    init(_ replays: HostReplayChecks, clients: WorkerPool) { (self.replays, self.clients) = (replays, clients) }
 
-    subscript(name: String) -> Node? { nodes.withLock { $0[name] } }
-    var all: [String: Node] { nodes.withLock { $0 } }
+    subscript(name: String) -> Node? { serving(name)?.node }
+    var all: [String: Node] { nodes.withLock { $0.mapValues(\.node) } }
+
+    /// Each replica has its own loop for its clients' calls, so that a program's code that hangs there stops no other group.
+    func serving(_ name: String) -> (node: Node, clientLoop: any Loop)? { nodes.withLock { $0[name] } }
 
     func makeNode(_ plan: ReplicaPlan<Node.Replicated>) throws(RaftError) -> RaftNode<Node.Replicated> {
         var configuration = plan.configuration
         configuration.environment.replayCheck = replays.check(of: plan.incarnation)
         let node = try Node.make(configuration, on: plan.loop, logger: plan.logger, makeNode: plan.makeNode)
-        nodes.withLock { $0[plan.name] = node }
+        nodes.withLock { $0[plan.name] = (node, clients.makeLoop()) }
         onNew((plan.name, node))
         return node.raft
     }
