@@ -5,27 +5,32 @@ public import Raft
 /// How a value that cannot be encoded is written: this byte begins no CBOR value. The reason follows, as text.
 private let unencodable: UInt8 = 0xFF
 
-func write(_ value: some Encodable, as kind: Item.Kind, into bytes: inout [UInt8]) {
-    do { bytes += try encoded(value, as: kind) } catch {
+func write(_ value: some Encodable, as kind: CBOR.Use, into bytes: inout [UInt8]) {
+    do { try encode(value, as: kind, into: &bytes) } catch {
         bytes.append(unencodable)
         bytes += text(of: error).utf8
     }
 }
 
-func encoded(_ value: some Encodable, as kind: Item.Kind) throws -> [UInt8] {
+func encoded(_ value: some Encodable, as kind: CBOR.Use) throws -> [UInt8] {
+    var bytes: [UInt8] = []
+    try encode(value, as: kind, into: &bytes)
+    return bytes
+}
+
+private func encode(_ value: some Encodable, as kind: CBOR.Use, into bytes: inout [UInt8]) throws {
     try withEnoughStack(for: kind) { depth in
-        try ItemEncoder.item(of: value, refusesNaN: kind == .command, maximumDepth: depth).written
+        try CBOREncoder.encode(value, into: &bytes, refusesNaN: kind == .command, maximumDepth: depth)
     }
 }
 
-func read<Value: Decodable>(_ type: Value.Type, as kind: Item.Kind, from bytes: ArraySlice<UInt8>) throws -> Value {
+func read<Value: Decodable>(_ type: Value.Type, as kind: CBOR.Use, from bytes: ArraySlice<UInt8>) throws -> Value {
     if bytes.first == unencodable {
         throw UnencodableValue(reason: String(decoding: bytes.dropFirst(), as: UTF8.self))
     }
     do {
         return try withEnoughStack(for: kind) { depth in
-            try ItemDecoder.value(
-                type, of: Item.reading(bytes, maximumDepth: depth), ignoresUnknownFields: kind == .output)
+            try CBORDecoder.decode(type, from: CBORIndex(bytes, maximumDepth: depth), isStrict: kind != .output)
         }
     } catch {
         throw RaftError(.corrupt, "\(bytes.count) bytes are no \(type): \(text(of: error))")

@@ -53,23 +53,22 @@ package enum CodedValue {
     ///
     /// - Returns: nil if the bytes are no such value.
     package static func json(of bytes: ArraySlice<UInt8>) -> String? {
-        try? withEnoughStack(for: .command) { json(of: try Item.reading(bytes, maximumDepth: $0)) }
+        try? withEnoughStack(for: .command) { json(at: 0, in: try CBORIndex(bytes, maximumDepth: $0)) }
     }
 
-    private static func json(of item: Item) -> String {
-        switch item {
+    private static func json(at place: Int, in index: borrowing CBORIndex) -> String {
+        func members(_ show: (Int) -> String) -> String { index.members(of: place, show).joined(separator: ",") }
+        return switch index.tokens[place] {
         case .null: "null"
         case .bool(let value): "\(value)"
         case .unsigned(let value): "\(value)"
         case .negative(let value): "\(-1 - Int128(value))"
         case .float(let value): value.isFinite ? "\(value)" : "\"\(value)\""
         case .double(let value): value.isFinite ? "\(value)" : "\"\(value)\""
-        case .bytes(let bytes), .numbers(let bytes):
-            "\"0x\(bytes.map { hexadecimal($0, digits: 2) }.joined())\""
-        case .text(let text): JSONText.quoted(text)
-        case .array(let items): "[\(items.map(json(of:)).joined(separator: ","))]"
-        case .map(let entries):
-            "{\(entries.map { "\(JSONText.quoted($0.key)):\(json(of: $0.value))" }.joined(separator: ","))}"
+        case .bytes(let range): "\"0x\(index.bytes[range].map { hexadecimal($0, digits: 2) }.joined())\""
+        case .text(let number, _): JSONText.quoted(index.texts[number])
+        case .list: "[\(members { json(at: $0, in: index) })]"
+        case .map: "{\(members { "\(json(at: $0, in: index)):\(json(at: $0 + 1, in: index))" })}"
         }
     }
 }

@@ -1,7 +1,7 @@
 /// Recognises Foundation's `Data` by its name, because this module does not import Foundation. Its own coding takes a
 /// container for each byte.
 enum FoundationData {
-    private static func isData(_ type: Any.Type) -> Bool {
+    static func isData(_ type: Any.Type) -> Bool {
         // The first test rules out nearly all types, and costs less than their name.
         type is any RangeReplaceableCollection.Type
             && ["Foundation.Data", "FoundationEssentials.Data"].contains(_typeName(type))

@@ -6,14 +6,20 @@ internal import RaftPlatform
 ///
 /// - Parameters:
 ///   - hasLargeStack: Whether the calling thread is known to have megabytes of stack. The limits do not depend on it.
-///   - body: Gets the maximum depth, and throws ``Item/TooDeep`` above it.
+///   - body: Gets the maximum depth, and throws ``CBOR/TooDeep`` above it.
 func withEnoughStack<Value>(
-    for kind: Item.Kind, hasLargeStack: Bool = raft_has(RAFT_LARGE_STACKS),
+    for kind: CBOR.Use, hasLargeStack: Bool = raft_has(RAFT_LARGE_STACKS),
     _ body: (_ maximumDepth: Int) throws -> Value
 ) throws -> Value {
-    let safeDepth = hasLargeStack ? Item.usualDepth : smallStackBytes / levelBytes
-    let limit = kind == .command ? Item.usualDepth : Item.greatestDepth
-    do { return try body(safeDepth) } catch let error as Item.TooDeep { if safeDepth == limit { throw error } }
+    let safeDepth = hasLargeStack ? CBOR.usualDepth : smallStackBytes / levelBytes
+    let limit = kind == .command ? CBOR.usualDepth : CBOR.greatestDepth
+    do { return try body(safeDepth) } catch let error as CBOR.TooDeep { if safeDepth == limit { throw error } }
+    return try withLargeStack(limit: limit, body)
+}
+
+/// Not inlined, because the caller would then look up the result's type for every value.
+@inline(never)
+private func withLargeStack<Value>(limit: Int, _ body: (_ maximumDepth: Int) throws -> Value) throws -> Value {
     var result: Result<Value, any Error>?
     let allowsBytes = DataForm.allowsBytes
     try onLargeStack(byteCount: limit * levelBytes) {

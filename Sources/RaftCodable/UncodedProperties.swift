@@ -7,16 +7,19 @@ extension LocalProperties where Machine: Codable {
     /// builds from the state is left alone.
     init(uncodedIn initial: Machine) {
         let coded = try? withEnoughStack(for: .command) { depth in
-            let item = try ItemEncoder.item(of: initial, refusesNaN: false, maximumDepth: depth)
-            return try (item, ItemDecoder.value(Machine.self, of: item), ItemDecoder.value(Machine.self, of: item))
+            var bytes: [UInt8] = []
+            try CBOREncoder.encode(initial, into: &bytes, refusesNaN: false, maximumDepth: depth)
+            func index() throws -> CBORIndex { try CBORIndex(bytes[...], maximumDepth: depth) }
+            func decoded() throws -> Machine { try CBORDecoder.decode(Machine.self, from: index(), isStrict: true) }
+            return try (index().keys(of: 0), decoded(), decoded())
         }
-        guard case (.map(let entries), let first, let second)? = coded else {
+        guard case (let keys?, let first, let second)? = coded else {
             self.init()
             return
         }
         var lost: [StoredProperty<Machine>] = []
         var warnings: [String] = []
-        for property in StoredProperty<Machine>.all where !entries.contains(where: { $0.key == property.name }) {
+        for property in StoredProperty<Machine>.all where !keys.contains(property.name) {
             if property.isStrong, property.isSame(first, second) {
                 if !property.isSame(initial, first) { lost.append(property) }
             } else if !(property.type is any Encodable.Type) {

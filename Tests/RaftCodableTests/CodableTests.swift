@@ -174,7 +174,7 @@ struct CodableTests {
     func falseCounts() {
         // Each of 300 levels announces 256 values, which alone would fit.
         let lists = repeatElement([0x99, 1, 0] as [UInt8], count: 300).joined()
-        #expect(throws: Item.Malformed.self) { try Item.reading(ArraySlice(lists)) }
+        #expect(throws: CBOR.Malformed.self) { _ = try CBORIndex(ArraySlice(lists), maximumDepth: CBOR.usualDepth) }
     }
 
     @Test("Numbers that are outputs keep the form that they have without this module")
@@ -233,8 +233,7 @@ struct CodableTests {
         }
         var shop = Shop()
         _ = shop.apply(Priced(prices: [3, .infinity]), at: .zero)
-        let item = try ItemEncoder.item(of: shop, refusesNaN: false)
-        #expect(try ItemDecoder.value(Shop.self, of: Item.reading(item.written[...])).last == [3, .infinity])
+        #expect(try CodedValue.state(Shop.self, from: CodedValue.state(shop)).last == [3, .infinity])
     }
 }
 

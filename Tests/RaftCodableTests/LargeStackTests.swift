@@ -11,11 +11,13 @@ struct LargeStackTests {
         init(_ next: Link?) { self.next = next }
     }
 
-    private static func survivesCoding(levels: Int, as kind: Item.Kind, hasLargeStack: Bool) -> Bool {
+    private static func survivesCoding(levels: Int, as kind: CBOR.Use, hasLargeStack: Bool) -> Bool {
         let chain = (1..<levels).reduce(Link(nil)) { next, _ in Link(next) }
         let count = try? withEnoughStack(for: kind, hasLargeStack: hasLargeStack) { depth in
-            let bytes = try ItemEncoder.item(of: chain, refusesNaN: false, maximumDepth: depth).written
-            let copy = try ItemDecoder.value(Link.self, of: Item.reading(bytes[...], maximumDepth: depth))
+            var bytes: [UInt8] = []
+            try CBOREncoder.encode(chain, into: &bytes, refusesNaN: false, maximumDepth: depth)
+            let copy = try CBORDecoder.decode(
+                Link.self, from: CBORIndex(bytes[...], maximumDepth: depth), isStrict: true)
             return Array(sequence(first: copy) { $0.next }).count
         }
         return count == levels
@@ -24,6 +26,25 @@ struct LargeStackTests {
     private static func outcomes(hasLargeStack: Bool) -> [Bool] {
         [31, 32, 33, 199, 200, 201, 202].map { survivesCoding(levels: $0, as: .command, hasLargeStack: hasLargeStack) }
             + [survivesCoding(levels: 300, as: .output, hasLargeStack: hasLargeStack)]
+    }
+
+    /// Optionals and collections take other paths through the coders than properties do.
+    private final class Tree: Codable {
+        var children: [Int: [Tree?]] = [:]
+    }
+
+    @Test("A state with the most levels fits into its stack, and one with more is refused")
+    func greatestDepth() throws {
+        // An object, a dictionary and a list for each tree. The last has no list.
+        var trees = (0..<(CBOR.greatestDepth + 1) / 3 + 1).map { _ in Tree() }
+        for (tree, next) in zip(trees, trees.dropFirst()) { tree.children = [0: [next]] }
+        #expect(throws: CBOR.TooDeep.self) { try encoded(trees[0], as: .state) }
+        let bytes = try encoded(trees[1], as: .state)
+        let copies = Array(sequence(first: try CodedValue.state(Tree.self, from: bytes)) { $0.children[0]?[0] })
+        #expect(copies.count == trees.count - 1)
+        // Releasing a whole chain would take stack for each level too.
+        trees += copies
+        for tree in trees { tree.children = [:] }
     }
 
     @Test("The deepest digest fits into the stack of a task on macOS, with room to spare")

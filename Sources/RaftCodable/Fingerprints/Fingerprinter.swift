@@ -97,10 +97,9 @@ package final class Fingerprinter {
         guard let bytes = try? CodedValue.message(value) else { return nil }
         // As the compiler codes a case.
         func caseName(maximumDepth: Int) throws -> String? {
-            guard case .map(let entries) = try Item.reading(bytes[...], maximumDepth: maximumDepth), entries.count == 1,
-                case .map = entries[0].value
-            else { return nil }
-            return entries[0].key
+            let index = try CBORIndex(bytes[...], maximumDepth: maximumDepth)
+            guard case .map(count: 1, _, _) = index.tokens[0], case .map = index.tokens[2] else { return nil }
+            return index.key(at: 1)
         }
         guard Mirror(reflecting: value).displayStyle == .enum, let name = try? withEnoughStack(for: .command, caseName)
         else { return (StableHash.fnv(bytes), 0) }

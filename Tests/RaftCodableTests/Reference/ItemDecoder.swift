@@ -1,5 +1,7 @@
 internal import Raft
 
+@testable internal import RaftCodable
+
 /// Turns an ``Item`` into a `Decodable` value.
 struct ItemDecoder: Decoder {
     let item: Item

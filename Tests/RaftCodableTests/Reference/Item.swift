@@ -1,3 +1,6 @@
+// This folder holds the coder of the releases up to 0.4.0, which builds a tree. It is the reference for the library's coder:
+// do not change what it writes, accepts or refuses.
+
 /// One value as it is written: a part of CBOR (RFC 8949) that has one form for each value.
 ///
 /// Numbers have the shortest head, lengths come first, and the keys of a map are text in ascending order. So equal values have
@@ -18,11 +21,6 @@ enum Item: Sendable {
     case array([Item])
     case map([(key: String, value: Item)])
 
-    /// What a value is used for.
-    enum Kind {
-        case command, output, state
-    }
-
     /// Thrown by the writer and by the reader alike.
     struct TooDeep: Error, CustomStringConvertible {
         let maximumDepth: Int
@@ -30,8 +28,6 @@ enum Item: Sendable {
     }
     /// The limit for commands. On Linux, any thread has the stack for it.
     static let usualDepth = 200
-    /// The limit for states and outputs.
-    static let greatestDepth = 20_000
 
     // The first three bits of a head.
     private enum Major {
@@ -187,7 +183,7 @@ enum Item: Sendable {
     }
 
     private static func text(_ count: UInt64, _ rest: inout ArraySlice<UInt8>) throws -> String {
-        guard let text = CodedValue.text(try take(count, &rest)) else {
+        guard let text = String(validating: try take(count, &rest), as: UTF8.self) else {
             throw Malformed(description: "text that is not UTF-8")
         }
         return text

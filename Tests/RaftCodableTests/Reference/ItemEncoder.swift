@@ -1,5 +1,7 @@
 internal import Raft
 
+@testable internal import RaftCodable
+
 /// Turns an `Encodable` value into an ``Item``.
 struct ItemEncoder: Encoder {
     /// Where what is encoded ends up. A nested container is filled after its place in the outer one was taken.
@@ -63,7 +65,7 @@ struct ItemEncoder: Encoder {
         case let value as String: return .text(value)
         case let value as Double: return try double(value)
         case let value as Float: return try float(value)
-        case let value as any HashOrdered:
+        case let value as any SortedAsItem:
             return try value.sortedItem { try inner(nil).item(of: $0) }
         default:
             if let bytes = FoundationData.bytes(of: value) {
@@ -187,31 +189,12 @@ struct ItemEncoder: Encoder {
     }
 }
 
-/// The key of a superclass, as in Foundation's coders.
-struct SuperKey: CodingKey {
-    var stringValue: String { "super" }
-    var intValue: Int? { nil }
-    init() {}
-    init?(stringValue: String) { nil }
-    init?(intValue: Int) { nil }
-}
-
-/// Where in a list something is, for messages.
-struct PositionKey: CodingKey {
-    let position: Int
-    var stringValue: String { "\(position)" }
-    var intValue: Int? { position }
-    init(_ position: Int) { self.position = position }
-    init?(stringValue: String) { nil }
-    init?(intValue: Int) { position = intValue }
-}
-
 /// Collections whose order differs from process to process. Their elements are written in the order of their bytes.
-private protocol HashOrdered {
+private protocol SortedAsItem {
     func sortedItem(_ item: (any Encodable) throws -> Item) throws -> Item
 }
 
-extension Set: HashOrdered where Element: Encodable {
+extension Set: SortedAsItem where Element: Encodable {
     fileprivate func sortedItem(_ item: (any Encodable) throws -> Item) throws -> Item {
         let items = try map { element in
             let item = try item(element)
@@ -221,7 +204,7 @@ extension Set: HashOrdered where Element: Encodable {
     }
 }
 
-extension Dictionary: HashOrdered where Key: Encodable, Value: Encodable {
+extension Dictionary: SortedAsItem where Key: Encodable, Value: Encodable {
     /// As the standard library encodes it: a map for keys such as `String` and `Int`, else keys and values in turn.
     fileprivate func sortedItem(_ item: (any Encodable) throws -> Item) throws -> Item {
         if Key.self is any CodingKeyRepresentable.Type {

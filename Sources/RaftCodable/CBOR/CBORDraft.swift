@@ -1,0 +1,223 @@
+/// A value that is being encoded: the bytes of its keys and scalars in the order of the calls, and how they belong together.
+///
+/// They cannot go to their final place at once, because keys are sorted, counts come first, and a type may return to an
+/// earlier container. Moving them at each level would take quadratic time for a deep value, so they are put in order
+/// once, at the end.
+struct CBORDraft: ~Copyable {
+    /// The members of a container. Each refers to the one before, so a copy of this does not see later ones.
+    struct Members {
+        fileprivate var last = -1
+        fileprivate(set) var count = 0
+    }
+
+    enum Content {
+        case scalar(Range<Int>)
+        /// A whole list of scalars that is not empty.
+        case scalars(Range<Int>)
+        case list(Members)
+        /// Of equal keys, the last one counts.
+        case map(Members)
+        /// A map that keeps equal keys. Different keys of a dictionary may have the same text.
+        case dictionary(Members)
+
+        /// A value that encodes nothing is an empty map, as an empty struct is.
+        static var empty: Content { .map(Members()) }
+    }
+
+    private struct Member {
+        /// Empty in a list.
+        let key: Range<Int>
+        let previous: Int
+        var content: Content
+    }
+
+    private var pieces = UniqueBuffer<UInt8>()
+    private var members = UniqueBuffer<Member>()
+    private var hasOnlyASCIIKeys = true
+
+    // MARK: Containers
+
+    @inline(__always)
+    private mutating func add(key: String?) -> Range<Int> {
+        let start = pieces.count
+        guard let key else { return start..<start }
+        pieces.append(utf8: key)
+        if !pieces.isASCII(start..<pieces.count) { hasOnlyASCIIKeys = false }
+        return start..<pieces.count
+    }
+
+    @inline(__always)
+    private mutating func add(_ content: Content, key: Range<Int>, to container: inout Members) {
+        members.append(Member(key: key, previous: container.last, content: content))
+        container = Members(last: members.count - 1, count: container.count + 1)
+    }
+
+    /// Adds an empty member, and returns its number.
+    mutating func add(to container: inout Members, key: String?) -> Int {
+        add(.empty, key: add(key: key), to: &container)
+        return container.last
+    }
+
+    mutating func add(_ value: some CBORScalar, to container: inout Members, key: String?) {
+        let key = add(key: key)
+        add(scalar(value), key: key, to: &container)
+    }
+
+    mutating func set(_ member: Int, to content: Content) { members[member].content = content }
+
+    /// Makes a list of the keys, each followed by its value if it has one, in the order of the keys' bytes.
+    mutating func sortedList(_ elements: [(key: Content, value: Content?)]) -> Content {
+        var keys = UniqueBuffer<UInt8>()
+        var pending = UniqueBuffer<Pending>()
+        var order = elements.indices.map { index in
+            let start = keys.count
+            _ = write(elements[index].key, into: &keys, pending: &pending)
+            return (index: index, key: start..<keys.count)
+        }
+        order.sort { keys.compare($0.key, $1.key) < 0 }
+        var list = Members()
+        for (index, _) in order {
+            add(elements[index].key, key: 0..<0, to: &list)
+            if let value = elements[index].value { add(value, key: 0..<0, to: &list) }
+        }
+        return .list(list)
+    }
+
+    // MARK: Scalars
+
+    @inline(__always)
+    private mutating func piece(_ write: (inout UniqueBuffer<UInt8>) -> Void) -> Range<Int> {
+        let start = pieces.count
+        write(&pieces)
+        return start..<pieces.count
+    }
+
+    mutating func null() -> Content { .scalar(piece { $0.append(CBOR.Simple.null) }) }
+
+    @inline(__always)
+    mutating func scalar(_ value: some CBORScalar) -> Content { .scalar(piece { value.write(into: &$0) }) }
+
+    mutating func bytes(_ bytes: [UInt8]) -> Content {
+        .scalar(
+            piece {
+                $0.appendHead(CBOR.Major.bytes, UInt64(bytes.count))
+                $0.append(contentsOf: bytes[...])
+            })
+    }
+
+    mutating func list(_ values: [some CBORScalar]) -> Content {
+        if values.isEmpty { return .list(Members()) }
+        return .scalars(
+            piece {
+                $0.appendHead(CBOR.Major.list, UInt64(values.count))
+                for value in values { value.write(into: &$0) }
+            })
+    }
+
+    // MARK: Writing
+
+    private struct Pending {
+        let member: Int
+        let depth: Int
+        let hasKey: Bool
+    }
+
+    /// Appends the final bytes of a value, or nothing if it has too many levels.
+    func write(_ content: Content, into bytes: inout [UInt8], maximumDepth: Int) throws {
+        if case .scalar(let range) = content { return pieces.copy(range, to: &bytes) }
+        if case .map(let map) = content, map.count == 0 { return bytes.append(CBOR.Major.map) }
+        var result = UniqueBuffer<UInt8>()
+        var pending = UniqueBuffer<Pending>()
+        result.reserve(pieces.count + 2 * members.count)
+        guard write(content, into: &result, pending: &pending) <= maximumDepth else {
+            throw CBOR.TooDeep(maximumDepth: maximumDepth)
+        }
+        result.copy(0..<result.count, to: &bytes)
+    }
+
+    /// Returns the number of levels.
+    ///
+    /// - Parameter pending: The members that are still to be written, the next one last. Empty before and after.
+    private func write(_ content: Content, into bytes: inout UniqueBuffer<UInt8>, pending: inout UniqueBuffer<Pending>)
+        -> Int
+    {
+        var (content, depth, deepest) = (content, 1, 1)
+        while true {
+            switch content {
+            case .scalar(let range): bytes.append(range, of: pieces)
+            case .scalars(let range):
+                bytes.append(range, of: pieces)
+                deepest = max(deepest, depth + 1)
+            case .list(let list):
+                push(list, depth: depth + 1, hasKeys: false, onto: &pending)
+                bytes.appendHead(CBOR.Major.list, UInt64(list.count))
+            case .map(let map), .dictionary(let map):
+                let start = pending.count
+                push(map, depth: depth + 1, hasKeys: true, onto: &pending)
+                if map.count > 1 {
+                    let hasEqualKeys = sortByKey(&pending, from: start)
+                    if case .map = content, hasEqualKeys || !hasOnlyASCIIKeys { dropReplaced(&pending, from: start) }
+                }
+                bytes.appendHead(CBOR.Major.map, UInt64(pending.count - start))
+            }
+            guard let next = pending.popLast() else { return deepest }
+            let member = members[next.member]
+            (content, depth, deepest) = (member.content, next.depth, max(deepest, next.depth))
+            guard next.hasKey else { continue }
+            bytes.appendHead(CBOR.Major.text, UInt64(member.key.count))
+            if case .scalar(let range) = content, range.lowerBound == member.key.upperBound {
+                content = .scalar(member.key.lowerBound..<range.upperBound)
+            } else {
+                bytes.append(member.key, of: pieces)
+            }
+        }
+    }
+
+    private func push(_ container: Members, depth: Int, hasKeys: Bool, onto pending: inout UniqueBuffer<Pending>) {
+        var member = container.last
+        while member >= 0 {
+            pending.append(Pending(member: member, depth: depth, hasKey: hasKeys))
+            member = members[member].previous
+        }
+    }
+
+    /// Sorts in descending order, and returns whether two keys have the same bytes.
+    private func sortByKey(_ pending: inout UniqueBuffer<Pending>, from start: Int) -> Bool {
+        var hasEqualKeys = false
+        guard pending.count - start <= 16 else {
+            var all = (start..<pending.count).map { (key: members[pending[$0].member].key, pending: pending[$0]) }
+            all.sort {
+                let order = pieces.compare($0.key, $1.key)
+                if order == 0 { hasEqualKeys = true }
+                return order > 0
+            }
+            for place in all.indices { pending[start + place] = all[place].pending }
+            return hasEqualKeys
+        }
+        // Insertion sort, which saves the array for most structs.
+        for next in start + 1..<pending.count {
+            let moved = pending[next]
+            let key = members[moved.member].key
+            var place = next
+            while place > start {
+                let order = pieces.compare(key, members[pending[place - 1].member].key)
+                if order == 0 { hasEqualKeys = true }
+                if order <= 0 { break }
+                pending[place] = pending[place - 1]
+                place -= 1
+            }
+            pending[place] = moved
+        }
+        return hasEqualKeys
+    }
+
+    /// Keys are compared as strings here, so different bytes can be equal.
+    private func dropReplaced(_ pending: inout UniqueBuffer<Pending>, from start: Int) {
+        var named: [(name: String, pending: Pending)] = []
+        while pending.count > start, let next = pending.popLast() {
+            named.append((pieces.text(members[next.member].key), next))
+        }
+        let latest = Dictionary(named.map { ($0.name, $0.pending.member) }, uniquingKeysWith: max)
+        for (name, next) in named.reversed() where latest[name] == next.member { pending.append(next) }
+    }
+}

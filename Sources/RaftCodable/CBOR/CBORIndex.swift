@@ -1,0 +1,191 @@
+/// Bytes that are known to be one value, and a token for each value in them, in their order.
+///
+/// All bytes are checked before a type reads any, so the verdict does not depend on which fields it asks for. Time and memory
+/// are linear in the number of bytes.
+struct CBORIndex: ~Copyable {
+    enum Token {
+        case null
+        case bool(Bool)
+        /// Zero or above.
+        case unsigned(UInt64)
+        /// `-1 - value`.
+        case negative(UInt64)
+        case float(Float)
+        case double(Double)
+        case bytes(Range<Int>)
+        /// - Parameter number: Its place in ``CBORIndex/texts``.
+        case text(number: Int, byteCount: Int)
+        /// The tokens of the elements follow, up to `end`.
+        case list(count: Int, end: Int)
+        /// The tokens of keys and values follow in turn, up to `end`.
+        ///
+        /// - Parameter isOrdered: The keys are short, ASCII and ascend strictly, so no two are equal as strings.
+        case map(count: Int, end: Int, isOrdered: Bool)
+    }
+
+    let bytes: ArraySlice<UInt8>
+    private(set) var tokens = UniqueBuffer<Token>()
+    private(set) var texts = UniqueBuffer<String>()
+    private var offset: Int
+    private let maximumDepth: Int
+
+    /// - Throws: ``CBOR/Malformed`` unless the bytes are exactly one value, and ``CBOR/TooDeep``.
+    init(_ bytes: ArraySlice<UInt8>, maximumDepth: Int) throws {
+        self.bytes = bytes
+        offset = bytes.startIndex
+        self.maximumDepth = maximumDepth
+        try scan(depth: 0, followedBy: 0)
+        guard restCount == 0 else { throw CBOR.Malformed(description: "\(restCount) bytes follow the value") }
+    }
+
+    // MARK: Reading
+
+    /// The place of the token that follows a value and all in it.
+    func place(after place: Int) -> Int {
+        switch tokens[place] {
+        case .list(_, let end), .map(_, let end, _): end
+        default: place + 1
+        }
+    }
+
+    /// Maps the places of the elements of a list, or of the keys of a map. A key's value is at the next place.
+    func members<Value>(of place: Int, _ transform: (Int) -> Value) -> [Value] {
+        let keyCount = if case .map = tokens[place] { 1 } else { 0 }
+        let end = self.place(after: place)
+        var (values, member) = ([Value](), place + 1)
+        while member < end {
+            values.append(transform(member))
+            member = self.place(after: member + keyCount)
+        }
+        return values
+    }
+
+    @inline(__always)
+    func key(at place: Int) -> String { String(tokens[place], in: self) ?? "" }
+
+    /// Nil unless there is a map at the place.
+    func keys(of place: Int) -> [String]? {
+        if case .map = tokens[place] { members(of: place) { key(at: $0) } } else { nil }
+    }
+
+    /// Searches a map from its start, and returns the place of the first key that equals a name as a string.
+    func place(ofKey name: String, in map: Int) -> Int? {
+        guard case .map(_, let end, let isOrdered) = tokens[map] else { return nil }
+        // Any equal key will do then, and most likely it has the same length.
+        if isOrdered {
+            let byteCount = name.utf8.count
+            var key = map + 1
+            while key < end {
+                if case .text(let number, byteCount) = tokens[key], texts[number] == name { return key }
+                key = place(after: key + 1)
+            }
+        }
+        var key = map + 1
+        while key < end {
+            if self.key(at: key) == name { return key }
+            key = place(after: key + 1)
+        }
+        return nil
+    }
+
+    // MARK: Scanning
+
+    private var restCount: Int { bytes.endIndex - offset }
+
+    /// Adds the tokens of one value.
+    ///
+    /// - Parameter laterCount: how many more values the enclosing lists have announced.
+    /// - Returns: where the value's text is, if it is short ASCII text.
+    @discardableResult @inline(__always)
+    private mutating func scan(depth: Int, followedBy laterCount: Int) throws -> Range<Int>? {
+        guard depth < maximumDepth else { throw CBOR.TooDeep(maximumDepth: maximumDepth) }
+        let first = bytes[try take(1).lowerBound]
+        switch first & 0xE0 {
+        case CBOR.Major.unsigned: tokens.append(.unsigned(try argument(of: first)))
+        case CBOR.Major.negative: tokens.append(.negative(try argument(of: first)))
+        case CBOR.Major.bytes: tokens.append(.bytes(try take(argument(of: first))))
+        case CBOR.Major.text: return try scanText(take(argument(of: first)))
+        case CBOR.Major.list: try scanList(count: argument(of: first), depth: depth, followedBy: laterCount)
+        case CBOR.Major.map: try scanMap(count: argument(of: first), depth: depth, followedBy: laterCount)
+        default: tokens.append(try simple(first))
+        }
+        return nil
+    }
+
+    private mutating func scanText(_ range: Range<Int>) throws -> Range<Int>? {
+        // `init(validating:as:)` is not specialized, and looks up types for each call. That pays only for a long text.
+        let ascii = range.count <= 256 ? bytes.asciiText(range) : nil
+        guard let text = ascii ?? String(validating: bytes[range], as: UTF8.self) else {
+            throw CBOR.Malformed(description: "text that is not UTF-8")
+        }
+        tokens.append(.text(number: texts.count, byteCount: range.count))
+        texts.append(text)
+        return ascii == nil ? nil : range
+    }
+
+    @inline(never)
+    private mutating func scanList(count: UInt64, depth: Int, followedBy laterCount: Int) throws {
+        // Each value has at least one byte, so all levels together reserve no more tokens than there are bytes.
+        guard let count = Int(exactly: count), count <= restCount - laterCount else {
+            throw CBOR.Malformed(description: "lists announce more values than fit into \(restCount) bytes")
+        }
+        let place = tokens.count
+        tokens.append(.null)
+        tokens.reserve(count)
+        for rest in (0..<count).reversed() { try scan(depth: depth + 1, followedBy: laterCount + rest) }
+        tokens[place] = .list(count: count, end: tokens.count)
+    }
+
+    @inline(never)
+    private mutating func scanMap(count: UInt64, depth: Int, followedBy laterCount: Int) throws {
+        let place = tokens.count
+        tokens.append(.null)
+        var (isOrdered, previous) = (true, Range<Int>?.none)
+        for _ in 0..<count {
+            let keyPlace = tokens.count
+            let key = try scan(depth: depth + 1, followedBy: laterCount)
+            guard case .text = tokens[keyPlace] else { throw CBOR.Malformed(description: "a key that is no text") }
+            if let key, previous.map({ bytes.precedes($0, key) }) ?? true { previous = key } else { isOrdered = false }
+            try scan(depth: depth + 1, followedBy: laterCount)
+        }
+        tokens[place] = .map(count: Int(count), end: tokens.count, isOrdered: isOrdered)
+    }
+
+    private mutating func simple(_ first: UInt8) throws -> Token {
+        switch first {
+        case CBOR.Simple.no: return .bool(false)
+        case CBOR.Simple.yes: return .bool(true)
+        case CBOR.Simple.null: return .null
+        default: break
+        }
+        let bits = try argument(of: first)
+        switch first {
+        case CBOR.Simple.float: return .float(Float(bitPattern: UInt32(bits)))
+        case CBOR.Simple.double: return .double(Double(bitPattern: bits))
+        default: throw CBOR.Malformed(description: "byte \(first) begins no value")
+        }
+    }
+
+    /// Reads the number of a head. Longer forms than necessary are accepted.
+    @inline(__always)
+    private mutating func argument(of first: UInt8) throws -> UInt64 {
+        let mark = first & 31
+        if mark < 24 { return UInt64(mark) }
+        guard mark < 28 else { throw CBOR.Malformed(description: "byte \(first) begins no value") }
+        var value: UInt64 = 0
+        for place in try take(1 << UInt64(mark - 24)) { value = value << 8 | UInt64(bytes[place]) }
+        return value
+    }
+
+    @inline(__always)
+    private mutating func take(_ count: UInt64) throws -> Range<Int> {
+        guard count <= UInt64(restCount) else { throw tooFew(for: count) }
+        let start = offset
+        offset += Int(count)
+        return start..<offset
+    }
+
+    private func tooFew(for count: UInt64) -> CBOR.Malformed {
+        CBOR.Malformed(description: "\(count) bytes announced, \(restCount) left")
+    }
+}

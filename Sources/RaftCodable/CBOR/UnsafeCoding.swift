@@ -1,0 +1,127 @@
+// All unsafe code of the encoder and the decoder. Casts and the bookkeeping of `Array` would take much of their time.
+// Nothing here relies on its callers: every type and every index is checked.
+
+/// Returns a value as the type that it has. Unlike `as!`, it costs nothing in generic code.
+@inline(__always)
+package func exactCast<Value, Same>(_ value: Value, as _: Same.Type = Same.self) -> Same {
+    precondition(Value.self == Same.self)
+    return unsafeBitCast(value, to: Same.self)
+}
+
+/// An array with a single owner, which therefore needs no reference counting and no test for uniqueness.
+struct UniqueBuffer<Element>: ~Copyable {
+    // Invariant: `start` has room for `capacity` elements, and the first `count` are initialized. It is nil only without room.
+    private var start: UnsafeMutablePointer<Element>?
+    private var capacity = 0
+    private(set) var count = 0
+
+    deinit { start?.deinitialize(count: count).deallocate() }
+
+    @inline(__always)
+    private func address(_ index: Int) -> UnsafeMutablePointer<Element> {
+        precondition(UInt(bitPattern: index) < UInt(bitPattern: count))
+        return start! + index
+    }
+
+    @inline(__always)
+    subscript(index: Int) -> Element {
+        get { address(index).pointee }
+        set { address(index).pointee = newValue }
+    }
+
+    @inline(__always)
+    mutating func reserve(_ more: Int) { if more > capacity - count { grow(by: more) } }
+
+    @inline(never)
+    private mutating func grow(by more: Int) {
+        // The C library has a fast path for blocks up to about 1 KiB.
+        capacity = max(count + more, 2 * capacity, 960 / MemoryLayout<Element>.stride)
+        let larger = UnsafeMutablePointer<Element>.allocate(capacity: capacity)
+        if let start {
+            larger.moveInitialize(from: start, count: count)
+            start.deallocate()
+        }
+        start = larger
+    }
+
+    @inline(__always)
+    mutating func append(_ element: Element) {
+        reserve(1)
+        (start! + count).initialize(to: element)
+        count += 1
+    }
+
+    @inline(__always)
+    mutating func popLast() -> Element? {
+        guard count > 0 else { return nil }
+        defer { count -= 1 }
+        return address(count - 1).move()
+    }
+}
+
+extension UniqueBuffer<UInt8> {
+    @inline(__always)
+    private func part(_ range: Range<Int>) -> UnsafeBufferPointer<UInt8> {
+        precondition(range.lowerBound >= 0 && range.upperBound <= count)
+        return UnsafeBufferPointer(start: start?.advanced(by: range.lowerBound), count: range.count)
+    }
+
+    @inline(__always)
+    private mutating func append(copying bytes: UnsafeBufferPointer<UInt8>) {
+        guard let source = bytes.baseAddress, !bytes.isEmpty else { return }
+        reserve(bytes.count)
+        (start! + count).initialize(from: source, count: bytes.count)
+        count += bytes.count
+    }
+
+    @inline(__always)
+    mutating func append(_ range: Range<Int>, of other: borrowing Self) { append(copying: other.part(range)) }
+
+    mutating func append(contentsOf bytes: ArraySlice<UInt8>) { bytes.withUnsafeBufferPointer { append(copying: $0) } }
+
+    @inline(__always)
+    mutating func append(utf8 text: String) {
+        var text = text
+        text.withUTF8 { append(copying: $0) }
+    }
+
+    func copy(_ range: Range<Int>, to bytes: inout [UInt8]) { bytes.append(contentsOf: part(range)) }
+
+    @inline(__always)
+    func isASCII(_ range: Range<Int>) -> Bool { part(range).allSatisfy { $0 < 0x80 } }
+
+    /// Replaces what is not UTF-8.
+    func text(_ range: Range<Int>) -> String { String(decoding: part(range), as: UTF8.self) }
+
+    /// Compares two parts lexicographically. The result is negative if the first precedes the second, and 0 if they are equal.
+    @inline(__always)
+    func compare(_ a: Range<Int>, _ b: Range<Int>) -> Int { part(a).compare(to: part(b)) }
+}
+
+extension ArraySlice<UInt8> {
+    @inline(__always)
+    private func withPart<Value>(_ range: Range<Int>, _ body: (UnsafeBufferPointer<UInt8>) -> Value) -> Value {
+        precondition(range.lowerBound >= startIndex && range.upperBound <= endIndex)
+        let start = range.lowerBound - startIndex
+        return withUnsafeBufferPointer { body(UnsafeBufferPointer(rebasing: $0[start..<start + range.count])) }
+    }
+
+    /// Returns a part as text if it is ASCII.
+    @inline(__always)
+    func asciiText(_ range: Range<Int>) -> String? {
+        withPart(range) { $0.allSatisfy { $0 < 0x80 } ? String(decoding: $0, as: UTF8.self) : nil }
+    }
+
+    @inline(__always)
+    func precedes(_ a: Range<Int>, _ b: Range<Int>) -> Bool {
+        withPart(a) { a in withPart(b) { a.compare(to: $0) < 0 } }
+    }
+}
+
+extension UnsafeBufferPointer<UInt8> {
+    @inline(__always)
+    fileprivate func compare(to other: Self) -> Int {
+        for (a, b) in zip(self, other) where a != b { return Int(a) - Int(b) }
+        return count - other.count
+    }
+}
