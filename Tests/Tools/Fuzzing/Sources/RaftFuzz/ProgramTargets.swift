@@ -7,7 +7,7 @@ internal import Foundation
 /// What a program with `Codable` types reads from clients, from its log and from snapshots.
 enum ProgramTargets {
     static let all: [Target] = [
-        Target(name: "codable", readers: [item, value(isStrict: true), value(isStrict: false)]),
+        Target(name: "codable", readers: [item, value(isStrict: true), value(isStrict: false), anyType]),
         Target(name: "actors", readers: [entry, output, snapshot]),
     ]
 
@@ -25,8 +25,26 @@ enum ProgramTargets {
     }
 
     private static let item = Reader(try [CodedValue.message(Sample())]) { input in
-        try roundTrip("value", input, { try Item.reading($0[...]) }, \.written)
+        for isStrict in [true, false] {
+            requireAgreement(CoderComparison.decode(Sample.self, from: input[...], isStrict: isStrict))
+        }
+        _ = try CBORIndex(input[...], maximumDepth: CBOR.usualDepth)
         require(CodedValue.json(of: input[...]) != nil, "a value cannot be shown")
+        let sample = try CodedValue.message(Sample.self, from: input, isStrict: false)
+        requireAgreement(CoderComparison.encode { sample })
+    }
+
+    /// The first two bytes choose what the type does with its decoder.
+    private static let anyType = Reader(try [[0, 1] + CodedValue.message(Sample())]) { input in
+        let seed = input.prefix(2).reduce(0) { $0 << 8 | UInt64($1) }
+        requireAgreement(
+            CoderComparison.decode(RandomReader.self, from: input.dropFirst(2), seed: seed / 2, isStrict: seed % 2 == 1)
+        )
+    }
+
+    private static func requireAgreement(_ outcomes: CoderComparison.Outcomes) {
+        require(
+            outcomes.difference == nil, "the coder differs from that of earlier releases: \(outcomes.difference ?? "")")
     }
 
     private static func value(isStrict: Bool) -> Reader {
