@@ -18,20 +18,23 @@ public struct CodedOutput<Value: Sendable>: ReplicatedOutput {
     public init() where Value == Void { value = () }
 
     public func encode(into bytes: inout [UInt8]) {
-        if let value = value as? any Encodable { CodedValue.output(value, into: &bytes) }
+        // Casting the type costs much less than casting the value.
+        func write<Same: Encodable>(_: Same.Type) { CodedValue.output(exactCast(value, as: Same.self), into: &bytes) }
+        if let type = Value.self as? any Encodable.Type { write(type) }
     }
 
     /// `Void` is read from any bytes, so a later version of a program may return a value.
-    public init(decoding bytes: ArraySlice<UInt8>) throws {
-        var decoded: Any = ()
-        if let type = Value.self as? any Decodable.Type {
-            decoded = try CodedValue.message(type, from: Array(bytes), isStrict: false)
-        }
-        guard let value = decoded as? Value else {
-            throw RaftError(.corrupt, "an output of type \(Value.self) cannot be read; make it Codable")
-        }
-        self.value = value
+    public init(decoding bytes: ArraySlice<UInt8>) throws { value = try decodedOutput(from: bytes) }
+}
+
+/// Reads a value that is `Void` or `Codable`.
+func decodedOutput<Value>(from bytes: ArraySlice<UInt8>) throws -> Value {
+    if Value.self == Void.self { return exactCast(()) }
+    guard let type = Value.self as? any Decodable.Type else {
+        throw RaftError(.corrupt, "an output of type \(Value.self) cannot be read; make it Codable")
     }
+    func read(_ type: (some Decodable).Type) throws -> Value { exactCast(try CodedValue.output(type, from: bytes)) }
+    return try read(type)
 }
 
 extension CodedOutput: ProgramValue {

@@ -17,6 +17,10 @@ package enum CodedValue {
         write(value, as: .output, into: &bytes)
     }
 
+    package static func output<Value: Decodable>(_: Value.Type, from bytes: ArraySlice<UInt8>) throws -> Value {
+        try read(Value.self, as: .output, from: bytes)
+    }
+
     /// Encodes a value like a `Codable` ``ReplicatedCommand``.
     package static func command(_ value: some Encodable, into bytes: inout [UInt8]) {
         write(value, as: .command, into: &bytes)
@@ -39,6 +43,9 @@ package enum CodedValue {
         _ = try state(Value.self, from: bytes)
         return bytes
     }
+
+    /// Encodes a part of a snapshot whose values have passed ``state(_:)``.
+    package static func checkedState(_ value: some Encodable) throws -> [UInt8] { try encoded(value, as: .state) }
 
     package static func state<Value: Decodable>(_: Value.Type, from bytes: [UInt8]) throws -> Value {
         try read(Value.self, as: .state, from: bytes[...])

@@ -260,15 +260,43 @@ struct ReplicatedActorTests {
 
     @Test("A copy of a table keeps its states while messages go on, and is written in pages")
     func pages() throws {
-        var (table, context) = (ActorTable<Store, Shelf>(), Group.Context())
-        for id in 0..<600 { _ = try table.apply(Fill(count: id), to: ActorID("\(id)"), in: &context) }
+        var (table, context) = (ActorTable(of: Shelf.self), Group.Context())
+        func apply<Message: ActorMessage>(_ message: Message, to id: Int) {
+            _ = table.apply(message, by: ActorHandler(Message.self), to: ActorID("\(id)"), in: &context)
+        }
+        for id in 0..<600 { apply(Fill(count: id), to: id) }
         let earlier = table
-        _ = try table.apply(Fill(count: 1), to: ActorID("0"), in: &context)
-        for id in 1..<600 { _ = try table.apply(Clear(), to: ActorID("\(id)"), in: &context) }
-        var restored = ActorTable<Store, Shelf>()
+        apply(Fill(count: 1), to: 0)
+        for id in 1..<600 { apply(Clear(), to: id) }
+        var restored = ActorTable(of: Shelf.self)
         try earlier.writePages { try restored.add(page: $0) }
-        let shelves = (0..<600).compactMap { (id: Int) in restored.state(of: ActorID("\(id)")) as? Shelf }
+        let shelves: [Shelf] = (0..<600).compactMap { restored.state(of: ActorID("\($0)")) }
         #expect(shelves.map(\.stock) == Array(0..<600))
-        #expect(table.count == 1 && (table.state(of: ActorID("0")) as? Shelf)?.stock == 1)
+        #expect(table.count == 1 && (table.state(of: ActorID("0")) as Shelf?)?.stock == 1)
+    }
+
+    @Test("A snapshot has the actors in the order of the bytes of their ids")
+    func order() throws {
+        struct Page: Decodable { var ids: [String] }
+        let long = String(repeating: "x", count: 16)
+        let ids = ["a", "a\0", "a\0b", "b", "e\u{301}", long, long + "\0", long + "a", long + "b", "z", "\u{E9}"]
+        var (table, context) = (ActorTable(of: Shelf.self), Group.Context())
+        for id in ids { _ = table.apply(Fill(count: 1), by: ActorHandler(Fill.self), to: ActorID(id), in: &context) }
+        var found: [String] = []
+        try table.writePages { found += try CodedValue.message(Page.self, from: $0, isStrict: false).ids }
+        #expect(found.map { Array($0.utf8) } == ids.map { Array($0.utf8) })
+    }
+
+    @Test("A reply is the same whether or not it has travelled, and one of another form is an error")
+    func replyForms() throws {
+        var (group, context) = (Group(), Group.Context())
+        let output = try group.apply(Group.Command(Take(count: 1), to: "tea"), in: &context)
+        var bytes: [UInt8] = []
+        output.encode(into: &bytes)
+        for output in [output, Group.Output(decoding: bytes[...])] {
+            #expect(try output.reply(to: Take.self) == .only(0))
+            try output.reply(to: Fill.self)
+            expectError("its reply cannot be read") { _ = try output.reply(to: Order.self) }
+        }
     }
 }

@@ -7,11 +7,13 @@ import Testing
 private struct Gauge: ReplicatedActor {
     static let kind = "gauge"
     static let messages: [any ActorMessage<Self>.Type] = [Raise.self]
+    @TaskLocal static var decodingCount: Locked<Int>?
     var percent = 0
 
     init() {}
     init(from decoder: any Decoder) throws {
         percent = try decoder.container(keyedBy: CodingKeys.self).decode(Int.self, forKey: .percent)
+        Self.decodingCount?.withLock { $0 += 1 }
         guard percent <= 100 else { throw Unexpected("too high") }
     }
 
@@ -40,6 +42,34 @@ struct UnsavedStateTests {
         try cluster.send(Gauge.Raise(count: 100), to: "ann")
         let error = #expect(throws: RaftError.self) { try cluster.send(Gauge.Raise(count: 101), to: "bob") }
         #expect(error?.code == .snapshotFailed && error?.message.contains("gauge \"bob\"") == true)
+    }
+
+    @Test(
+        "A snapshot reads back each state that has changed since the last one, and no other", arguments: [false, true])
+    func changedStates(whileShared: Bool) throws {
+        var (group, context) = (ActorGroup<Gauges>(), ActorGroup<Gauges>.Context())
+        func raise(_ id: Int, by count: Int) throws {
+            let copy = whileShared ? group : nil
+            _ = try group.apply(.init(Gauge.Raise(count: count), to: "\(id)"), in: &context)
+            withExtendedLifetime(copy) {}
+        }
+        func snapshot() throws -> (bytes: [UInt8], decodingCount: Int) {
+            let count = Locked(0)
+            var bytes: [UInt8] = []
+            try Gauge.$decodingCount.withValue(count) { try group.snapshot().write { bytes += $0 } }
+            return (bytes, count.withLock { $0 })
+        }
+        for id in 0..<300 { try raise(id, by: 1) }
+        let first = try snapshot()
+        #expect(first.decodingCount == 300)
+        #expect(try snapshot() == (first.bytes, 0))
+        try raise(7, by: 0)
+        #expect(try snapshot() == (first.bytes, 1))
+        try raise(7, by: 100)
+        for _ in 1...2 {
+            let error = #expect(throws: RaftError.self) { try snapshot() }
+            #expect(error?.message.contains("gauge \"7\"") == true)
+        }
     }
 
     @Test("TestCluster names the property of an initial state")

@@ -1,28 +1,33 @@
 internal import Raft
 
-/// A generic type cannot have a static stored property.
-private let catalogs = Locked<[ObjectIdentifier: any AnyObject & Sendable]>([:])
-
 /// The types of a service by their stored names.
-final class ActorCatalog<Service: ActorService>: Sendable {
+///
+/// It is not generic over the service, because each use would then look up its own types at run time.
+final class ActorCatalog: Sendable {
     final class Kind: Sendable {
         let name: String
         let type: any ReplicatedActor.Type
         /// Its place in ``ActorCatalog/kinds``, which may differ between releases.
         let position: Int
-        let messages: [String: any ActorMessage.Type]
-        let emptyTable: any AnyActorTable<Service>
+        let nameBytes: [UInt8]
+        let handlers: [ActorHandler]
         fileprivate let fault: String?
 
         fileprivate init<Target: ReplicatedActor>(_: Target.Type, at position: Int) {
             let listed = Target.messages.map { $0 as any ActorMessage.Type }
             (name, type, self.position) = (Target.kind, Target.self, position)
-            messages = Dictionary(listed.map { ($0.name, $0) }) { first, _ in first }
-            emptyTable = ActorTable<Service, Target>()
+            nameBytes = Array(name.utf8)
+            handlers = listed.map { ActorHandler($0) }
             fault =
                 nameFault(listed.map { $0.name }, in: "\(Target.self).messages")
                 ?? nameFault(Target.queries.map { $0.name }, in: "\(Target.self).queries")
                 ?? listed.compactMap { $0.replyFault }.first ?? Target.stateFault
+        }
+
+        func handler(named name: String) throws(RaftError) -> ActorHandler {
+            if let handler = handlers.first(where: { $0.name == name }) { return handler }
+            throw RaftError(
+                .corrupt, "\(type).messages has no message \(name.debugDescription); run a release that lists it")
         }
     }
 
@@ -30,17 +35,23 @@ final class ActorCatalog<Service: ActorService>: Sendable {
     let kinds: [Kind]
     /// What is wrong with the declarations.
     let fault: RaftError?
+    private let service: any ActorService.Type
     private let named: [String: Kind]
 
-    static var shared: ActorCatalog {
-        if let known = catalogs.withLock({ $0[ObjectIdentifier(Service.self)] }) as? ActorCatalog { return known }
-        let made = ActorCatalog()
-        catalogs.withLock { $0[ObjectIdentifier(Service.self)] = made }
+    /// Most programs have one.
+    private static let all = Locked<[ActorCatalog]>([])
+
+    static func of(_ service: any ActorService.Type) -> ActorCatalog {
+        if let known = all.withLock({ $0.first { $0.service == service } }) { return known }
+        // Outside the lock, because it runs the program's code. If two threads get here, later calls find the first one's.
+        let made = ActorCatalog(service)
+        all.withLock { $0.append(made) }
         return made
     }
 
-    private init() {
+    private init<Service: ActorService>(_: Service.Type) {
         let kinds = Service.actors.sorted { $0.kind < $1.kind }.enumerated().map { Kind($1, at: $0) }
+        service = Service.self
         self.kinds = kinds
         named = Dictionary(kinds.map { ($0.name, $0) }) { first, _ in first }
         var text = nameFault(kinds.map(\.name), in: "\(Service.self).actors") ?? kinds.compactMap(\.fault).first
@@ -55,14 +66,14 @@ final class ActorCatalog<Service: ActorService>: Sendable {
         if let kind = named[name] { return kind }
         throw RaftError(
             .corrupt,
-            "\(Service.self).actors has no kind \(name.cut(toBytes: 100).debugDescription); run a release that lists it"
+            "\(service).actors has no kind \(name.cut(toBytes: 100).debugDescription); run a release that lists it"
         )
     }
 
-    func kind<Target: ReplicatedActor>(of type: Target.Type) throws(RaftError) -> Kind {
+    func kind(of type: any ReplicatedActor.Type) throws(RaftError) -> Kind {
         if let fault { throw fault }
-        if let kind = named[type.kind], kind.type == type { return kind }
-        throw RaftError(.invalidConfiguration, "\(type) is not listed in \(Service.self).actors; add it")
+        if let kind = kinds.first(where: { $0.type == type }) { return kind }
+        throw RaftError(.invalidConfiguration, "\(type) is not listed in \(service).actors; add it")
     }
 }
 

@@ -22,15 +22,22 @@ public struct ActorContext<Target: ReplicatedActor> {
     private(set) var timers: [(timer: Target.Timer, due: LeaderTime?)] = []
     private(set) var effects: [Target.Effect] = []
     private(set) var isRemoved = false
+    /// Whether there are timers or effects. Asking the arrays would look up their types.
+    private(set) var hasRequests = false
 
     /// Sets a timer, or moves it if it is set. It never fires early, and fires late while there is no leader.
-    public mutating func setTimer(_ timer: Target.Timer, at time: LeaderTime) { timers.append((timer, time)) }
+    public mutating func setTimer(_ timer: Target.Timer, at time: LeaderTime) { change(timer, to: time) }
 
     /// Sets a timer for `delay` after ``now``.
     public mutating func setTimer(_ timer: Target.Timer, after delay: Duration) { setTimer(timer, at: now + delay) }
 
     /// Removes a timer, if it is set.
-    public mutating func cancelTimer(_ timer: Target.Timer) { timers.append((timer, nil)) }
+    public mutating func cancelTimer(_ timer: Target.Timer) { change(timer, to: nil) }
+
+    private mutating func change(_ timer: Target.Timer, to due: LeaderTime?) {
+        timers.append((timer, due))
+        hasRequests = true
+    }
 
     /// When a timer is due; nil if it is not set.
     public func dueTime(of timer: Target.Timer) -> LeaderTime? {
@@ -42,6 +49,7 @@ public struct ActorContext<Target: ReplicatedActor> {
     public mutating func request(_ effect: Target.Effect) {
         effects.append(effect)
         pendingEffectCount += 1
+        hasRequests = true
     }
 
     /// Removes the actor after this message or timer. The next message creates it anew.

@@ -37,7 +37,7 @@ extension ActorGroup {
 
         var limits: EffectLimits {
             func own<Target: ReplicatedActor>(_ type: Target.Type) -> EffectLimits? { value(of: type).map(type.limits) }
-            let type = try? ActorCatalog<Service>.shared.kind(named: kind).type
+            let type = try? ActorCatalog.of(Service.self).kind(named: kind).type
             var limits = type.flatMap { own($0) } ?? EffectLimits()
             limits.queue = limits.queue.isEmpty ? kind : "\(kind)/\(limits.queue)"
             return limits
@@ -105,7 +105,7 @@ extension Decoder {
         of _: Service.Type
     ) throws -> (any ReplicatedActor.Type, KeyedDecodingContainer<Field>) {
         let kinds = try container(keyedBy: KindKey.self)
-        let kind = try ActorCatalog<Service>.shared.kind(named: kinds.allKeys.first?.stringValue ?? "")
+        let kind = try ActorCatalog.of(Service.self).kind(named: kinds.allKeys.first?.stringValue ?? "")
         return (kind.type, try kinds.nestedContainer(keyedBy: Field.self, forKey: KindKey(kind.name)))
     }
 }

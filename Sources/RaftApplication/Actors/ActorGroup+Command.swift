@@ -4,7 +4,8 @@ internal import RaftCodable
 extension ActorGroup {
     /// A message and the actor that it is for, written as the CBOR list `[kind, id, name, message]`.
     public struct Command: ReplicatedCommand, CustomStringConvertible {
-        let kind: ActorCatalog<Service>.Kind
+        let kind: ActorCatalog.Kind
+        let handler: ActorHandler
         /// The id of the actor.
         public let id: String
         /// The message.
@@ -13,65 +14,53 @@ extension ActorGroup {
         /// - Throws: `RaftError.Code.invalidConfiguration` for an unlisted type, or an id without 1 to 255 bytes.
         public init<Message: ActorMessage>(_ message: Message, to id: String) throws(RaftError) {
             try ActorID.check(id)
-            kind = try ActorCatalog<Service>.shared.kind(of: Message.Target.self)
-            guard kind.messages[Message.name] == Message.self else {
+            kind = try ActorCatalog.of(Service.self).kind(of: Message.Target.self)
+            guard let handler = kind.handlers.first(where: { $0.type == Message.self }) else {
                 throw RaftError(
                     .invalidConfiguration, "\(Message.self) is not listed in \(Message.Target.self).messages; add it")
             }
+            // A subclass may have a name of its own.
+            self.handler = type(of: message) == Message.self ? handler : try kind.handler(named: type(of: message).name)
             (self.id, self.message) = (id, message)
         }
 
-        private var name: String { type(of: message).name }
         public var requiredVersion: UInt32 { message.requiredVersion }
         public var description: String { "\(message) to \(kind.name) \(id.debugDescription)" }
 
         package func isAllowed(for caller: String) -> Bool {
             Service.allows(
-                ActorCall(kind: kind.name, id: id, name: name, message: message, isQuery: false, caller: caller))
+                ActorCall(kind: kind.name, id: id, name: handler.name, message: message, isQuery: false, caller: caller)
+            )
         }
 
         /// Why a group must not take it; nil if it is the actor's group.
         package func misrouting(to index: Int) -> String? { Service.misrouting(of: kind.name, id, to: index) }
 
         public func encode(into bytes: inout [UInt8]) {
-            bytes.append(Head.listOfFour)
-            Head.put(kind.name, into: &bytes)
-            Head.put(id, into: &bytes)
-            Head.put(name, into: &bytes)
+            Head.put(kind: kind.nameBytes, id: id, name: handler.nameBytes, into: &bytes)
             CodedValue.command(message, into: &bytes)
         }
 
         public init(decoding bytes: ArraySlice<UInt8>) throws {
-            guard bytes.first == Head.listOfFour else { throw Head.malformed }
-            var reader = ByteReader(bytes.dropFirst(), of: "message to an actor")
-            kind = try ActorCatalog<Service>.shared.kind(named: Head.text(from: &reader))
-            id = try Head.text(from: &reader)
-            let name = try Head.text(from: &reader)
-            guard let type = kind.messages[name] else {
-                throw RaftError(
-                    .corrupt,
-                    "\(kind.type).messages has no message \(name.debugDescription); run a release that lists it")
-            }
-            message = try CodedValue.command(type, from: reader.rest)
+            var rest = bytes
+            (kind, id, handler) = try Head.take(from: &rest, ActorCatalog.of(Service.self))
+            message = try CodedValue.command(handler.type, from: rest)
         }
     }
 
     /// The reply to any message. It has the bytes of the reply alone.
     public struct Output: ReplicatedOutput {
-        fileprivate let content: any ReplicatedOutput
+        fileprivate let content: ActorHandler.Reply
 
-        init(_ content: any ReplicatedOutput) { self.content = content }
-        public init(decoding bytes: ArraySlice<UInt8>) { content = UnreadReply(decoding: bytes) }
+        init(_ content: ActorHandler.Reply) { self.content = content }
+        public init(decoding bytes: ArraySlice<UInt8>) { content = .unread(bytes) }
         public func encode(into bytes: inout [UInt8]) { content.encode(into: &bytes) }
 
         /// Returns it as the reply to a type of message.
         ///
         /// - Throws: `RaftError.Code.corrupt` if it has another form. The message was applied all the same.
         public func reply<Message: ActorMessage>(to _: Message.Type) throws(RaftError) -> Message.Reply {
-            if let own = content as? CodedOutput<Message.Reply> { return own.value }
-            var bytes: [UInt8] = []
-            encode(into: &bytes)
-            do { return try CodedOutput<Message.Reply>(decoding: bytes[...]).value } catch {
+            do { return try content.read() } catch {
                 throw RaftError(
                     .corrupt, "\(Message.name) was applied, but its reply cannot be read: \(error)", outcome: .unknown)
             }
@@ -91,7 +80,13 @@ extension ActorGroup.Command: NamedCommand {
 }
 
 extension ActorGroup.Output: ProgramValue {
-    package var programValue: any Sendable { (content as? any ProgramValue)?.programValue ?? content }
+    package var programValue: any Sendable {
+        switch content {
+        case .nothing: ()
+        case .value(let value): value
+        case .unread(let bytes): Array(bytes)
+        }
+    }
 }
 
 extension ApplicationNode {
@@ -104,34 +99,58 @@ extension ApplicationNode {
     }
 }
 
-private struct UnreadReply: ReplicatedOutput {
-    private let bytes: ArraySlice<UInt8>
-
-    init(decoding bytes: ArraySlice<UInt8>) { self.bytes = bytes }
-    func encode(into bytes: inout [UInt8]) { bytes += self.bytes }
-}
-
 /// The CBOR before a message. A coder would take longer for it than for most messages.
 private enum Head {
-    static let listOfFour: UInt8 = 0x84
+    private static let listOfFour: UInt8 = 0x84
     private static let shortText: UInt8 = 0x60
     private static let countedText: UInt8 = 0x78
 
-    static var malformed: RaftError { RaftError(.corrupt, "the command is no message to an actor") }
+    private static var malformed: RaftError { RaftError(.corrupt, "the command is no message to an actor") }
 
-    /// - Parameter text: has 1 to 255 bytes.
-    static func put(_ text: String, into bytes: inout [UInt8]) {
-        let count = UInt8(text.utf8.count)
-        if count >= 24 { bytes.append(countedText) }
-        bytes.append(count >= 24 ? count : shortText + count)
-        bytes += text.utf8
+    /// Each has 1 to 255 bytes.
+    static func put(kind: [UInt8], id: String, name: [UInt8], into bytes: inout [UInt8]) {
+        func put(count: Int) {
+            if count >= 24 { bytes.append(countedText) }
+            bytes.append(count >= 24 ? UInt8(count) : shortText + UInt8(count))
+        }
+        // Only for a new array: exact sizes would make repeated appending quadratic.
+        if bytes.count < 64 { bytes.reserveCapacity(bytes.count + kind.count + id.utf8.count + name.count + 32) }
+        bytes.append(listOfFour)
+        put(count: kind.count)
+        bytes += kind
+        put(count: id.utf8.count)
+        bytes += id.utf8
+        put(count: name.count)
+        bytes += name
     }
 
-    static func text(from reader: inout ByteReader) throws -> String {
+    /// Names are first searched as bytes, which saves making strings of them.
+    static func take(
+        from bytes: inout ArraySlice<UInt8>, _ catalog: ActorCatalog
+    ) throws -> (ActorCatalog.Kind, id: String, ActorHandler) {
+        guard bytes.first == listOfFour else { throw malformed }
+        var reader = ByteReader(bytes.dropFirst(), of: "message to an actor")
+        let kindName = try self.bytes(from: &reader)
+        let kind = try catalog.kinds.first { $0.nameBytes[...] == kindName } ?? catalog.kind(named: text(kindName))
+        let id = try text(from: &reader)
+        let name = try self.bytes(from: &reader)
+        let handler = try kind.handlers.first { $0.nameBytes[...] == name } ?? kind.handler(named: text(name))
+        bytes = reader.rest
+        return (kind, id, handler)
+    }
+
+    static func text(from reader: inout ByteReader) throws -> String { try text(bytes(from: &reader)) }
+
+    private static func text(_ bytes: ArraySlice<UInt8>) throws -> String {
+        guard let text = CodedValue.text(bytes) else { throw malformed }
+        return text
+    }
+
+    private static func bytes(from reader: inout ByteReader) throws -> ArraySlice<UInt8> {
         let first = try reader.take(UInt8.self)
         guard (shortText...countedText).contains(first) else { throw malformed }
         let count = first == countedText ? try reader.take(UInt8.self) : first - shortText
-        guard count > 0, let text = CodedValue.text(try reader.take(count: Int(count))) else { throw malformed }
-        return text
+        guard count > 0 else { throw malformed }
+        return try reader.take(count: Int(count))
     }
 }

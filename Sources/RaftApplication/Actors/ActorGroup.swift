@@ -6,8 +6,8 @@ internal import RaftCodable
 public struct ActorGroup<Service: ActorService>: Application, Sendable {
     /// Which of the service's groups this is; nil if it holds all actors.
     let index: Int?
-    private let catalog = ActorCatalog<Service>.shared
-    private var tables: [any AnyActorTable<Service>]
+    private let catalog = ActorCatalog.of(Service.self)
+    private var tables: [ActorTable]
     /// The version of the last migration of any kind; 0 before the first.
     private var migratedVersion: UInt32 = 0
 
@@ -16,7 +16,7 @@ public struct ActorGroup<Service: ActorService>: Application, Sendable {
 
     package init(index: Int?) {
         self.index = index
-        tables = catalog.kinds.map { $0.emptyTable }
+        tables = catalog.kinds.map { ActorTable(of: $0.type) }
     }
 
     /// The number of actors of all kinds.
@@ -25,7 +25,7 @@ public struct ActorGroup<Service: ActorService>: Application, Sendable {
     /// The state of an actor; nil if it does not exist.
     public subscript<Target: ReplicatedActor>(type: Target.Type, id: String) -> Target? {
         guard let kind = try? catalog.kind(of: type) else { return nil }
-        return tables[kind.position].state(of: ActorID(id)) as? Target
+        return tables[kind.position].state(of: ActorID(id))
     }
 
     /// The state of an actor, or the one with which it would begin.
@@ -36,7 +36,9 @@ public struct ActorGroup<Service: ActorService>: Application, Sendable {
     public func open(logEnd: LogID) throws { try Service.validate() }
 
     public mutating func apply(_ command: Command, in context: inout ApplicationContext<Self>) throws -> Output {
-        Output(try tables[command.kind.position].apply(command.message, to: ActorID(command.id), in: &context))
+        Output(
+            tables[command.kind.position].apply(
+                command.message, by: command.handler, to: ActorID(command.id), in: &context))
     }
 
     public mutating func fire(_ timer: Timer, in context: inout ApplicationContext<Self>) throws {
@@ -52,7 +54,7 @@ public struct ActorGroup<Service: ActorService>: Application, Sendable {
     }
 
     public static var migrations: [StateMigration<Self>] {
-        Set(ActorCatalog<Service>.shared.kinds.flatMap { $0.type.migrationVersions }).map { version in
+        Set(ActorCatalog.of(Service.self).kinds.flatMap { $0.type.migrationVersions }).map { version in
             StateMigration(to: version) { $0.migrate(to: version) }
         }
     }

@@ -15,8 +15,23 @@ struct ActorID: Hashable, Comparable, Codable {
         }
     }
 
-    static func == (a: ActorID, b: ActorID) -> Bool { a.text.utf8.elementsEqual(b.text.utf8) }
-    static func < (a: ActorID, b: ActorID) -> Bool { a.text.utf8.lexicographicallyPrecedes(b.text.utf8) }
+    static func == (a: ActorID, b: ActorID) -> Bool { withBytes(a, b) { $0.count == $1.count && $0.elementsEqual($1) } }
+    static func < (a: ActorID, b: ActorID) -> Bool { withBytes(a, b) { $0.lexicographicallyPrecedes($1) } }
+
+    /// The first 16 bytes, filled up with zeros. Ids with different prefixes have the order of these.
+    var prefix: UInt128 {
+        var text = text
+        return text.withUTF8 { bytes in (0..<16).reduce(0) { $0 << 8 | UInt128($1 < bytes.count ? bytes[$1] : 0) } }
+    }
+
+    /// Several times faster than iterating over `utf8`.
+    @inline(__always)
+    private static func withBytes(
+        _ a: ActorID, _ b: ActorID, _ body: (UnsafeBufferPointer<UInt8>, UnsafeBufferPointer<UInt8>) -> Bool
+    ) -> Bool {
+        var (a, b) = (a.text, b.text)
+        return a.withUTF8 { a in b.withUTF8 { body(a, $0) } }
+    }
 
     func hash(into hasher: inout Hasher) {
         var text = text

@@ -7,7 +7,7 @@ package struct ActorQuestion<Service: ActorService, Asked: ActorQuery>: Query {
 
     package init(_ query: Asked, of id: String) throws(RaftError) {
         try ActorID.check(id)
-        _ = try ActorCatalog<Service>.shared.kind(of: Asked.Target.self)
+        _ = try ActorCatalog.of(Service.self).kind(of: Asked.Target.self)
         guard Asked.Target.queries.contains(where: { $0 == Asked.self }) else {
             throw RaftError(
                 .invalidConfiguration, "\(Asked.self) is not listed in \(Asked.Target.self).queries; add it")

@@ -32,7 +32,7 @@ extension ActorService {
 
     /// - Throws: what is wrong with the declarations.
     package static func validate() throws(RaftError) {
-        if let fault = ActorCatalog<Self>.shared.fault { throw fault }
+        if let fault = ActorCatalog.of(Self.self).fault { throw fault }
     }
 
     /// The group of an actor. Stored data depends on this function; another one needs other names for the groups.

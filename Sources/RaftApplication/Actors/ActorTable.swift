@@ -1,130 +1,143 @@
 internal import Raft
 internal import RaftCodable
+internal import Synchronization
 
-/// The actors of one kind in one group, without their type.
-protocol AnyActorTable<Service>: Encodable, Sendable {
-    associatedtype Service: ActorService
-
-    var count: Int { get }
-    func state(of id: ActorID) -> (any ReplicatedActor)?
-    mutating func apply(
-        _ message: any ActorMessage, to id: ActorID, in context: inout ApplicationContext<ActorGroup<Service>>
-    ) throws -> any ReplicatedOutput
-    mutating func fire(_ timer: ActorGroup<Service>.Timer, in context: inout ApplicationContext<ActorGroup<Service>>)
-    mutating func gaveUp(
-        on effect: ActorGroup<Service>.Effect, id: EffectID, reason: String,
-        in context: inout ApplicationContext<ActorGroup<Service>>)
-    mutating func migrate(to version: UInt32)
-    func writePages(to sink: ([UInt8]) throws -> Void) throws
-    mutating func add(page: [UInt8]) throws
-}
-
-struct ActorTable<Service: ActorService, Target: ReplicatedActor>: AnyActorTable {
-    typealias Group = ActorGroup<Service>
-
+/// The actors of one kind in one group.
+///
+/// Only its methods are generic. A generic table would not be specialized for a program's types, so its dictionary would
+/// look up types at run time for each message.
+struct ActorTable: Sendable {
     /// Keeps the state out of the dictionary, where each empty slot and each copy for a snapshot would have its size.
-    private final class Cell: @unchecked Sendable {
-        // @unchecked: changed only through its sole reference.
-        var state: Target
+    private class AnyCell: @unchecked Sendable {
+        // @unchecked: the state is changed only through the sole reference.
         /// The entry that has created the actor. It tells its timers from those of a removed one with the same id.
-        let birth: UInt64
+        final let birth: UInt64
+        /// Whether a snapshot has saved this state and read it back.
+        final let isChecked = Atomic(false)
 
-        init(_ state: Target, birth: UInt64) { (self.state, self.birth) = (state, birth) }
+        init(birth: UInt64) { self.birth = birth }
     }
 
-    private typealias Handler =
-        @Sendable (any ActorMessage, inout Target, inout ActorContext<Target>) -> (any ReplicatedOutput)?
+    private final class Cell<Target: ReplicatedActor>: AnyCell, @unchecked Sendable {
+        // @unchecked: as its superclass.
+        var state: Target
 
-    private var cells: [ActorID: Cell] = [:]
-    /// By the type of the message, which saves a search for its conformance each time.
-    private var handlers: [ObjectIdentifier: Handler] = [:]
-    private var migratedVersion: UInt32 = 0
-
-    init() { for type in Target.messages { add(type) } }
-
-    private mutating func add<Message: ActorMessage<Target>>(_ type: Message.Type) {
-        handlers[ObjectIdentifier(type)] = { message, state, context in
-            guard let message = message as? Message else { return nil }
-            return CodedOutput(unchecked: message.apply(to: &state, in: &context))
+        init(_ state: Target, birth: UInt64) {
+            self.state = state
+            super.init(birth: birth)
         }
     }
 
+    private let target: any ReplicatedActor.Type
+    /// Invariant: each is a ``Cell`` of ``target``. The catalog gives each table only the messages of its kind.
+    private var cells: [ActorID: AnyCell] = [:]
+    private var migratedVersion: UInt32 = 0
+
+    init(of target: any ReplicatedActor.Type) { self.target = target }
+
     var count: Int { cells.count }
 
-    func state(of id: ActorID) -> (any ReplicatedActor)? { cells[id]?.state }
+    func state<Target: ReplicatedActor>(of id: ActorID) -> Target? { cells[id].map(Self.state) }
+
+    private static func state<Target: ReplicatedActor>(in cell: AnyCell) -> Target { (cell as! Cell<Target>).state }
 
     // MARK: Changes
 
-    mutating func apply(
-        _ message: any ActorMessage, to id: ActorID, in context: inout ApplicationContext<Group>
-    ) throws -> any ReplicatedOutput {
-        guard let handler = handlers[ObjectIdentifier(type(of: message))],
-            let reply = change(id, in: &context, { handler(message, &$0, &$1) })
-        else { throw RaftError(.invariantViolated, "\(type(of: message)) is no message of \(Target.self)") }
-        return reply
+    typealias Context<Service: ActorService> = ApplicationContext<ActorGroup<Service>>
+
+    mutating func apply<Service, Message: ActorMessage>(
+        _ message: Message, by handler: ActorHandler, to id: ActorID, in context: inout Context<Service>
+    ) -> ActorHandler.Reply {
+        change(Message.Target.self, id, in: &context) { handler.erase(message.apply(to: &$0, in: &$1)) }
     }
 
-    mutating func fire(_ timer: Group.Timer, in context: inout ApplicationContext<Group>) {
-        guard cells[timer.id]?.birth == timer.birth, let own = timer.value as? Target.Timer else { return }
-        change(timer.id, in: &context) { $0.fire(own, in: &$1) }
+    mutating func fire<Service>(_ timer: ActorGroup<Service>.Timer, in context: inout Context<Service>) {
+        func fire<Target: ReplicatedActor>(_ type: Target.Type) {
+            guard cells[timer.id]?.birth == timer.birth, let own = timer.value as? Target.Timer else { return }
+            change(type, timer.id, in: &context) { $0.fire(own, in: &$1) }
+        }
+        fire(target)
     }
 
-    mutating func gaveUp(
-        on effect: Group.Effect, id: EffectID, reason: String, in context: inout ApplicationContext<Group>
+    mutating func gaveUp<Service>(
+        on effect: ActorGroup<Service>.Effect, id: EffectID, reason: String, in context: inout Context<Service>
     ) {
-        let actor = ActorID(effect.id)
-        guard let birth = cells[actor]?.birth, birth <= id.index.rawValue, let own = effect.value(of: Target.self)
-        else { return }
-        change(actor, in: &context) { $0.gaveUp(on: own, reason: reason, in: &$1) }
+        func giveUp<Target: ReplicatedActor>(_ type: Target.Type) {
+            let actor = ActorID(effect.id)
+            guard let birth = cells[actor]?.birth, birth <= id.index.rawValue, let own = effect.value(of: type)
+            else { return }
+            change(type, actor, in: &context) { $0.gaveUp(on: own, reason: reason, in: &$1) }
+        }
+        giveUp(target)
     }
 
     mutating func migrate(to version: UInt32) {
-        let due = Target.migrations.filter { migratedVersion < $0.version && $0.version <= version }
-        if !due.isEmpty {
+        func migrate<Target: ReplicatedActor>(_: Target.Type) {
+            let due = Target.migrations.filter { migratedVersion < $0.version && $0.version <= version }
+            guard !due.isEmpty else { return }
             cells = cells.mapValues { cell in
-                var state = cell.state
+                var state: Target = Self.state(in: cell)
                 due.run(on: &state, after: migratedVersion, through: version)
                 return Cell(state, birth: cell.birth)
             }
         }
+        migrate(target)
         migratedVersion = version
     }
 
-    private mutating func change<Reply>(
-        _ id: ActorID, in outer: inout ApplicationContext<Group>,
+    // The rare steps are functions that are not inlined, because this would else look up their types for every message.
+    @inline(__always)
+    private mutating func change<Service, Target: ReplicatedActor, Reply>(
+        _: Target.Type, _ id: ActorID, in outer: inout Context<Service>,
         _ body: (inout Target, inout ActorContext<Target>) -> Reply
     ) -> Reply {
-        let cell = Self.own(&cells[id], birth: outer.entry.index.rawValue, version: migratedVersion)
-        func key(_ timer: Target.Timer) -> Group.Timer {
-            Group.Timer(kind: Target.kind, id: id, birth: cell.birth, value: timer)
-        }
+        let cell =
+            (unsharedCell(of: id) ?? addCell(Target.self, id, birth: outer.entry.index.rawValue)) as! Cell<Target>
+        cell.isChecked.store(false, ordering: .relaxed)
         var context = ActorContext<Target>()
         (context.id, context.entry, context.now, context.version) = (id.text, outer.entry, outer.now, outer.version)
         (context.caller, context.random, context.pendingEffectCount) = (outer.caller, outer.random, outer.effects.count)
-        if outer.timers.count > 0 {
-            context.earlierDueTime = { [timers = outer.timers] in timers.dueTime(of: key($0)) }
-        }
+        if outer.timers.count > 0 { Self.showTimers(of: outer, to: &context, birth: cell.birth) }
         let reply = body(&cell.state, &context)
         // With a second reference, the next change would copy all timers.
         context.earlierDueTime = nil
         outer.random = context.random
-        for (timer, due) in context.timers {
-            if let due, !context.isRemoved {
-                outer.setTimer(key(timer), at: due)
-            } else {
-                outer.cancelTimer(key(timer))
-            }
-        }
-        for effect in context.effects { outer.request(Group.Effect(kind: Target.kind, id: id.text, value: effect)) }
+        if context.hasRequests { Self.passRequests(of: context, to: &outer, id, birth: cell.birth) }
         if context.isRemoved { remove(id) }
         return reply
     }
 
-    /// Returns the cell of a slot, after making it one that no snapshot shares.
-    private static func own(_ slot: inout Cell?, birth: UInt64, version: UInt32) -> Cell {
-        if isKnownUniquelyReferenced(&slot), let slot { return slot }
-        let cell = Cell(slot?.state ?? Target(migratedTo: version), birth: slot?.birth ?? birth)
-        slot = cell
+    @inline(never)
+    private static func showTimers<Service, Target>(
+        of outer: Context<Service>, to context: inout ActorContext<Target>, birth: UInt64
+    ) {
+        context.earlierDueTime = { [timers = outer.timers, id = ActorID(context.id)] in
+            timers.dueTime(of: .init(kind: Target.kind, id: id, birth: birth, value: $0))
+        }
+    }
+
+    @inline(never)
+    private static func passRequests<Service, Target>(
+        of context: ActorContext<Target>, to outer: inout Context<Service>, _ id: ActorID, birth: UInt64
+    ) {
+        for (timer, due) in context.timers {
+            let key = ActorGroup<Service>.Timer(kind: Target.kind, id: id, birth: birth, value: timer)
+            if let due, !context.isRemoved { outer.setTimer(key, at: due) } else { outer.cancelTimer(key) }
+        }
+        for effect in context.effects { outer.request(.init(kind: Target.kind, id: id.text, value: effect)) }
+    }
+
+    /// Nil if the actor does not exist, or a snapshot shares its cell.
+    private mutating func unsharedCell(of id: ActorID) -> AnyCell? {
+        func unshared(_ slot: inout AnyCell?) -> AnyCell? { isKnownUniquelyReferenced(&slot) ? slot : nil }
+        return unshared(&cells[id])
+    }
+
+    @inline(never)
+    private mutating func addCell<Target: ReplicatedActor>(_: Target.Type, _ id: ActorID, birth: UInt64) -> AnyCell {
+        let shared = cells[id]
+        let cell = Cell(shared.map(Self.state) ?? Target(migratedTo: migratedVersion), birth: shared?.birth ?? birth)
+        cells[id] = cell
         return cell
     }
 
@@ -133,43 +146,67 @@ struct ActorTable<Service: ActorService, Target: ReplicatedActor>: AnyActorTable
         // A dictionary never shrinks by itself.
         if cells.capacity > 4 * cells.count + 64 { cells = Dictionary(uniqueKeysWithValues: cells.map { ($0, $1) }) }
     }
+}
 
-    // MARK: Coding
+extension ActorTable: Encodable {
+    private typealias Entry = (key: ActorID, value: AnyCell)
 
     /// A part of a snapshot. Coding takes many times the memory of its value, so it is done in pages.
-    private struct Page: Codable {
-        static var capacity: Int { 256 }
-
+    private struct Page<Target: ReplicatedActor>: Codable {
         var ids: [String]
         var births: [UInt64]
         var states: [Target]
-    }
 
-    func writePages(to sink: ([UInt8]) throws -> Void) throws {
-        let all = cells.sorted { $0.key < $1.key }
-        for start in stride(from: 0, to: all.count, by: Page.capacity) {
-            let part = all[start...].prefix(Page.capacity)
-            let page = Page(
-                ids: part.map { $0.key.text }, births: part.map { $0.value.birth }, states: part.map { $0.value.state })
-            let bytes: [UInt8]
-            do { bytes = try CodedValue.state(page) } catch {
-                let fault = part.lazy.compactMap { Self.fault(of: $0.value.state, $0.key) }.first
-                throw RaftError(
-                    .snapshotFailed,
-                    fault ?? "\(Target.kind) cannot be saved and read back: \(CodedValue.reason(error))")
-            }
-            try sink(bytes)
+        init(_ entries: [Entry]) {
+            ids = entries.map { $0.key.text }
+            births = entries.map { $0.value.birth }
+            states = entries.map { ActorTable.state(in: $0.value) }
         }
     }
 
-    private static func fault(of state: Target, _ id: ActorID) -> String? {
+    private static let pageCapacity = 256
+
+    func writePages(to sink: ([UInt8]) throws -> Void) throws {
+        let unsorted = Array(cells)
+        // Numbers are compared and moved without counting references.
+        var order = unsorted.indices.map { (prefix: unsorted[$0].key.prefix, place: $0) }
+        order.sort { $0.prefix == $1.prefix ? unsorted[$0.place].key < unsorted[$1.place].key : $0.prefix < $1.prefix }
+        for start in stride(from: 0, to: order.count, by: Self.pageCapacity) {
+            let entries = order[start...].prefix(Self.pageCapacity).map { unsorted[$0.place] }
+            try sink(Self.page(of: target, entries))
+        }
+    }
+
+    /// Each state is read back once after it has changed, and not again for later snapshots.
+    private static func page<Target: ReplicatedActor>(of _: Target.Type, _ entries: [Entry]) throws -> [UInt8] {
+        let changed = entries.filter { !$0.value.isChecked.load(ordering: .relaxed) }
+        let bytes: [UInt8]
+        do {
+            if 2 * changed.count > entries.count {
+                bytes = try CodedValue.state(Page<Target>(entries))
+            } else {
+                if !changed.isEmpty { _ = try CodedValue.state(Page<Target>(changed)) }
+                bytes = try CodedValue.checkedState(Page<Target>(entries))
+            }
+        } catch {
+            let fault = entries.lazy.compactMap { Self.fault(of: state(in: $0.value) as Target, $0.key) }.first
+            throw RaftError(
+                .snapshotFailed, fault ?? "\(Target.kind) cannot be saved and read back: \(CodedValue.reason(error))")
+        }
+        for (_, cell) in changed { cell.isChecked.store(true, ordering: .relaxed) }
+        return bytes
+    }
+
+    private static func fault<Target: ReplicatedActor>(of state: Target, _ id: ActorID) -> String? {
         guard let error = Result(catching: { try CodedValue.state(state) }).failure else { return nil }
         return "\(Target.kind) \(id.text.debugDescription) cannot be saved and read back: \(CodedValue.reason(error))"
     }
 
-    mutating func add(page bytes: [UInt8]) throws {
-        let page: Page
-        do { page = try CodedValue.state(Page.self, from: bytes) } catch {
+    mutating func add(page bytes: [UInt8]) throws { try add(page: bytes, of: target) }
+
+    private mutating func add<Target: ReplicatedActor>(page bytes: [UInt8], of _: Target.Type) throws {
+        let page: Page<Target>
+        do { page = try CodedValue.state(Page<Target>.self, from: bytes) } catch {
             throw RaftError(
                 .corrupt, "the saved actors of kind \(Target.kind) are no \(Target.self): \(CodedValue.reason(error))")
         }
@@ -181,7 +218,10 @@ struct ActorTable<Service: ActorService, Target: ReplicatedActor>: AnyActorTable
 
     /// For digests and fingerprints, which know how to hash a dictionary.
     func encode(to encoder: any Encoder) throws {
-        var container = encoder.singleValueContainer()
-        try container.encode(cells.mapValues { $0.state })
+        func encode<Target: ReplicatedActor>(_: Target.Type) throws {
+            var container = encoder.singleValueContainer()
+            try container.encode(cells.mapValues { Self.state(in: $0) as Target })
+        }
+        try encode(target)
     }
 }
