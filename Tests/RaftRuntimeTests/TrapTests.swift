@@ -91,5 +91,9 @@ struct TrapTests {
             }
         }
         #expect(lab.warnings.withLock { $0.contains { $0.contains("is passed over, because") } })
+        #expect(try replayRaftDirectory(directory) { Divider() }.state.total == 200)
+        try Data("damaged".utf8).write(to: URL(filePath: directory + "/held"))
+        let refusal = await #expect(throws: RaftError.self) { try await run { _ in } }
+        #expect(refusal?.message.contains("promise") == true)
     }
 }

@@ -4,6 +4,7 @@ package enum OfflineReplay {
     /// - Parameters:
     ///   - machine: A state machine that is empty or has state from this log.
     ///   - log: The log, which must be open. It is only read.
+    ///   - scanned: The same log for a first reading, if `log` reports the progress.
     ///   - recovered: The contents of the log when it was opened.
     ///   - manifests: The snapshots that `store` can read, newest first.
     ///   - store: Receives the new snapshot.
@@ -12,8 +13,8 @@ package enum OfflineReplay {
     /// - Throws: ``RaftError/Code/corrupt`` if the log and the snapshots do not fit together,
     ///   ``RaftError/Code/stateMachine``, ``RaftError/Code/snapshotFailed``, ``RaftError/Code/storage``.
     package static func writeSnapshot<Machine: StateMachine>(
-        of machine: sending Machine, log: any LogStore, recovered: RecoveredLog, manifests: [SnapshotManifest],
-        to store: any SnapshotStore, as id: SnapshotID, settings: Configuration
+        of machine: sending Machine, log: any LogStore, scanned: (any LogStore)? = nil, recovered: RecoveredLog,
+        manifests: [SnapshotManifest], to store: any SnapshotStore, as id: SnapshotID, settings: Configuration
     ) throws(RaftError) -> SnapshotManifest {
         guard Machine.makesSnapshots else {
             throw RaftError(.snapshotFailed, "\(Machine.self) makes no snapshots")
@@ -21,12 +22,25 @@ package enum OfflineReplay {
         let recovery = try SnapshotRecovery(recovered, manifests) { manifest in
             (try? store.reader(of: manifest.id).verify()) != nil
         }
+        let passed = try PassedEntries.find(in: scanned ?? log, recovery, maximumBytes: settings.maximumApplyBytes)
+        var settings = settings
+        // The ledger has the promises of the replica, which lives on if this fails.
+        for trap in settings.environment.traps.take()?.held ?? [] where trap.cluster == settings.cluster {
+            guard let place = trap.place, place.incarnation == recovery.log.incarnation, place.standing != .passed,
+                passed[place.entry] == nil, !settings.skippedEntries.contains(place.entry)
+            else { continue }
+            throw RaftError(
+                .stateMachine,
+                "the program has trapped at entry \(place.entry), which a recovery applies; correct the program or use `raft log skip` first"
+            )
+        }
         let loop = OfflineLoop()
         let mailbox = MessageQueue<Message>(loop: loop)
         let applier = Applier<Machine>(
             machine: machine, loop: loop, node: mailbox, reader: LogReader(store: log, loop: loop),
             maximumBytes: settings.maximumApplyBytes,
             builder: SnapshotBuilder(store: store, builds: loop, reads: loop), settings: settings)
+        applier.onLoop { $0.trapped.passed = passed }
         let opened = Locked<Result<LogID?, RaftError>?>(nil)
         let start = ApplierStart(
             logEnd: recovery.log.last, purged: recovery.log.purged, snapshots: recovery.snapshots,

@@ -22,7 +22,7 @@ extension Applier {
             let next = lastAppliedID.index.next
             let batch = try reader.readNow(
                 from: next, through: min(last, runEnd(from: next)), maximumBytes: settings.maximumApplyBytes)
-            apply([batch], calls: [])
+            apply([batch], calls: [], mayWait: false)
             if let failure { throw failure }
         }
         let fields = check.fingerprint(machine).differences(from: mark.state, start: before)

@@ -27,6 +27,10 @@ package struct TrialReplay {
             maximumBytes: settings.maximumApplyBytes, builder: SnapshotBuilder(store: store, builds: loop, reads: loop),
             settings: settings)
         defer { applier.abandon() }
+        if settings.environment.traps == nil {
+            let passed = try PassedEntries.find(in: log, recovery, maximumBytes: settings.maximumApplyBytes)
+            applier.onLoop { $0.trapped.passed = passed }
+        }
         let start = ApplierStart(
             logEnd: last, purged: recovery.log.purged, snapshots: snapshot.map { [$0] } ?? [],
             configurations: recovery.configurations, clusterGenerationID: recovery.membership.clusterGenerationID,

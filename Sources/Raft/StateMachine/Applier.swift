@@ -364,7 +364,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
         }
     }
 
-    func apply(_ given: [EntryBatch], calls all: [(index: LogIndex, call: PendingCall)]) {
+    func apply(_ given: [EntryBatch], calls all: [(index: LogIndex, call: PendingCall)], mayWait: Bool = true) {
         let kept = settings.skippedEntries.isEmpty ? (given, all) : leaveOut(given, all)
         let (entries, calls) = trapped.passed.isEmpty ? kept : passOver(kept.0, kept.1)
         guard let first = entries.first, first.firstIndex == lastApplied.next else {
@@ -385,7 +385,10 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
         let isTimed = Machine.execution == .worker || through.index.distance(above: first.firstIndex) >= 16
         let began = isTimed || !traced.isEmpty ? loop.now : .zero
         do {
-            if let traps { try readNotes(in: entries, traps) }
+            if let traps, try !readNotes(in: entries, traps, mayWait: mayWait) {
+                return runs.prepend(
+                    CommittedRun(first: first.firstIndex, through: through.index, entries: given, calls: all))
+            }
             run = try naming(entries) {
                 if entries.contains(where: \.mayHoldSessions) { return try applyWithSessions(entries) }
                 try machine.apply(

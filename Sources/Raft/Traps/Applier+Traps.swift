@@ -22,6 +22,8 @@ struct TrappedEntries {
     var wait: Wait?
     /// The entries that are passed over in this run, with the timers that have trapped in them.
     var passed: [LogID: Set<String>] = [:]
+    /// The entries before which it waits because a note says that they were passed over.
+    var announced: Set<LogID> = []
     /// The last entry of the state that was opened or restored.
     var base: LogIndex = 0
 
@@ -71,9 +73,10 @@ extension Applier {
 
     /// Reads the notes of a run, before it is applied.
     ///
-    /// - Throws: if this replica applies an entry that the others have passed over. It has joined after their decision, with
-    ///   a program that does not trap, and before they had purged the entry.
-    func readNotes(in entries: [EntryBatch], _ traps: ReplicaTraps) throws(RaftError) {
+    /// - Returns: false if the run must begin again, because the others have passed over one of its entries.
+    /// - Throws: if this replica has applied an entry that the others have passed over. It has joined after their decision,
+    ///   with a program that does not trap, and before they had purged the entry.
+    func readNotes(in entries: [EntryBatch], _ traps: ReplicaTraps, mayWait: Bool) throws(RaftError) -> Bool {
         for batch in entries {
             for position in 0..<batch.count where batch.kind(at: position) == .blank {
                 switch TrapNote(batch[position].payload) {
@@ -81,13 +84,20 @@ extension Applier {
                 case .passed(let entry)?
                 where entry.index > trapped.base && trapped.passed[entry] == nil
                     && !settings.skippedEntries.contains(entry):
-                    traps.record(
-                        TrapSubject(.command, key: "\(entry)", text: "a command"), at: entry, as: .wronglyApplied)
-                    throw Self.divergence(at: entry)
+                    let subject = TrapSubject(.command, key: "\(entry)", text: "a command")
+                    guard mayWait, entry.index > lastAppliedID.index, entry.index < batch.id(at: position).index,
+                        trapped.announced.insert(entry).inserted
+                    else {
+                        traps.record(subject, at: entry, as: .wronglyApplied)
+                        throw Self.divergence(at: entry)
+                    }
+                    trapped.ahead.insert(traps.record(subject, at: entry, as: .passed), at: 0)
+                    return false
                 default: break
                 }
             }
         }
+        return true
     }
 
     private static func divergence(at entry: LogID) -> RaftError {

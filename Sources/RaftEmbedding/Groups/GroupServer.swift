@@ -67,7 +67,7 @@ final class GroupServer<Node: ServingNode>: Sendable {
                 "made a new data directory \(directory.path). If host \(template.id) had replicas, `raft group list` shows them as missing; bring them back with `raft group replace-host \(template.id) \(template.id)`"
             )
         }
-        shared.watchProgram(&template, hasGroups: true)
+        try shared.watchProgram(&template, hasGroups: true)
         wire = HostWire(settings, shared.routes, shared.server, shared.peerServer, loop)
         // Each replica keeps a timer on its loop of the first pool.
         let timers = GridLoop(loop)

@@ -71,7 +71,7 @@ package final class NodeServer: Sendable {
         if completed.environment.isWitness {
             completed.environment.clocks = ClockExchange { UTC.nanoseconds }
         } else if start.starter == .program {
-            shared.watchProgram(&completed, hasGroups: false)
+            try shared.watchProgram(&completed, hasGroups: false)
         }
         (self.shared, self.log, self.rejoiner) = (shared, log, rejoiner)
         (configuration, snapshot) = (completed, start.snapshot)

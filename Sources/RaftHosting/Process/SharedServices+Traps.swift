@@ -7,11 +7,14 @@ internal import RaftTransport
 
 extension SharedServices {
     /// Makes the process name the traps and hangs of its program, and hold what has trapped in earlier runs.
-    package func watchProgram(_ configuration: inout Configuration, hasGroups: Bool) {
+    package func watchProgram(_ configuration: inout Configuration, hasGroups: Bool) throws(RaftError) {
         let file = TrapFile(in: directory.path)
-        var traps: [Trap] = []
+        let traps: [Trap]
         do { traps = try file.read() } catch {
-            logger.warning("\(file.path) cannot be read, so what has trapped before runs again: \(error)")
+            throw RaftError(
+                .wrongDirectory,
+                "\(file.path) cannot be read: \(error.message). It may hold this member's promise not to apply an entry. Remove the file if `raft held list` shows no waiting entry on the other members; otherwise replace this member"
+            )
         }
         let marks = ApplyMarks.open(
             in: directory.path, hasGroups: hasGroups, besides: Set(traps.compactMap(\.place?.entry)), logger: logger)

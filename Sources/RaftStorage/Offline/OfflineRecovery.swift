@@ -104,7 +104,7 @@ public final class OfflineRecovery: Sendable {
             }
             _ = try OfflineReplay.writeSnapshot(
                 of: made, log: WatchedLog(source.entries) { progress(.applying($0, of: source.survivor.last.index)) },
-                recovered: source.recovered, manifests: source.manifests,
+                scanned: source.entries, recovered: source.recovered, manifests: source.manifests,
                 to: RecoveryStore(
                     source.manifests, read: source.reader, into: snapshots,
                     rewrite: { state throws(RaftError) in

@@ -73,6 +73,38 @@ struct OfflineReplayTests {
         #expect(try Self.replay(empty, empty.open(), store).last == LogID(15, 2))
     }
 
+    @Test("It follows the log's decision about an entry that has trapped, and keeps the member's promise until then")
+    func trapped() throws {
+        let (log, recovered) = try Self.log(4)
+        let (entry, members) = (LogID(3, 2), Desk<FollowerRules>.configuration([1, 2, 3]).members)
+        var settings = Configuration(id: 1)
+        let promise = Trap(
+            number: 1, cluster: settings.cluster, build: "a", subject: TrapSubject(.command, key: "", text: ""),
+            place: Trap.Place(entry: entry, incarnation: recovered.incarnation, standing: .neverApplied))
+        func replay(inBuild build: String) throws -> [Int64] {
+            let (ledger, store) = (
+                TrapLedger([promise], build: build, applied: nil, seed: 1) { _ in true }, MemorySnapshotStore()
+            )
+            settings.environment.traps = ledger
+            defer { #expect(ledger.all == [promise]) }
+            let manifest = try OfflineReplay.writeSnapshot(
+                of: Counter(), log: log, recovered: log.open(), manifests: [], to: store,
+                as: SnapshotID(builder: Incarnation(rawValue: 4), number: 1), settings: settings)
+            return try Self.amounts(in: store, manifest.id)
+        }
+        let error = #expect(throws: RaftError.self) { try replay(inBuild: "a") }
+        #expect(error?.message.contains("has trapped at entry 3@2") == true)
+        #expect(try replay(inBuild: "corrected") == [2, 3, 4])
+        for member in members {
+            let testimony = TrapNote.Testimony(
+                number: member.id.rawValue, entry: entry, member: member.id,
+                incarnation: member.incarnation ?? recovered.incarnation, timer: "")
+            let index = LogIndex(4 + member.id.rawValue)
+            try log.write([.append(Self.entry(index, .blank, TrapNote.testimony(testimony).encoded))])
+        }
+        #expect(try ["a", "corrected"].map(replay) == [[2, 4], [2, 4]])
+    }
+
     @Test("A log that is incomplete or cannot be applied is refused")
     func refused() throws {
         let store = MemorySnapshotStore()
