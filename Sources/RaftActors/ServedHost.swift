@@ -55,6 +55,10 @@ enum ServedHost<Program: ActorProgram>: ServedProcess {
         try await withThrowingDiscardingTaskGroup { tasks in
             tasks.addTask {
                 do { try await Program.run(on: host) } catch {
+                    // Every host would meet the same hold at every start, and none would be left to end it.
+                    if (error as? RaftClientError)?.message.contains(Trap.remedy) == true {
+                        return logger.error("run(on:) has ended until the next start, and the host serves on: \(error)")
+                    }
                     guard Task.isCancelled else {
                         throw Failure(.refused, "host \(host.id) stopped, because run(on:) has thrown: \(error)")
                     }

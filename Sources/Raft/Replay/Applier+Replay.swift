@@ -13,11 +13,11 @@ extension Applier {
         guard settings.environment.past != .outvoted else { return }
         let (first, last) = (lastAppliedID.index.next, mark.entry.index)
         guard first <= last, last <= start.logEnd.index, trapped.nextIndex.map({ $0 > last }) ?? true,
-            traps?.refusal(of: .savingState) == nil,
+            traps?.refusal(of: .savingState) == nil, traps?.refusal(of: .digestingState) == nil,
             !settings.skippedEntries.contains(where: { (first...last).contains($0.index) }),
             try reader.readNow(from: last, through: last, maximumBytes: 1).last == mark.entry
         else { return }
-        let before = check.fingerprint(machine)
+        guard let before = fingerprint(for: check) else { return }
         while lastAppliedID.index < last {
             let next = lastAppliedID.index.next
             let batch = try reader.readNow(
@@ -25,7 +25,7 @@ extension Applier {
             apply([batch], calls: [], mayWait: false)
             if let failure { throw failure }
         }
-        let fields = check.fingerprint(machine).differences(from: mark.state, start: before)
+        guard let fields = fingerprint(for: check)?.differences(from: mark.state, start: before) else { return }
         check.state.withLock { $0.compared = mark.entry }
         guard !fields.isEmpty else { return }
         let names = fields.prefix(8).map { $0.isEmpty ? "the state" : $0 }.joined(separator: ", ")
@@ -49,6 +49,12 @@ extension Applier {
         )
     }
 
+    /// Nil if the program has trapped in that. It may call the state machine's digest.
+    private func fingerprint(for check: ReplayCheck) -> StateFingerprint? {
+        guard traps?.refusal(of: .digestingState) == nil else { return nil }
+        return try? traps.runOnState(.savingState) { check.fingerprint(machine) }
+    }
+
     /// Marks the state every second, or as often as half a percent of the time allows.
     func markRegularly() {
         guard settings.environment.replayCheck != nil, failure == nil, !isClosed else { return }
@@ -66,8 +72,7 @@ extension Applier {
         let entry = lastAppliedID
         guard check.state.withLock({ exchange(&$0.marked, with: entry) }) != entry || isReplaced else { return }
         // A state in files is not replayed.
-        let state =
-            machine.lastApplied == nil ? try? traps.runOnState(.savingState) { check.fingerprint(machine) } : nil
+        let state = machine.lastApplied == nil ? fingerprint(for: check) : nil
         check.state.withLock { $0.isSmall = state?.valueCount ?? .max <= ReplayCheck.maximumValueCount }
         guard let state, !state.fields.isEmpty, entry != .zero else { return }
         check.save(ReplayMark(entry: entry, version: settings.applicationVersion, build: check.build, state: state))

@@ -263,7 +263,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
 
     private func restore(_ manifest: SnapshotManifest, _ result: Result<any SnapshotReader, RaftError>) {
         guard failure == nil, !isClosed else { return }
-        let isCodedRepair = gate.isOutvoted && digester != nil && machine.stateDigest == nil
+        let isCodedRepair = gate.isOutvoted && digester != nil && ownDigest == nil
         let outvoted = isCodedRepair ? outvotedState(after: manifest.last) : nil
         guard failure == nil else { return }
         do {
@@ -331,8 +331,10 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
         mailbox.post(.continueApplying)
     }
 
+    private var ownDigest: UInt64? { try? traps.runOnState(.digestingState) { machine.stateDigest } }
+
     private func digest(isUrgent: Bool = false) {
-        guard let value = machine.stateDigest else {
+        guard let value = ownDigest else {
             digester?.digest(machine, after: lastApplied, now: loop.now, isUrgent: isUrgent, traps) { [node] in
                 node.post(.digested($0))
             }

@@ -17,6 +17,7 @@ package final class ReplicaTraps: @unchecked Sendable {
         (self.ledger, self.cluster, self.node) = (ledger, cluster, node)
     }
 
+    package var isHolding: Bool { ledger.isHolding }
     package var isWaiting: Bool { wait.withLock { $0 != nil } }
 
     /// What an operator should know.
@@ -33,8 +34,10 @@ package final class ReplicaTraps: @unchecked Sendable {
     // MARK: Running the program's code
 
     /// Why something must not run; nil if it may. Makes the subject only while anything is held.
-    package func refusal(of subject: @autoclosure () -> TrapSubject) -> RaftError? {
-        ledger.isHolding ? ledger.hold(of: subject(), in: cluster)?.refusal : nil
+    ///
+    /// - Parameter familyLimit: after traps in so many of its family it is refused, too: the fault is not in the arguments.
+    package func refusal(of subject: @autoclosure () -> TrapSubject, familyLimit: Int = 3) -> RaftError? {
+        ledger.isHolding ? ledger.hold(of: subject(), in: cluster, familyLimit: familyLimit)?.refusal : nil
     }
 
     package func refusal(of bytes: ArraySlice<UInt8>, _ command: (some Any).Type) -> RaftError? {
@@ -58,7 +61,11 @@ package final class ReplicaTraps: @unchecked Sendable {
     {
         _ = ledger.thread()
         let scope = TrapScope(self, thread: nil) { (subject(), nil) }
-        defer { scope.isOver.store(true, ordering: .relaxed) }
+        TrapScope.tasks.withLock { $0[ObjectIdentifier(scope)] = scope }
+        defer {
+            scope.isOver.store(true, ordering: .relaxed)
+            TrapScope.tasks.withLock { $0[ObjectIdentifier(scope)] = nil }
+        }
         try await TrapScope.$current.withValue(scope) { try await body() }
     }
 
@@ -133,6 +140,19 @@ package final class ReplicaTraps: @unchecked Sendable {
         return trap
     }
 
+    /// Notes that something was running when other code trapped. Returns its hold if that has happened before.
+    func suspect(_ subject: TrapSubject) -> Trap? {
+        if ledger.all.contains(where: {
+            $0.cluster == cluster && $0.build == ledger.build && $0.subject.isSame(subject)
+        }) {
+            return record(subject, at: nil)
+        }
+        let trap = Trap(
+            number: ledger.drawNumber(), cluster: cluster, build: ledger.build, subject: subject, isReleased: true)
+        ledger.change { $0.append(trap) }
+        return nil
+    }
+
     /// Takes over the hold of another member. An operator's release outlasts a replay of the note.
     func learn(_ subject: TrapSubject, number: UInt64, build: String) {
         guard build == ledger.build else { return }
@@ -175,7 +195,7 @@ extension ReplicaTraps? {
         return try traps.run(subject, refuse: refuse, body)
     }
 
-    func runOnState<Value>(_ subject: TrapSubject, _ body: () throws -> Value) throws -> Value {
+    package func runOnState<Value>(_ subject: TrapSubject, _ body: () throws -> Value) throws -> Value {
         guard let traps = self else { return try body() }
         return try traps.runOnState(subject, body)
     }

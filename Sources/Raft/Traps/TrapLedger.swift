@@ -4,8 +4,6 @@ internal import Synchronization
 package final class TrapLedger: Sendable {
     /// Older ones are forgotten, except those whose entries are still in a log.
     static let maximumCount = 512
-    /// After traps in so many queries of a family, all of it is refused: the fault is not in the arguments.
-    static let familyLimit = 3
 
     let build: String
     let applied: AppliedMarks?
@@ -41,12 +39,15 @@ package final class TrapLedger: Sendable {
     func drawNumber() -> UInt64 { state.withLock { $0.random.next() } }
 
     /// The trap because of which something must not run.
-    func hold(of subject: TrapSubject, in cluster: String) -> Trap? {
+    func hold(of subject: TrapSubject, in cluster: String, familyLimit: Int) -> Trap? {
         let like = state.withLock { $0.traps.filter { $0.subject.activity == subject.activity && isHeld($0) } }
-        if let same = like.first(where: { $0.subject.key == subject.key && $0.cluster == cluster }) { return same }
+        if let same = like.first(where: { $0.subject.isSame(subject) && $0.cluster == cluster }) { return same }
         let family = like.filter { !subject.family.isEmpty && $0.subject.family == subject.family }
-        return Set(family.map(\.subject.key)).count >= Self.familyLimit ? family.first : nil
+        return Set(family.map(\.subject.key)).count >= familyLimit ? family.first : nil
     }
+
+    /// Whether a replica stays stopped, because applying has trapped at no entry that could be passed over.
+    package func stops(_ cluster: String) -> Bool { hold(of: .applyingRun, in: cluster, familyLimit: .max) != nil }
 
     /// Ends the holds with this ``Trap/id``, or all of them, and returns them.
     package func release(_ id: String?) -> [Trap] {

@@ -9,6 +9,11 @@ package final class TrapScope: Sendable {
 
     @TaskLocal static var current: TrapScope?
 
+    /// The scopes of code that may hand its work to other tasks or threads.
+    static let tasks = Locked<[ObjectIdentifier: TrapScope]>([:])
+    /// Each costs a write to the disk while the process ends.
+    private static let maximumSuspectCount = 64
+
     private let traps: ReplicaTraps
     private let find: @Sendable () -> Finding
     private let refuse: (@Sendable (RaftError) -> Void)?
@@ -17,6 +22,8 @@ package final class TrapScope: Sendable {
     /// A task that the code has started keeps the scope after its end.
     let isOver = Atomic(false)
     let sightings = Atomic(0)
+    private let part = Locked<Part?>(nil)
+    private struct Part { let name: @Sendable () -> String }
 
     init(
         _ traps: ReplicaTraps, thread: UInt?, refuse: (@Sendable (RaftError) -> Void)? = nil,
@@ -25,8 +32,23 @@ package final class TrapScope: Sendable {
         (self.traps, self.thread, self.refuse, self.find) = (traps, thread, refuse, find)
     }
 
-    var hang: (cluster: String, text: String) {
+    private var finding: Finding {
         let (subject, entry) = find()
+        return (part.withLock { $0 }.map { subject.adding(" (\($0.name()))") } ?? subject, entry)
+    }
+
+    /// Adds to the name of the current scope while `body` runs.
+    package static func naming<Value>(_ part: @escaping @Sendable () -> String, _ body: () throws -> Value) rethrows
+        -> Value
+    {
+        let scope = current
+        scope?.part.withLock { $0 = Part(name: part) }
+        defer { scope?.part.withLock { $0 = nil } }
+        return try body()
+    }
+
+    var hang: (cluster: String, text: String) {
+        let (subject, entry) = finding
         let place = entry.map { " (entry \($0))" } ?? ""
         return (traps.cluster, "the program hangs in \(MemberText.escaped(subject.text))\(place)")
     }
@@ -39,22 +61,44 @@ package final class TrapScope: Sendable {
         guard let scope = current, !scope.isOver.load(ordering: .relaxed),
             scope.thread.map({ $0 == scope.traps.ledger.thread() }) ?? true
         else { return false }
-        let (subject, entry) = scope.find()
+        let (subject, entry) = scope.finding
         let trap = scope.traps.record(subject, at: entry)
         guard entry == nil, subject.activity != .state else { return true }
         // Otherwise the caller or the next leader would end one member after the other.
-        scope.traps.send(.hold(number: trap.number, build: trap.build, subject)) { _ in }
-        scope.refuse?(trap.refusal)
+        scope.announce(trap)
         scope.traps.ledger.onTrap(())
         return true
+    }
+
+    /// For a trap outside any scope, such as in a detached task or a callback that an effect waits for. An effect is held
+    /// the second time that it outlasts such a trap, so that it cannot end one process after the other.
+    ///
+    /// - Parameter pause: lets the other effects end.
+    /// - Returns: whether any effect is suspected.
+    package static func noteStrayTrap(pause: () -> Void) -> Bool {
+        let begun = tasks.withLock { Array($0.values) }
+        guard !begun.isEmpty else { return false }
+        pause()
+        let suspects = begun.filter { !$0.isOver.load(ordering: .relaxed) }.prefix(maximumSuspectCount)
+        for scope in suspects {
+            scope.traps.suspect(scope.finding.subject.adding(", or in other code while it ran")).map(scope.announce)
+        }
+        suspects.first?.traps.ledger.onTrap(())
+        return !suspects.isEmpty
+    }
+
+    private func announce(_ trap: Trap) {
+        traps.send(.hold(number: trap.number, build: trap.build, trap.subject)) { _ in }
+        refuse?(trap.refusal)
     }
 }
 
 extension Trap {
+    /// In the text of each ``refusal``.
+    package static let remedy = "The hold ends with another build of the program, or with `raft held retry"
+
     /// No client repeats a call with this code.
     var refusal: RaftError {
-        RaftError(
-            .invalidConfiguration,
-            "\(summary). The hold ends with another build of the program, or with `raft held retry \(id)`")
+        RaftError(.invalidConfiguration, "\(summary). \(Self.remedy) \(id)`")
     }
 }

@@ -30,11 +30,16 @@ package struct TrapSubject: Hashable, Sendable {
                 text: "a \(Command.self) of \(bytes.count) bytes")
     }
 
+    func isSame(_ other: TrapSubject) -> Bool { (activity, key, family) == (other.activity, other.key, other.family) }
+
+    func adding(_ words: String) -> TrapSubject { TrapSubject(activity, key: key, family: family, text: text + words) }
+
     package func from(_ caller: String?) -> TrapSubject {
-        caller.map { TrapSubject(activity, key: key, family: family, text: "\(text), from \($0)") } ?? self
+        caller.map { adding(", from \($0)") } ?? self
     }
 
-    static let savingState = TrapSubject(.state, key: "save", text: "encoding the state")
+    package static let savingState = TrapSubject(.state, key: "save", text: "encoding the state or reading it back")
+    static let digestingState = TrapSubject(.state, key: "digest", text: "stateDigest")
     static let restoringState = TrapSubject(.state, key: "restore", text: "decoding a snapshot")
     static let applyingRun = TrapSubject(.state, key: "apply", text: "applying a batch of commands")
 

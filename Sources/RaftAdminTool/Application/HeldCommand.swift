@@ -36,10 +36,12 @@ struct HeldRetry: AsyncParsableCommand {
 
     func run() async throws {
         let item = try await HeldTable(options).item(id)
+        // First, because the timer may trap at once, and that hold must stay.
+        let absence = try await HeldTable(options, releasing: id).absence
         if item.kind == "timer", !item.key.isEmpty {
             try await HeldTable.repair(.init(.resumeTimer, id: item.key), in: item.group, options)
         }
-        try Group.say("ended the hold \(id)" + (try await HeldTable(options, releasing: id).absence), options)
+        try Group.say("ended the hold \(id)" + absence, options)
     }
 }
 

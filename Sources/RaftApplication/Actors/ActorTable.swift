@@ -75,10 +75,16 @@ struct ActorTable: Sendable {
         func migrate<Target: ReplicatedActor>(_: Target.Type) {
             let due = Target.migrations.filter { migratedVersion < $0.version && $0.version <= version }
             guard !due.isEmpty else { return }
-            cells = cells.mapValues { cell in
-                var state: Target = Self.state(in: cell)
-                due.run(on: &state, after: migratedVersion, through: version)
-                return Cell(state, birth: cell.birth)
+            let current = Locked("")
+            let old = cells
+            cells = TrapScope.naming({ "\(Target.kind) \(current.withLock { $0 }.debugDescription)" }) {
+                Dictionary(
+                    uniqueKeysWithValues: old.map { [migratedVersion] id, cell -> (ActorID, AnyCell) in
+                        current.withLock { $0 = id.text }
+                        var state: Target = Self.state(in: cell)
+                        due.run(on: &state, after: migratedVersion, through: version)
+                        return (id, Cell(state, birth: cell.birth))
+                    })
             }
         }
         migrate(target)
@@ -173,7 +179,7 @@ extension ActorTable: Encodable {
         order.sort { $0.prefix == $1.prefix ? unsorted[$0.place].key < unsorted[$1.place].key : $0.prefix < $1.prefix }
         for start in stride(from: 0, to: order.count, by: Self.pageCapacity) {
             let entries = order[start...].prefix(Self.pageCapacity).map { unsorted[$0.place] }
-            try sink(Self.page(of: target, entries))
+            try sink(naming { try Self.page(of: target, entries) })
         }
     }
 
@@ -222,6 +228,10 @@ extension ActorTable: Encodable {
             var container = encoder.singleValueContainer()
             try container.encode(cells.mapValues { Self.state(in: $0) as Target })
         }
-        try encode(target)
+        try naming { try encode(target) }
+    }
+
+    private func naming<Value>(_ body: () throws -> Value) rethrows -> Value {
+        try TrapScope.naming({ [target] in "an actor of kind \(target.kind)" }, body)
     }
 }

@@ -24,12 +24,18 @@ package struct EffectRunner: Sendable {
             [weak node] effect, id, which, ended in
             guard let node else { return ended(CancellationError()) }
             let subject: @Sendable () -> TrapSubject = { TrapSubject(effect: effect, id) }
-            if let refusal = node.traps?.refusal(of: TrapSubject(.effect, key: "\(id)", text: "")) {
+            if let refusal = node.traps?.refusal(of: subject(), about: effect)
+                ?? node.traps?.refusal(of: TrapSubject(limitsOf: effect, id), about: effect)
+            {
                 return ended(refusal)
             }
             let run: @Sendable () async throws -> Void = { [traps = node.traps] in
                 guard let traps else { return try await perform(effect, id, which) }
-                try await traps.runTask(subject) { try await perform(effect, id, which) }
+                try await traps.runTask(subject) {
+                    do { try await perform(effect, id, which) } catch let error where !(error is CancellationError) {
+                        throw DescribedError(description: "\(error)")
+                    }
+                }
             }
             let attempt = Attempt(term: which.term, run: run, ended: ended)
             let result = queue.continuation.yield { await attempt.make(on: node, within: timeout) }
@@ -64,6 +70,11 @@ private func wait(for stream: AsyncStream<Void>, atMost limit: Duration) async {
             group.cancelAll()
         }
     }.value
+}
+
+/// The description of a program's error is its code, too, so it is taken where a trap has a name.
+private struct DescribedError: Error, CustomStringConvertible {
+    let description: String
 }
 
 private struct Attempt: Sendable {

@@ -152,6 +152,7 @@ final class Duties<Machine: Application>: Sendable {
     private func act(on context: ApplicationContext<Machine>) {
         guard let term = state.withLock({ $0.rules == nil ? nil : $0.term }) else { return }
         let (reading, now) = (clock.read(after: (context.now, term)), loop.now)
+        let traps = node?.traps
         let (step, performer) = state.withLock { state in
             if state.rules != nil {
                 state.counts = (context.timers.count, context.timers.heldCount, context.effects.count)
@@ -159,14 +160,22 @@ final class Duties<Machine: Application>: Sendable {
             let performer = state.performer
             let step = state.rules?.step(
                 context, time: reading.time, isAhead: reading.offset > MemberClocks.tolerance, now: now,
-                slotCount: performer?.maximumConcurrent ?? 0, timeout: performer?.timeout ?? .zero)
+                slotCount: performer?.maximumConcurrent ?? 0, timeout: performer?.timeout ?? .zero,
+                limits: { Self.limits(of: $0, $1, traps) })
             state.failureCount += step?.stuck.count ?? 0
             return (step, performer)
         }
         guard let step else { return }
         if let wake = step.wake { loop.after(wake, Block { [self] in woke(for: now + wake) }) }
         if let report = step.upkeep {
-            propose(report, noted: context.effects.report(report, through: context.entry.index), in: term)
+            // The notes encode effects. Without them the entry says the same to this program.
+            let noted =
+                report.isEmpty
+                ? nil
+                : try? traps.runOnState(.savingState) {
+                    context.effects.report(report, through: context.entry.index)
+                }
+            propose(report, noted: noted ?? report, in: term)
         }
         for attempt in step.start {
             guard let effect = context.effects[attempt.id] else { continue }
@@ -182,6 +191,12 @@ final class Duties<Machine: Application>: Sendable {
         }
         checkTime(now)
         if performer == nil, context.effects.count > 0 { awaitPerformer() }
+    }
+
+    private static func limits(of effect: Machine.Effect, _ id: EffectID, _ traps: ReplicaTraps?) -> EffectLimits {
+        let subject: @Sendable () -> TrapSubject = { TrapSubject(limitsOf: effect, id) }
+        guard traps?.refusal(of: subject(), about: effect) == nil else { return EffectLimits(queue: "(held)") }
+        return traps.run(subject) { Machine.limits(of: effect) }
     }
 
     /// Looks every ten seconds, and repeats a warning after ten minutes.

@@ -61,14 +61,18 @@ struct DutyRules {
     ///   - isAhead: whether `time` is ahead of the wall clocks.
     ///   - slotCount: how many effects of a queue may run at once, unless it has a limit of its own.
     ///   - timeout: after which an attempt is cancelled.
-    mutating func step(
-        _ context: ApplicationContext<some Application>, time: LeaderTime, isAhead: Bool = false, now: Instant,
-        slotCount: Int, timeout: Duration = .seconds(60)
+    ///   - limits: asks the application.
+    mutating func step<Machine>(
+        _ context: ApplicationContext<Machine>, time: LeaderTime, isAhead: Bool = false, now: Instant,
+        slotCount: Int, timeout: Duration = .seconds(60),
+        limits: (Machine.Effect, EffectID) -> EffectLimits = { effect, _ in Machine.limits(of: effect) }
     ) -> Step {
         let patience = min(timeout, .seconds(1 << 30)) + Self.grace
         var step = Step(stuck: abandon(before: now - patience, now: now))
-        enqueue(context)
-        for name in queues.keys.sorted() { fillSlots(of: name, context, slotCount: slotCount, now: now, &step) }
+        enqueue(context, limits)
+        for name in queues.keys.sorted() {
+            fillSlots(of: name, context, limits, slotCount: slotCount, now: now, &step)
+        }
         var wake = queues.values.compactMap { $0.nextRetry(usualSlotCount: slotCount) }.min()
         // A wake cannot be cancelled, so none is set far ahead.
         if !running.isEmpty { wake = min(wake ?? now + .seconds(1), now + .seconds(1)) }
@@ -93,7 +97,7 @@ struct DutyRules {
     ) -> LeaderTime? {
         let began = beganAt ?? now
         beganAt = began
-        guard let due = context.timers.nextDue, due < .held else { return nil }
+        guard let due = context.timers.nextDue, !due.isHeld, due < .held else { return nil }
         guard isAhead else { return due }
         return min(due, context.now + min(max((now - began) / 8, .milliseconds(50)), .seconds(60)))
     }
@@ -121,9 +125,11 @@ struct DutyRules {
         return report
     }
 
-    private mutating func enqueue<Machine>(_ context: ApplicationContext<Machine>) {
+    private mutating func enqueue<Machine>(
+        _ context: ApplicationContext<Machine>, _ limitsOf: (Machine.Effect, EffectID) -> EffectLimits
+    ) {
         while let id = context.effects.first(after: cursor), let effect = context.effects[id] {
-            let limits = Machine.limits(of: effect)
+            let limits = limitsOf(effect, id)
             queues[limits.queue, default: EffectQueue()].append(id)
             queues[limits.queue]?.maximumConcurrent = limits.maximumConcurrent
             cursor = id
@@ -131,14 +137,15 @@ struct DutyRules {
     }
 
     private mutating func fillSlots<Machine>(
-        of name: String, _ context: ApplicationContext<Machine>, slotCount: Int, now: Instant, _ step: inout Step
+        of name: String, _ context: ApplicationContext<Machine>, _ limitsOf: (Machine.Effect, EffectID) -> EffectLimits,
+        slotCount: Int, now: Instant, _ step: inout Step
     ) {
         while let id = queues[name]?.next(now: now, usualSlotCount: slotCount) {
             guard let effect = context.effects[id] else {
                 dropped(id)
                 continue
             }
-            var limits = Machine.limits(of: effect)
+            var limits = limitsOf(effect, id)
             limits.queue = name
             let attempt = Attempt(id: id, number: (failures[id]?.count ?? 0) + 1)
             running[id] = (attempt.number, now, limits)

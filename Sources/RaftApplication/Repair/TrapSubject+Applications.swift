@@ -10,7 +10,13 @@ extension TrapSubject {
     }
 
     init(effect: some Any, _ id: EffectID) {
-        self.init(.effect, key: "\(id)", text: "effect \(id) (\(Self.label(of: effect)))")
+        let label = Self.label(of: effect)
+        self.init(.effect, key: "\(id)", family: label, text: "effect \(id) (\(label))")
+    }
+
+    init(limitsOf effect: some Any, _ id: EffectID) {
+        let own = TrapSubject(effect: effect, id)
+        self.init(.effect, key: own.key, family: "limits of \(own.family)", text: "limits(of:) for \(own.text)")
     }
 
     init(givingUp effect: some Any, _ id: EffectID) {
@@ -38,6 +44,14 @@ extension TrapSubject {
         let mirror = Mirror(reflecting: value)
         guard mirror.displayStyle == .enum else { return "\(type(of: value))" }
         return mirror.children.first?.label ?? "\(value)"
+    }
+}
+
+extension ReplicaTraps {
+    /// Why an effect must not run. An actor's effects of one case are held together, because it may ask for more of them.
+    func refusal(of subject: @autoclosure () -> TrapSubject, about effect: some Any) -> RaftError? {
+        guard isHolding else { return nil }
+        return effect is any PartOfActor ? refusal(of: subject(), familyLimit: 1) : refusal(of: subject())
     }
 }
 

@@ -21,7 +21,10 @@ struct AgendaService<Machine: Application>: Sendable {
         var table = ServiceTable()
         table.register(ClientMethods.listAgenda, ListAgendaRequest.init(decoding:)) { call, request in
             serve(call, request.isForEffects ? "list effects" : "list timers") { view, answer in
-                answer(.success(Self.list(view, request).encoded()))
+                do {
+                    let list = try node.raft.traps.runOnState(.savingState) { Self.list(view, request) }
+                    answer(.success(list.encoded()))
+                } catch { answer(.failure(RaftError(error, or: .stateMachine))) }
             }
         }
         table.register(ClientMethods.repairAgenda, RepairAgendaRequest.init(decoding:)) { call, request in

@@ -30,6 +30,8 @@ extension GroupHost {
     private func objection(to replica: Incarnation, of name: String, _ check: ReplayCheck) -> RaftError? {
         let (store, snapshots) = (ReplicaStore(log, replica), log.snapshots(of: replica))
         var settings = configuration(of: name)
+        // Such a trap stops only this replica, too.
+        guard settings.environment.traps?.stops(settings.cluster) != true else { return nil }
         settings.environment.replayCheck = check
         guard let replay = try? TrialReplay(log: store, recovered: store.open(), store: snapshots) else { return nil }
         guard replay.applicationVersion <= settings.applicationVersion else {

@@ -20,7 +20,7 @@ extension SharedServices {
             in: directory.path, hasGroups: hasGroups, besides: Set(traps.compactMap(\.place?.entry)), logger: logger)
         raft_trap_listen {
             // The other threads use this time to answer the caller, tell the other members and hand leaderships over.
-            if TrapScope.noteTrap() { usleep(300_000) }
+            if TrapScope.noteTrap() || TrapScope.noteStrayTrap(pause: { usleep(150_000) }) { usleep(300_000) }
         }
         let ledger = TrapLedger(
             traps, build: "\(Release.build ?? "") \(configuration.applicationVersion)", applied: marks?.applied,

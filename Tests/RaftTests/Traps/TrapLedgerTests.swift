@@ -65,6 +65,18 @@ struct TrapLedgerTests {
         #expect(traps.refusal(of: Self.query("z")) != nil)
     }
 
+    @Test("What runs beside a trap is held only the second time, also after a restart")
+    func suspicion() throws {
+        let effect = TrapSubject(.effect, key: "7.0", family: "mail", text: "effect 7.0")
+        let (next, limits) = (
+            TrapSubject(.effect, key: "8.0", family: "mail", text: ""), TrapSubject(.effect, key: "7.0", text: "")
+        )
+        #expect(try start().suspect(effect) == nil && start().refusal(of: effect) == nil)
+        #expect(try start().suspect(effect) != nil && start().refusal(of: effect) != nil)
+        #expect(try start().refusal(of: next) == nil && start().refusal(of: next, familyLimit: 1) != nil)
+        #expect(try start().refusal(of: limits) == nil)
+    }
+
     @Test("Without marks of earlier runs, every entry that was in the log at the start may have been applied")
     func standing() throws {
         let memory = UnsafeMutableRawPointer.allocate(byteCount: AppliedMarks.byteCount, alignment: 8)

@@ -11,7 +11,10 @@ enum BuggyRelease: Release {
     }
 
     static func run(on host: ActorHost<Self>) async {
-        host.onEffect(of: Faulty.self) { id, _, _, _ in Place.effect.strike(id) }
+        host.onEffect(of: Faulty.self) { id, _, _, _ in
+            Place.effect.strike(id)
+            await Task.detached { Place.callback.strike(id) }.value
+        }
     }
 
     static func add(_ token: Int, delay: Int, to id: String, _ client: ActorClient<Self>) async throws -> any Totals {
@@ -25,7 +28,7 @@ enum BuggyRelease: Release {
 
 /// Where a bug is. It strikes for the actor named `PLACE-trap`.
 enum Place: String {
-    case query, allows, decoding, effect, message, reply, timer, state
+    case query, allows, decoding, effect, limits, callback, message, reply, timer, state
 
     func strike(_ id: String) {
         if id == "\(self)-trap" { print([0][id.count]) }
@@ -50,6 +53,11 @@ struct Faulty: ReplicatedActor {
     }
 
     var name: Name?
+
+    static func limits(of id: String) -> EffectLimits {
+        Place.limits.strike(id)
+        return EffectLimits()
+    }
 
     mutating func fire(_ id: String, in context: inout Context) { Place.timer.strike(id) }
 }
