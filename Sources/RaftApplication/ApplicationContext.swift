@@ -41,6 +41,7 @@ public struct ApplicationContext<Machine: Application>: Sendable {
     /// Sets a timer, or moves it if it is set. It never fires early, and fires late while there is no leader.
     public mutating func setTimer(_ timer: Machine.Timer, at time: LeaderTime) {
         misuse?.note("sets a timer")
+        guard timers.heldCount == 0 || timers.dueTime(of: timer) != .trapped else { return }
         timers.set(timer, at: time)
     }
 

@@ -22,6 +22,16 @@ struct DutyRulesTests {
         rules.step(context, time: .unstamped, now: .seconds(seconds), slotCount: slotCount, timeout: .seconds(10))
     }
 
+    @Test("A timer that has trapped is not due again until an operator resumes it, even if the application sets it")
+    mutating func trappedTimer() throws {
+        context.setTimer("bad", at: context.now)
+        try context.apply(.passedUpkeep(done: [], timers: [ShownValue("bad").id]))
+        context.setTimer("bad", at: context.now)
+        #expect(context.timers.heldCount == 1 && step(at: 1, slotCount: 1).upkeep == nil)
+        try context.apply(.resumeTimer(encoded: nil))
+        #expect(context.timers.heldCount == 0 && context.dueTime(of: "bad") == context.now)
+    }
+
     private mutating func request(_ index: LogIndex) -> EffectID {
         let id = EffectID(index: index, number: 0)
         context.effects.append("", id)

@@ -97,7 +97,7 @@ struct DutyRules {
     ) -> LeaderTime? {
         let began = beganAt ?? now
         beganAt = began
-        guard let due = context.timers.nextDue, !due.isHeld, due < .held else { return nil }
+        guard let due = context.timers.nextDue, due < .trapped else { return nil }
         guard isAhead else { return due }
         return min(due, context.now + min(max((now - began) / 8, .milliseconds(50)), .seconds(60)))
     }

@@ -21,6 +21,10 @@ enum AgendaRepair: ReplicatedCommand, Codable {
 extension LeaderTime {
     /// The due time of a timer that waits for an operator. To earlier releases it is just a distant time.
     static let held = LeaderTime(nanoseconds: .max - 1)
+    /// The same for one that has trapped. The application cannot set it again, which would end every member again.
+    static let trapped = LeaderTime(nanoseconds: .max - 2)
+
+    var isHeld: Bool { self == .held || self == .trapped }
 }
 
 extension HostedCommand: ReplacedWhenSkipped {
@@ -53,18 +57,18 @@ extension ApplicationContext {
         case .giveUp(let id, _): effects.remove(id)
         case .resumeTimer(let bytes):
             let named = try bytes.map { [try timer($0)] } ?? timers.records.map(\.timer)
-            for timer in named where timers.dueTime(of: timer) == .held { timers.set(timer, at: now) }
+            for timer in named where timers.dueTime(of: timer)?.isHeld == true { timers.set(timer, at: now) }
         case .resetTime(let from, let to, let movesTimers):
             let (from, to) = (LeaderTime(nanoseconds: from), LeaderTime(nanoseconds: to))
             setBack(to: to)
-            for record in timers.records where movesTimers && record.due < LeaderTime.held.nanoseconds {
+            for record in timers.records where movesTimers && record.due < LeaderTime.trapped.nanoseconds {
                 timers.set(record.timer, at: LeaderTime(nanoseconds: record.due) + (to - from))
             }
         case .passedUpkeep(let done, let ids):
             try finishEffects(done)
             for record in timers.records
             where record.due <= now.nanoseconds && ids.contains(ShownValue(record.timer).id) {
-                timers.set(record.timer, at: .held)
+                timers.set(record.timer, at: .trapped)
             }
         case .skippedUpkeep(let done):
             try finishEffects(done)

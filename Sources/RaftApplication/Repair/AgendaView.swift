@@ -22,10 +22,10 @@ package struct AgendaView<Machine: Application>: Sendable {
 
     /// Held timers come first, and have no due time.
     package func timers(limit: Int) -> [(id: String, value: String, due: LeaderTime?)] {
-        let (records, held) = (context.timers.records, LeaderTime.held.nanoseconds)
-        return (records.filter { $0.due == held } + records.filter { $0.due != held }).prefix(limit).map {
+        let records = context.timers.records
+        return (records.filter(\.isHeld) + records.filter { !$0.isHeld }).prefix(limit).map {
             let shown = ShownValue($0.timer)
-            return (shown.id, shown.text, $0.due == held ? nil : LeaderTime(nanoseconds: $0.due))
+            return (shown.id, shown.text, $0.isHeld ? nil : LeaderTime(nanoseconds: $0.due))
         }
     }
 
@@ -103,7 +103,7 @@ package struct AgendaView<Machine: Application>: Sendable {
         guard (try? CodedValue.state(Machine.Timer.self, from: bytes)) == record.timer else {
             throw Self.refusal("timer \(id) differs from its decoded form; correct the coding of \(Machine.Timer.self)")
         }
-        return (bytes, record.due == LeaderTime.held.nanoseconds)
+        return (bytes, record.isHeld)
     }
 
     private static func refusal(_ text: String) -> RaftError { RaftError(.invalidConfiguration, text) }

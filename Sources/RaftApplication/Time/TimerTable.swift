@@ -6,6 +6,8 @@ struct TimerTable<Timer: Codable & Hashable & Sendable>: Sendable {
     struct Record: Codable {
         var timer: Timer
         var due: Int64
+
+        var isHeld: Bool { LeaderTime(nanoseconds: due).isHeld }
     }
     private struct Slot: Comparable {
         let due: LeaderTime
@@ -22,7 +24,7 @@ struct TimerTable<Timer: Codable & Hashable & Sendable>: Sendable {
     /// The number of the next slot.
     private(set) var mark: UInt64 = 0
 
-    /// The number of timers that are due at ``LeaderTime/held``.
+    /// The number of timers that wait for an operator.
     private(set) var heldCount = 0
 
     init(_ records: [Record] = []) {
@@ -39,15 +41,15 @@ struct TimerTable<Timer: Codable & Hashable & Sendable>: Sendable {
     func dueTime(of timer: Timer) -> LeaderTime? { current[timer]?.due }
 
     mutating func set(_ timer: Timer, at due: LeaderTime) {
-        if current.updateValue((due, mark), forKey: timer)?.due == .held { heldCount -= 1 }
-        if due == .held { heldCount += 1 }
+        if current.updateValue((due, mark), forKey: timer)?.due.isHeld == true { heldCount -= 1 }
+        if due.isHeld { heldCount += 1 }
         queue.insert(Slot(due: due, number: mark, timer: timer))
         mark += 1
         dropOldSlots()
     }
 
     mutating func cancel(_ timer: Timer) {
-        if current.removeValue(forKey: timer)?.due == .held { heldCount -= 1 }
+        if current.removeValue(forKey: timer)?.due.isHeld == true { heldCount -= 1 }
         dropOldSlots()
     }
 
