@@ -154,6 +154,8 @@ struct ReleaseOutlineTests {
         #expect(obstacles(Old.Line.self, New.Short.self) == ["note is renamed or removed"])
         #expect(obstacles(Old.Line.self, New.Short.self, mayBeEarlier: true) == [])
         #expect(obstacles(Old.Line.self, New.Keyed.self) == [])
+        #expect(obstacles([Int].self, Set<Int>.self) == ["its value has changed from list to set"])
+        #expect(obstacles([Double].self, [Float].self) == ["[] has changed from number to float"])
         #expect(obstacles(Old.Step.self, New.Longer.self) == [])
         #expect(
             obstacles(Old.Step.self, New.Broken.self) == [

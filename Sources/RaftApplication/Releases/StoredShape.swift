@@ -6,7 +6,7 @@ internal import Raft
 /// stores that property at all.
 struct StoredShape: Codable, Equatable, Sendable {
     enum Form: String, Codable {
-        case flag, integer, number, text, list, dictionary, optional, properties, cases, other
+        case flag, integer, float, number, text, list, set, dictionary, optional, properties, cases, other
 
         /// The others may have a coding of their own.
         var isCertain: Bool { self != .properties && self != .cases && self != .other }
@@ -111,6 +111,7 @@ private struct Subject: Hashable {
         if type == Bool.self { return (.flag, []) }
         if type == String.self { return (.text, []) }
         if type is any BinaryInteger.Type { return (.integer, []) }
+        if type == Float.self { return (.float, []) }
         if type is any BinaryFloatingPoint.Type { return (.number, []) }
         let name = _typeName(type)
         guard type is any Decodable.Type, !name.hasPrefix("Swift."), !name.hasPrefix("Foundation") else {
@@ -140,7 +141,7 @@ extension Array: Container {
 }
 
 extension Set: Container {
-    fileprivate static var form: StoredShape.Form { .list }
+    fileprivate static var form: StoredShape.Form { .set }
     fileprivate static var content: Any.Type { Element.self }
 }
 
