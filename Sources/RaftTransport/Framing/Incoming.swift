@@ -26,6 +26,15 @@ struct PeerSettings: Hashable {
     /// See ``GenerationDemand``; empty between members, and from releases before 0.5.0.
     var generation: [UInt8] = []
 
+    /// What a connection keeps. It is read for every message, and has no references to count.
+    struct Limits: Equatable {
+        let maximumMessageBytes, maximumCalls, streamCredit: UInt32
+    }
+
+    var limits: Limits {
+        Limits(maximumMessageBytes: maximumMessageBytes, maximumCalls: maximumCalls, streamCredit: streamCredit)
+    }
+
     /// Three limits, the length of the cluster's name, and that name. If there is a generation, its length and bytes.
     var head: [UInt8] {
         [maximumMessageBytes, maximumCalls, streamCredit, UInt32(cluster.count)].flatMap { Wire.bytes($0) } + cluster

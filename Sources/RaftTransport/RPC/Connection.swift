@@ -60,7 +60,7 @@ final class Connection: ChannelInboundHandler, @unchecked Sendable {
     private var lastBacklog = NIODeadline.uptimeNanoseconds(0)
     private let side: any ConnectionSide
     @exclusivity(unchecked) private(set) var queue = FrameQueue()
-    private(set) var settings: PeerSettings?
+    private(set) var settings: PeerSettings.Limits?
     /// Storage for the service that uses the connection, such as the hello of a peer.
     var attachment: AnyObject?
 
@@ -378,7 +378,7 @@ final class Connection: ChannelInboundHandler, @unchecked Sendable {
                 isUnread = true
                 return fail(refusal)
             }
-            self.settings = settings
+            self.settings = settings.limits
             if !isServer {
                 if !greets { sendSettings() }
                 ping()
