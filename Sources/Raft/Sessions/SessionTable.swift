@@ -47,6 +47,39 @@ struct SessionTable: Sendable, Equatable {
             }
             return low
         }
+
+        fileprivate mutating func decide(_ sequence: UInt64, at id: LogID) -> Decision {
+            guard sequence >= lowest else { return .refuse(.acknowledged(below: lowest)) }
+            let position = position(of: sequence)
+            if position < records.count, records[position].sequence == sequence {
+                let record = records[position]
+                return .repeated(record.id, record.reply)
+            }
+            guard records.count < maximumReplies else { return .refuse(.full(maximumReplies)) }
+            records.insert(Record(sequence: sequence, id: id, reply: .pending), at: position)
+            return .apply
+        }
+
+        /// Returns the numbers whose replies were dropped to make room; nil if this reply is not awaited.
+        fileprivate mutating func keep(_ reply: [UInt8], of sequence: UInt64) -> [UInt64]? {
+            let position = position(of: sequence)
+            guard position < records.count, records[position].sequence == sequence,
+                case .pending = records[position].reply
+            else { return nil }
+            records[position].reply = .kept(reply)
+            replyBytes += reply.count
+            var dropped: [UInt64] = []
+            var at = 0
+            while replyBytes > maximumReplyBytes, at < records.count {
+                if case .kept(let bytes) = records[at].reply, !bytes.isEmpty {
+                    records[at].reply = .dropped
+                    replyBytes -= bytes.count
+                    dropped.append(records[at].sequence)
+                }
+                at += 1
+            }
+            return dropped
+        }
     }
 
     /// What to do with a command.
@@ -70,6 +103,12 @@ struct SessionTable: Sendable, Equatable {
     ///
     /// Invariant: a session that is missing here, or was active since, is more recent than all that are unchanged.
     private var evictionOrder: [(id: SessionID, lastActive: LogIndex)] = []
+    /// The session that was looked up last, because the commands of a batch follow each other. Nil after a session was
+    /// added or removed, which moves others.
+    private var lastFound: (id: SessionID, place: Place)?
+
+    /// Changes a session where it is. A copy of one that is changed would copy all its records.
+    private typealias Place = [SessionID: Session].Index
 
     init() {}
 
@@ -88,6 +127,11 @@ struct SessionTable: Sendable, Equatable {
 
     private mutating func note(_ id: SessionID, _ sequence: UInt64? = nil) {
         if keepsChanges { changed.append(.init(session: id, sequence: sequence)) }
+    }
+
+    private mutating func place(of id: SessionID) -> Place? {
+        if lastFound?.id != id { lastFound = sessions.index(forKey: id).map { (id, $0) } }
+        return lastFound?.place
     }
 
     // MARK: Sessions
@@ -144,6 +188,7 @@ struct SessionTable: Sendable, Equatable {
 
     mutating func insert(_ session: Session, _ id: SessionID) {
         if let newest = evictionOrder.first, session.lastActive < newest.lastActive { evictionOrder = [] }
+        lastFound = nil
         sessions[id] = session
         if let owner = session.owner { owners[id] = owner }
         replyCount += session.records.count
@@ -152,8 +197,8 @@ struct SessionTable: Sendable, Equatable {
 
     /// Keeps a session alive. Returns false if there is no such session.
     mutating func keepAlive(_ id: SessionID, lowestUnanswered: UInt64, at index: LogIndex) -> Bool {
-        guard sessions[id] != nil else { return false }
-        touch(id, lowestUnanswered, at: index)
+        guard let place = place(of: id) else { return false }
+        touch(id, place, lowestUnanswered, at: index)
         return true
     }
 
@@ -166,6 +211,7 @@ struct SessionTable: Sendable, Equatable {
     }
 
     mutating func remove(_ id: SessionID) {
+        lastFound = nil
         guard let session = sessions.removeValue(forKey: id) else { return }
         if session.owner != nil { owners[id] = nil }
         replyCount -= session.records.count
@@ -174,41 +220,31 @@ struct SessionTable: Sendable, Equatable {
         for record in session.records { note(id, record.sequence) }
     }
 
-    private mutating func touch(_ id: SessionID, _ lowest: UInt64, at index: LogIndex) {
-        sessions[id]!.lastActive = index
+    private mutating func touch(_ id: SessionID, _ place: Place, _ lowest: UInt64, at index: LogIndex) {
+        sessions.values[place].lastActive = index
         note(id)
-        guard lowest > sessions[id]!.lowest else { return }
-        sessions[id]!.lowest = lowest
-        let count = sessions[id]!.position(of: lowest)
+        guard lowest > sessions.values[place].lowest else { return }
+        sessions.values[place].lowest = lowest
+        let count = sessions.values[place].position(of: lowest)
         guard count > 0 else { return }
-        for record in sessions[id]!.records[..<count] {
+        var byteCount = 0
+        for record in sessions.values[place].records[..<count] {
             note(id, record.sequence)
-            if case .kept(let bytes) = record.reply {
-                sessions[id]!.replyBytes -= bytes.count
-                replyBytes -= bytes.count
-            }
+            if case .kept(let bytes) = record.reply { byteCount += bytes.count }
         }
-        sessions[id]!.records.removeFirst(count)
+        sessions.values[place].records.removeFirst(count)
+        sessions.values[place].replyBytes -= byteCount
+        replyBytes -= byteCount
         replyCount -= count
     }
 
     // MARK: Commands
 
     mutating func decide(_ request: SessionRequest, at id: LogID) -> Decision {
-        guard sessions[request.session] != nil else { return .refuse(.expired) }
-        touch(request.session, request.lowestUnanswered, at: id.index)
-        let session = sessions[request.session]!
-        guard request.sequence >= session.lowest else { return .refuse(.acknowledged(below: session.lowest)) }
-        let position = session.position(of: request.sequence)
-        if position < session.records.count, session.records[position].sequence == request.sequence {
-            let record = session.records[position]
-            return .repeated(record.id, record.reply)
-        }
-        guard session.records.count < session.maximumReplies else {
-            return .refuse(.full(session.maximumReplies))
-        }
-        sessions[request.session]!.records.insert(
-            Record(sequence: request.sequence, id: id, reply: .pending), at: position)
+        guard let place = place(of: request.session) else { return .refuse(.expired) }
+        touch(request.session, place, request.lowestUnanswered, at: id.index)
+        let decision = sessions.values[place].decide(request.sequence, at: id)
+        guard case .apply = decision else { return decision }
         replyCount += 1
         note(request.session, request.sequence)
         return .apply
@@ -217,28 +253,13 @@ struct SessionTable: Sendable, Equatable {
     /// Stores the reply to a command that the state machine has applied. Returns how many replies were dropped for it.
     mutating func record(_ reply: [UInt8], of sequence: UInt64, in id: SessionID) -> Int {
         // The session may have ended, or the reply been acknowledged, by a later entry of the same run.
-        guard let session = sessions[id] else { return 0 }
-        let position = session.position(of: sequence)
-        guard position < session.records.count, session.records[position].sequence == sequence,
-            session.records[position].reply == .pending
-        else { return 0 }
-        sessions[id]!.records[position].reply = .kept(reply)
+        guard let place = place(of: id) else { return 0 }
+        let before = sessions.values[place].replyBytes
+        guard let dropped = sessions.values[place].keep(reply, of: sequence) else { return 0 }
+        replyBytes += sessions.values[place].replyBytes - before
         note(id, sequence)
-        sessions[id]!.replyBytes += reply.count
-        replyBytes += reply.count
-        var dropped = 0
-        var at = 0
-        while sessions[id]!.replyBytes > session.maximumReplyBytes, at < sessions[id]!.records.count {
-            if case .kept(let bytes) = sessions[id]!.records[at].reply, !bytes.isEmpty {
-                sessions[id]!.records[at].reply = .dropped
-                sessions[id]!.replyBytes -= bytes.count
-                replyBytes -= bytes.count
-                note(id, sessions[id]!.records[at].sequence)
-                dropped += 1
-            }
-            at += 1
-        }
-        return dropped
+        for sequence in dropped { note(id, sequence) }
+        return dropped.count
     }
 
     // MARK: Changes

@@ -34,6 +34,21 @@ struct SessionTableTests {
         #expect(table.replyCount == 3 && table.replyBytes == 3)
     }
 
+    @Test("A session is found while others come and go, and a copy of the table stays as it was")
+    func moving() {
+        var table = Self.table(sessionLimits(1000, replies: 1000, bytes: 1000))
+        for sequence: UInt64 in 1...200 {
+            let copy = table
+            #expect(table.decide(sessionRequest(1, sequence), at: LogID(LogIndex(2 * sequence), 1)) == .apply)
+            _ = table.register(sessionLimits(1000), at: LogIndex(2 * sequence + 1))
+            #expect(table.record([1], of: sequence, in: SessionID(1)) == 0)
+            if sequence.isMultiple(of: 3) { table.remove(SessionID(2 * sequence - 1)) }
+            #expect(copy.summaries[0].replyBytes == sequence - 1 && table.summaries[0].replyBytes == sequence)
+        }
+        table.remove(SessionID(1))
+        #expect(table.decide(sessionRequest(1, 201), at: LogID(500, 1)) == .refuse(.expired))
+    }
+
     @Test("The first reply is kept even if a later one differs")
     func firstReply() {
         var table = Self.table()
