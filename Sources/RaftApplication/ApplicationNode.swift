@@ -83,9 +83,45 @@ public final class ApplicationNode<Machine: Application>: Sendable {
         }
     }
 
+    /// Proposes a client's commands. The replies are the program's own outputs.
+    package func propose(
+        _ commands: [EncodedCommand], for caller: String?, options: ProposalOptions,
+        encode: @escaping @Sendable (Machine.Output) -> [UInt8],
+        completion: @escaping @Sendable ([EncodedReply]) -> Void
+    ) {
+        var (commands, envelope, front): ([EncodedCommand], [UInt8], [UInt8]) = (commands, [], [])
+        Envelope.beginCommand(at: .unstamped, of: caller, in: &envelope)
+        Envelope.beginOutput(for: caller, in: &front)
+        for at in commands.indices {
+            if mayBeBare(commands[at].requiredVersion), !commands[at].bytes.starts(with: Envelope.mark) {
+                // Its output has no envelope either, and may begin like one.
+                commands[at].takesStoredReply = false
+            } else {
+                commands[at].envelope = envelope
+                commands[at].requiredVersion = max(commands[at].requiredVersion, Machine.firstVersion)
+            }
+        }
+        raft.propose(commands, options: options) { output in
+            Result { () throws(RaftError) in encode(try output.output(for: caller)) }
+        } completion: { [front] replies in
+            completion(
+                replies.map { reply in
+                    guard case .stored(let bytes) = reply, bytes.starts(with: Envelope.mark) else { return reply }
+                    return bytes.starts(with: front)
+                        ? .stored(bytes.dropFirst(front.count)) : .failure(Envelope.foreignSession)
+                })
+        }
+    }
+
+    /// Whether a command is written for members that still run the state machine which became this application.
+    private func mayBeBare(_ requiredVersion: UInt32) -> Bool {
+        let first = Machine.firstVersion
+        return requiredVersion < first && raft.withStatus { $0.applicationVersion < first }
+    }
+
     private func entry(_ command: Machine.Command, for caller: String?) -> HostedCommand<Machine.Command> {
         let first = Machine.firstVersion
-        if command.requiredVersion < first, raft.withStatus({ $0.applicationVersion < first }) {
+        if mayBeBare(command.requiredVersion) {
             var bytes: [UInt8] = []
             command.encode(into: &bytes)
             if !bytes.starts(with: Envelope.mark) {

@@ -32,6 +32,9 @@ class PendingCall: @unchecked Sendable {
     /// Delivers an error to the caller. Subclasses override it. Called at most once.
     func failed(_ error: RaftError) {}
 
+    /// Offers the output as its session has stored it. Returns false if the caller needs the value.
+    func succeed(stored bytes: [UInt8]) -> Bool { false }
+
     /// Called on the last call of a run that the Applier has answered. A group may have more commands in the next run.
     func endRun() {}
 }

@@ -73,6 +73,23 @@ public final class MessageQueue<Message: Sendable>: Sendable {
         return add(message, limit: overflow ? .max : limit, keepsOrder: true)
     }
 
+    /// Adds as many of the messages as there is room for, so that the actor gets them together.
+    ///
+    /// - Returns: their number, and why the others were not added.
+    func offer(all messages: [Message]) -> (count: Int, rest: Offer) {
+        let (count, rest, sleeper) = contents.withLock { contents -> (Int, Offer, (any Activated)?) in
+            guard !contents.isClosed else { return (0, .closed, nil) }
+            let count = min(messages.count, max(maximumCount - contents.count, 0))
+            guard count > 0 else { return (0, .full, nil) }
+            contents.flush()
+            contents.lastGroup = nil
+            contents.messages += messages[..<count]
+            return (count, .full, contents.wake())
+        }
+        if let sleeper { loop.post(sleeper) }
+        return (count, rest)
+    }
+
     /// - Parameter keepsOrder: Whether the message must not overtake a group that is held back.
     private func add(_ message: consuming Message, limit: Int, keepsOrder: Bool, wakes: Bool = true) -> Offer {
         // Not `withLock`: a closure would have to copy the message.

@@ -124,58 +124,55 @@ extension RaftNode {
 
     /// Checks and encodes a command. Every command takes this path.
     func encode(_ command: Machine.Command, _ options: ProposalOptions) throws(RaftError) -> [UInt8] {
-        if let timeout = options.timeout, timeout <= .zero {
-            throw RaftError(.deadlineExceeded, "the deadline passed before the command was proposed")
-        }
-        if !options.fitsGroup, replicatedOutputType == nil { throw Self.needsReplicatedOutput }
-        if command.requiredVersion > 0, let refusal = refusal(ofVersion: command.requiredVersion) { throw refusal }
+        try check(options, requiredVersion: command.requiredVersion)
         var payload: [UInt8] = []
         options.session?.encode(into: &payload)
-        if let form = settings.environment.dataForm {
-            encode(command, in: form, into: &payload)
+        if settings.environment.dataForm != nil {
+            codingCommands { command.encode(into: &payload) }
         } else {
             command.encode(into: &payload)
         }
-        guard payload.count <= settings.maximumCommandBytes else {
-            throw RaftError(
-                .tooLarge,
-                "a command of \(payload.count) bytes is above the limit of \(settings.maximumCommandBytes) (maximumCommandBytes)"
-            )
-        }
+        try check(payloadBytes: payload.count)
         guard !command.isCertainlyDecodable else { return payload }
         do {
             let front = options.session == nil ? 0 : SessionRequest.headerSize
             _ = try Machine.Command(decoding: payload[front...])
         } catch {
-            throw Self.undecodable(error, byteCount: payload.count)
+            throw RaftError(undecodable: Machine.Command.self, error, byteCount: payload.count)
         }
         return payload
     }
 
-    @inline(never)
-    private func encode(_ command: Machine.Command, in form: DataForm, into payload: inout [UInt8]) {
-        form.using { [handle, raises = settings.raisesClusterVersion] in
-            handle.withStatus { status in
-                // A sole member is the only reader, and raises the version before it adds another one.
-                raises && status.configuration?.members.map(\.id) == [status.id] ? .newest : status.clusterVersion
-            }
-        } _: {
-            command.encode(into: &payload)
+    @inline(__always)
+    func check(_ options: ProposalOptions, requiredVersion: UInt32) throws(RaftError) {
+        if let timeout = options.timeout, timeout <= .zero {
+            throw RaftError(.deadlineExceeded, "the deadline passed before the command was proposed")
+        }
+        if !options.fitsGroup, replicatedOutputType == nil { throw Self.needsReplicatedOutput }
+        if requiredVersion > 0, let refusal = refusal(ofVersion: requiredVersion) { throw refusal }
+    }
+
+    @inline(__always)
+    func check(payloadBytes count: Int) throws(RaftError) {
+        guard count <= settings.maximumCommandBytes else {
+            throw RaftError(
+                .tooLarge,
+                "a command of \(count) bytes is above the limit of \(settings.maximumCommandBytes) (maximumCommandBytes)"
+            )
         }
     }
 
+    /// Runs code that encodes or decodes commands, in the form that every member can read.
     @inline(never)
-    private static func undecodable(_ error: any Error, byteCount: Int) -> RaftError {
-        if let error = error as? UnencodableValue {
-            return RaftError(
-                .corrupt,
-                "the command cannot be encoded, and is not proposed: \(error.reason). Correct the value in \(Machine.Command.self)"
-            )
-        }
-        return RaftError(
-            .corrupt,
-            "the command cannot be decoded from the \(byteCount) bytes that it was encoded to, and was not proposed: \(error). It would stop every member; correct the command or the encoding of \(Machine.Command.self)"
-        )
+    package func codingCommands(_ body: () -> Void) {
+        guard let form = settings.environment.dataForm else { return body() }
+        form.using({ [handle, raises = settings.raisesClusterVersion] in handle.versionOfReaders(raises) }, body)
+    }
+
+    /// Whether every member can read the commands that ``codingCommands(_:)`` has decoded so far, as clients write them.
+    package var readsClientsForm: Bool {
+        guard let form = settings.environment.dataForm else { return false }
+        return !form.isNeeded || handle.versionOfReaders(settings.raisesClusterVersion) >= .bytes
     }
 
     /// The trace that a command belongs to, if it is sampled.
@@ -186,5 +183,31 @@ extension RaftNode {
     private func sampledTrace(_ options: ProposalOptions) -> TracedCall? {
         guard let span = options.trace ?? settings.tracer?.currentSpan, span.isSampled else { return nil }
         return TracedCall(span, since: loop.now)
+    }
+}
+
+extension NodeHandle {
+    fileprivate func versionOfReaders(_ raisesVersion: Bool) -> ClusterVersion {
+        withStatus { status in
+            // A sole member is the only reader, and raises the version before it adds another one.
+            raisesVersion && status.configuration?.members.map(\.id) == [status.id] ? .newest : status.clusterVersion
+        }
+    }
+}
+
+extension RaftError {
+    /// The error for a command that cannot be decoded from its own encoding.
+    @inline(never)
+    package init(undecodable type: Any.Type, _ error: any Error, byteCount: Int) {
+        if let error = error as? UnencodableValue {
+            self.init(
+                .corrupt,
+                "the command cannot be encoded, and is not proposed: \(error.reason). Correct the value in \(type)")
+        } else {
+            self.init(
+                .corrupt,
+                "the command cannot be decoded from the \(byteCount) bytes that it was encoded to, and was not proposed: \(error). It would stop every member; correct the command or the encoding of \(type)"
+            )
+        }
     }
 }

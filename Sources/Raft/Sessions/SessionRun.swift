@@ -25,6 +25,8 @@ struct SessionRun: Sendable {
     private(set) var expired: [(session: SessionID, unheardSince: LogIndex, by: LogID)] = []
     /// The number of sessions that ended to make room for others.
     private(set) var displacedCount = 0
+    /// The encoded outputs by position, once the run is applied; nil for commands without a session.
+    var replies: [[UInt8]?] = []
     private var outputCount = 0
 
     /// The entries that the state machine must apply.

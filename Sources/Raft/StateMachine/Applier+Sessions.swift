@@ -40,11 +40,11 @@ extension Applier {
         countSessions()
     }
 
-    /// Encodes an output in the form that every member can read at this entry.
-    private func encode(_ output: Machine.Output, _ codec: OutputCodec<Machine.Output>) -> [UInt8] {
-        guard let form = settings.environment.dataForm else { return codec.encode(output) }
+    /// Runs code that encodes outputs, in the form that every member can read at this entry.
+    private func inCommonForm<Value>(_ body: () -> Value) -> Value {
+        guard let form = settings.environment.dataForm else { return body() }
         let version = configuration?.configuration.policy.version ?? .first
-        return form.using({ version }, { codec.encode(output) })
+        return form.using({ version }, body)
     }
 
     // MARK: Applying
@@ -53,7 +53,7 @@ extension Applier {
     func applyWithSessions(_ entries: [EntryBatch]) throws -> SessionRun {
         // Set here, too: an empty state machine starts with a default table, in which this is false.
         sessions.keepsChanges = Machine.sessions == .kept
-        let run = try SessionRun(entries, &sessions, isSupported: codec != nil)
+        var run = try SessionRun(entries, &sessions, isSupported: codec != nil)
         var changes: [SessionRecord]?
         try machine.apply(
             CommandBatch(entries, applying: run.applying, failure: failedCommand, version: applicationVersion),
@@ -61,30 +61,37 @@ extension Applier {
         ) {
             outputs in
             if changes == nil {
-                record(run, outputs)
+                run.replies = record(run.steps, outputs)
                 changes = sessions.takeChanges()
             }
             return changes ?? []
         }
         if changes == nil {
-            record(run, outputs)
+            run.replies = record(run.steps, outputs)
             _ = sessions.takeChanges()
         }
         observe(run)
         return run
     }
 
-    private func record(_ run: SessionRun, _ outputs: [Machine.Output]) {
-        guard let codec else { return }
+    /// Stores the replies, and returns them by position.
+    private func record(_ steps: [SessionRun.Step], _ outputs: [Machine.Output]) -> [[UInt8]?] {
+        guard let codec else { return [] }
         defer { failedCommand.mark(.zero) }
-        for step in run.steps {
-            guard let request = step.request, case .applied(let place) = step.outcome, place < outputs.count else {
-                continue
+        var replies = [[UInt8]?](repeating: nil, count: outputs.count)
+        inCommonForm {
+            for step in steps {
+                guard let request = step.request, case .applied(let place) = step.outcome, place < replies.count else {
+                    continue
+                }
+                failedCommand.mark(step.id)
+                let reply = codec.encode(outputs[place])
+                replies[place] = reply
+                let dropped = sessions.record(reply, of: request.sequence, in: request.session)
+                if dropped > 0 { settings.reached(.sessionReplyDropped) }
             }
-            failedCommand.mark(step.id)
-            let dropped = sessions.record(encode(outputs[place], codec), of: request.sequence, in: request.session)
-            if dropped > 0 { settings.reached(.sessionReplyDropped) }
         }
+        return replies
     }
 
     /// Resumes each caller with the outcome of its entry.
@@ -105,7 +112,7 @@ extension Applier {
                     position += 1
                 case .sessionCommand, .session:
                     guard let step = steps.popFirst() else { return }
-                    if isAwaited { settle(next.call, step) }
+                    if isAwaited { settle(next.call, step, run.replies) }
                     if case .applied = step.outcome { position += 1 }
                 }
                 if isAwaited { waiting.removeFirst() }
@@ -118,7 +125,7 @@ extension Applier {
         unsafeDowncast(call, to: TypedCall<Machine.Output>.self).succeed(outputs[place])
     }
 
-    private func settle(_ call: PendingCall, _ step: SessionRun.Step) {
+    private func settle(_ call: PendingCall, _ step: SessionRun.Step, _ replies: [[UInt8]?]) {
         guard let request = step.request else {
             let call = unsafeDowncast(call, to: PendingSessionCall.self)
             switch step.outcome {
@@ -133,8 +140,11 @@ extension Applier {
             return
         }
         switch step.outcome {
-        case .applied(let place), .repeated(_, .pending, .some(let place)): settle(call, output: place)
+        case .applied(let place), .repeated(_, .pending, .some(let place)):
+            if place < replies.count, let bytes = replies[place], call.succeed(stored: bytes) { return }
+            settle(call, output: place)
         case .repeated(_, .kept(let bytes), _):
+            if call.succeed(stored: bytes) { return }
             guard let codec else { return call.fail(unknown) }
             do {
                 unsafeDowncast(call, to: TypedCall<Machine.Output>.self).succeed(try codec.decode(bytes))
@@ -198,7 +208,7 @@ extension Applier {
         guard let hooks = settings.environment.hooks else { return }
         if !run.expired.isEmpty { hooks.reached(.sessionExpired) }
         if run.displacedCount > 0 { hooks.reached(.sessionMadeRoom) }
-        for step in run.steps { notify(hooks, step) }
+        for step in run.steps { notify(hooks, step, run.replies) }
         for end in run.expired {
             hooks.expired(end.session, unheardSince: end.unheardSince, by: end.by, on: settings.id)
         }
@@ -207,13 +217,13 @@ extension Applier {
         }
     }
 
-    private func notify(_ hooks: any SimulationHooks, _ step: SessionRun.Step) {
-        guard let request = step.request, let codec else { return }
+    private func notify(_ hooks: any SimulationHooks, _ step: SessionRun.Step, _ replies: [[UInt8]?]) {
+        guard let request = step.request, codec != nil else { return }
         var event = SessionEvent(request: request, id: step.id, outcome: .refused, reply: nil)
         switch step.outcome {
         case .applied(let place):
             event.outcome = .applied
-            if place < outputs.count { event.reply = encode(outputs[place], codec) }
+            if place < replies.count { event.reply = replies[place] }
         case .repeated(let first, let reply, let place):
             event.outcome = .repeated
             hooks.reached(.retryRepeated)
@@ -222,8 +232,8 @@ extension Applier {
                 hooks.reached(sessionsFrom.isStart ? .retryAfterRestore : .retryAfterSnapshot)
             }
             if case .kept(let bytes) = reply { event.reply = bytes }
-            if let place, place < outputs.count {
-                event.reply = encode(outputs[place], codec)
+            if let place, place < replies.count {
+                event.reply = replies[place]
                 hooks.reached(.retryInSameRun)
             }
         case .refused(.acknowledged): hooks.reached(.retryAcknowledged)

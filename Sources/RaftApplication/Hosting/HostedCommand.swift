@@ -26,6 +26,21 @@ enum Envelope {
         bytes.append(kind.rawValue)
     }
 
+    /// Writes what stands before a command of the program.
+    static func beginCommand(at time: LeaderTime, of caller: String?, in bytes: inout [UInt8]) {
+        begin(.command, in: &bytes)
+        bytes.put(time.nanoseconds)
+        put(caller: caller, into: &bytes)
+    }
+
+    /// Writes what stands before its output.
+    static func beginOutput(for caller: String?, in bytes: inout [UInt8]) {
+        begin(.command, in: &bytes)
+        put(caller: caller, into: &bytes)
+    }
+
+    static var foreignSession: RaftError { RaftError(.notAuthorized, "the session belongs to another caller") }
+
     static func put(caller: String?, into bytes: inout [UInt8]) {
         let text = Array((caller ?? "").utf8.prefix(Int(UInt16.max)))
         bytes.put(UInt16(text.count))
@@ -40,10 +55,10 @@ enum Envelope {
     /// Replaces the time of the valid command that begins at `start`.
     static func setTime(_ time: LeaderTime, in payload: inout [UInt8], at start: Int) {
         guard payload[start...].starts(with: mark) else { return }
-        var bytes: [UInt8] = []
-        bytes.put(time.nanoseconds)
         let place = start + mark.count + 1
-        payload.replaceSubrange(place..<place + bytes.count, with: bytes)
+        withUnsafeBytes(of: time.nanoseconds.littleEndian) {
+            payload.replaceSubrange(place..<place + $0.count, with: $0)
+        }
     }
 }
 
@@ -77,9 +92,7 @@ public struct HostedCommand<Command: ReplicatedCommand>: ReplicatedCommand {
         switch content {
         case .bare(let command): command.encode(into: &bytes)
         case .command(let command, let time, let caller):
-            Envelope.begin(.command, in: &bytes)
-            bytes.put(time.nanoseconds)
-            Envelope.put(caller: caller, into: &bytes)
+            Envelope.beginCommand(at: time, of: caller, in: &bytes)
             command.encode(into: &bytes)
         case .repair(let time, let repair):
             Envelope.begin(.repair, in: &bytes)
@@ -133,7 +146,7 @@ public struct HostedOutput<Output: ReplicatedOutput>: ReplicatedOutput {
     func output(for caller: String?) throws(RaftError) -> Output {
         switch content {
         case .bare(let output), .output(let output, caller): return output
-        case .output, .upkeep: throw RaftError(.notAuthorized, "the session belongs to another caller")
+        case .output, .upkeep: throw Envelope.foreignSession
         }
     }
 
@@ -141,8 +154,7 @@ public struct HostedOutput<Output: ReplicatedOutput>: ReplicatedOutput {
         switch content {
         case .bare(let output): output.encode(into: &bytes)
         case .output(let output, let caller):
-            Envelope.begin(.command, in: &bytes)
-            Envelope.put(caller: caller, into: &bytes)
+            Envelope.beginOutput(for: caller, in: &bytes)
             output.encode(into: &bytes)
         case .upkeep: Envelope.begin(.upkeep, in: &bytes)
         }

@@ -15,6 +15,8 @@ final class NodeTime: CommandClock {
         /// Begins anew in each term: another leader may have set the time back.
         var clock = LeaderClock()
         var isResetting = false
+        /// The time of the entries of the leader's current step, once it has one.
+        var stepTime: LeaderTime?
     }
 
     private let loop: any Loop
@@ -33,6 +35,7 @@ final class NodeTime: CommandClock {
 
     func lead(_ term: Term, voters: VoterQuorum) {
         state.withLock { state in
+            state.stepTime = nil
             guard exchange(&state.leadership, with: (term, voters))?.term != term else { return }
             state.clock = LeaderClock()
             // From here on, an answer that arrives late cannot hold the time back.
@@ -41,7 +44,12 @@ final class NodeTime: CommandClock {
     }
 
     func stamp(_ payload: inout [UInt8], at start: Int) {
-        Envelope.setTime(read().time, in: &payload, at: start)
+        let time = state.withLock { state in
+            let time = state.stepTime ?? read(&state, after: nil).time
+            state.stepTime = time
+            return time
+        }
+        Envelope.setTime(time, in: &payload, at: start)
     }
 
     /// - Parameter applied: the time of the last applied entry, once the leader of this term has caught up.

@@ -45,6 +45,16 @@ struct MailboxTests {
         #expect(mailbox.offer(5) == .closed && !mailbox.post(6))
     }
 
+    @Test("Of several messages, those that fit are added behind a group that is held back")
+    func several() {
+        let mailbox = MessageQueue<Int>(loop: ManualLoop(), maximumCount: 3)
+        #expect(group(1, in: mailbox) == true)
+        #expect(mailbox.offer(all: [2, 3, 4]) == (2, .full))
+        #expect(mailbox.offer(all: [5]) == (0, .full))
+        #expect(mailbox.close() == [1, 2, 3])
+        #expect(mailbox.offer(all: [6]) == (0, .closed))
+    }
+
     /// Offers `count` commands, which join the last group if there is one. Returns whether they became a new message.
     private func group(_ number: Int, count: Int = 1, in mailbox: MessageQueue<Int>) -> Bool? {
         let (offer, isNew) = mailbox.offer(count: count) { _ in
