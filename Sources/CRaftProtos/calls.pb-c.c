@@ -817,6 +817,231 @@ void   raft__client__v1__ask_response__free_unpacked
   assert(message->base.descriptor == &raft__client__v1__ask_response__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
+void   raft__client__v1__propose_batch_request__init
+                     (Raft__Client__V1__ProposeBatchRequest         *message)
+{
+  static const Raft__Client__V1__ProposeBatchRequest init_value = RAFT__CLIENT__V1__PROPOSE_BATCH_REQUEST__INIT;
+  *message = init_value;
+}
+size_t raft__client__v1__propose_batch_request__get_packed_size
+                     (const Raft__Client__V1__ProposeBatchRequest *message)
+{
+  assert(message->base.descriptor == &raft__client__v1__propose_batch_request__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t raft__client__v1__propose_batch_request__pack
+                     (const Raft__Client__V1__ProposeBatchRequest *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &raft__client__v1__propose_batch_request__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t raft__client__v1__propose_batch_request__pack_to_buffer
+                     (const Raft__Client__V1__ProposeBatchRequest *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &raft__client__v1__propose_batch_request__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Raft__Client__V1__ProposeBatchRequest *
+       raft__client__v1__propose_batch_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Raft__Client__V1__ProposeBatchRequest *)
+     protobuf_c_message_unpack (&raft__client__v1__propose_batch_request__descriptor,
+                                allocator, len, data);
+}
+void   raft__client__v1__propose_batch_request__free_unpacked
+                     (Raft__Client__V1__ProposeBatchRequest *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &raft__client__v1__propose_batch_request__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   raft__client__v1__ask_batch_request__init
+                     (Raft__Client__V1__AskBatchRequest         *message)
+{
+  static const Raft__Client__V1__AskBatchRequest init_value = RAFT__CLIENT__V1__ASK_BATCH_REQUEST__INIT;
+  *message = init_value;
+}
+size_t raft__client__v1__ask_batch_request__get_packed_size
+                     (const Raft__Client__V1__AskBatchRequest *message)
+{
+  assert(message->base.descriptor == &raft__client__v1__ask_batch_request__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t raft__client__v1__ask_batch_request__pack
+                     (const Raft__Client__V1__AskBatchRequest *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &raft__client__v1__ask_batch_request__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t raft__client__v1__ask_batch_request__pack_to_buffer
+                     (const Raft__Client__V1__AskBatchRequest *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &raft__client__v1__ask_batch_request__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Raft__Client__V1__AskBatchRequest *
+       raft__client__v1__ask_batch_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Raft__Client__V1__AskBatchRequest *)
+     protobuf_c_message_unpack (&raft__client__v1__ask_batch_request__descriptor,
+                                allocator, len, data);
+}
+void   raft__client__v1__ask_batch_request__free_unpacked
+                     (Raft__Client__V1__AskBatchRequest *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &raft__client__v1__ask_batch_request__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   raft__client__v1__batch_response__init
+                     (Raft__Client__V1__BatchResponse         *message)
+{
+  static const Raft__Client__V1__BatchResponse init_value = RAFT__CLIENT__V1__BATCH_RESPONSE__INIT;
+  *message = init_value;
+}
+size_t raft__client__v1__batch_response__get_packed_size
+                     (const Raft__Client__V1__BatchResponse *message)
+{
+  assert(message->base.descriptor == &raft__client__v1__batch_response__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t raft__client__v1__batch_response__pack
+                     (const Raft__Client__V1__BatchResponse *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &raft__client__v1__batch_response__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t raft__client__v1__batch_response__pack_to_buffer
+                     (const Raft__Client__V1__BatchResponse *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &raft__client__v1__batch_response__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Raft__Client__V1__BatchResponse *
+       raft__client__v1__batch_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Raft__Client__V1__BatchResponse *)
+     protobuf_c_message_unpack (&raft__client__v1__batch_response__descriptor,
+                                allocator, len, data);
+}
+void   raft__client__v1__batch_response__free_unpacked
+                     (Raft__Client__V1__BatchResponse *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &raft__client__v1__batch_response__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   raft__client__v1__batch_failure__init
+                     (Raft__Client__V1__BatchFailure         *message)
+{
+  static const Raft__Client__V1__BatchFailure init_value = RAFT__CLIENT__V1__BATCH_FAILURE__INIT;
+  *message = init_value;
+}
+size_t raft__client__v1__batch_failure__get_packed_size
+                     (const Raft__Client__V1__BatchFailure *message)
+{
+  assert(message->base.descriptor == &raft__client__v1__batch_failure__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t raft__client__v1__batch_failure__pack
+                     (const Raft__Client__V1__BatchFailure *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &raft__client__v1__batch_failure__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t raft__client__v1__batch_failure__pack_to_buffer
+                     (const Raft__Client__V1__BatchFailure *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &raft__client__v1__batch_failure__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Raft__Client__V1__BatchFailure *
+       raft__client__v1__batch_failure__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Raft__Client__V1__BatchFailure *)
+     protobuf_c_message_unpack (&raft__client__v1__batch_failure__descriptor,
+                                allocator, len, data);
+}
+void   raft__client__v1__batch_failure__free_unpacked
+                     (Raft__Client__V1__BatchFailure *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &raft__client__v1__batch_failure__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   raft__client__v1__read_rest_request__init
+                     (Raft__Client__V1__ReadRestRequest         *message)
+{
+  static const Raft__Client__V1__ReadRestRequest init_value = RAFT__CLIENT__V1__READ_REST_REQUEST__INIT;
+  *message = init_value;
+}
+size_t raft__client__v1__read_rest_request__get_packed_size
+                     (const Raft__Client__V1__ReadRestRequest *message)
+{
+  assert(message->base.descriptor == &raft__client__v1__read_rest_request__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t raft__client__v1__read_rest_request__pack
+                     (const Raft__Client__V1__ReadRestRequest *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &raft__client__v1__read_rest_request__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t raft__client__v1__read_rest_request__pack_to_buffer
+                     (const Raft__Client__V1__ReadRestRequest *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &raft__client__v1__read_rest_request__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Raft__Client__V1__ReadRestRequest *
+       raft__client__v1__read_rest_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Raft__Client__V1__ReadRestRequest *)
+     protobuf_c_message_unpack (&raft__client__v1__read_rest_request__descriptor,
+                                allocator, len, data);
+}
+void   raft__client__v1__read_rest_request__free_unpacked
+                     (Raft__Client__V1__ReadRestRequest *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &raft__client__v1__read_rest_request__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
 static const ProtobufCFieldDescriptor raft__client__v1__session_request__field_descriptors[3] =
 {
   {
@@ -1826,6 +2051,313 @@ const ProtobufCMessageDescriptor raft__client__v1__ask_response__descriptor =
   raft__client__v1__ask_response__field_indices_by_name,
   1,  raft__client__v1__ask_response__number_ranges,
   (ProtobufCMessageInit) raft__client__v1__ask_response__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor raft__client__v1__propose_batch_request__field_descriptors[2] =
+{
+  {
+    "commands",
+    1,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_BYTES,
+    offsetof(Raft__Client__V1__ProposeBatchRequest, n_commands),
+    offsetof(Raft__Client__V1__ProposeBatchRequest, commands),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "sessions",
+    2,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_UINT64,
+    offsetof(Raft__Client__V1__ProposeBatchRequest, n_sessions),
+    offsetof(Raft__Client__V1__ProposeBatchRequest, sessions),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_PACKED,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned raft__client__v1__propose_batch_request__field_indices_by_name[] = {
+  0,   /* field[0] = commands */
+  1,   /* field[1] = sessions */
+};
+static const ProtobufCIntRange raft__client__v1__propose_batch_request__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 2 }
+};
+const ProtobufCMessageDescriptor raft__client__v1__propose_batch_request__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "raft.client.v1.ProposeBatchRequest",
+  "ProposeBatchRequest",
+  "Raft__Client__V1__ProposeBatchRequest",
+  "raft.client.v1",
+  sizeof(Raft__Client__V1__ProposeBatchRequest),
+  2,
+  raft__client__v1__propose_batch_request__field_descriptors,
+  raft__client__v1__propose_batch_request__field_indices_by_name,
+  1,  raft__client__v1__propose_batch_request__number_ranges,
+  (ProtobufCMessageInit) raft__client__v1__propose_batch_request__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor raft__client__v1__ask_batch_request__field_descriptors[4] =
+{
+  {
+    "names",
+    1,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_STRING,
+    offsetof(Raft__Client__V1__AskBatchRequest, n_names),
+    offsetof(Raft__Client__V1__AskBatchRequest, names),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "queries",
+    2,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_BYTES,
+    offsetof(Raft__Client__V1__AskBatchRequest, n_queries),
+    offsetof(Raft__Client__V1__AskBatchRequest, queries),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "consistency",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_ENUM,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Client__V1__AskBatchRequest, consistency),
+    &raft__client__v1__consistency__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "bound",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Client__V1__AskBatchRequest, bound),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned raft__client__v1__ask_batch_request__field_indices_by_name[] = {
+  3,   /* field[3] = bound */
+  2,   /* field[2] = consistency */
+  0,   /* field[0] = names */
+  1,   /* field[1] = queries */
+};
+static const ProtobufCIntRange raft__client__v1__ask_batch_request__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 4 }
+};
+const ProtobufCMessageDescriptor raft__client__v1__ask_batch_request__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "raft.client.v1.AskBatchRequest",
+  "AskBatchRequest",
+  "Raft__Client__V1__AskBatchRequest",
+  "raft.client.v1",
+  sizeof(Raft__Client__V1__AskBatchRequest),
+  4,
+  raft__client__v1__ask_batch_request__field_descriptors,
+  raft__client__v1__ask_batch_request__field_indices_by_name,
+  1,  raft__client__v1__ask_batch_request__number_ranges,
+  (ProtobufCMessageInit) raft__client__v1__ask_batch_request__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor raft__client__v1__batch_response__field_descriptors[3] =
+{
+  {
+    "values",
+    1,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_BYTES,
+    offsetof(Raft__Client__V1__BatchResponse, n_values),
+    offsetof(Raft__Client__V1__BatchResponse, values),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "failures",
+    2,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_MESSAGE,
+    offsetof(Raft__Client__V1__BatchResponse, n_failures),
+    offsetof(Raft__Client__V1__BatchResponse, failures),
+    &raft__client__v1__batch_failure__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "rest",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_FIXED64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Client__V1__BatchResponse, rest),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned raft__client__v1__batch_response__field_indices_by_name[] = {
+  1,   /* field[1] = failures */
+  2,   /* field[2] = rest */
+  0,   /* field[0] = values */
+};
+static const ProtobufCIntRange raft__client__v1__batch_response__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 3 }
+};
+const ProtobufCMessageDescriptor raft__client__v1__batch_response__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "raft.client.v1.BatchResponse",
+  "BatchResponse",
+  "Raft__Client__V1__BatchResponse",
+  "raft.client.v1",
+  sizeof(Raft__Client__V1__BatchResponse),
+  3,
+  raft__client__v1__batch_response__field_descriptors,
+  raft__client__v1__batch_response__field_indices_by_name,
+  1,  raft__client__v1__batch_response__number_ranges,
+  (ProtobufCMessageInit) raft__client__v1__batch_response__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor raft__client__v1__batch_failure__field_descriptors[4] =
+{
+  {
+    "position",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Client__V1__BatchFailure, position),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "code",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Client__V1__BatchFailure, code),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "message",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Client__V1__BatchFailure, message),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "details",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BYTES,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Client__V1__BatchFailure, details),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned raft__client__v1__batch_failure__field_indices_by_name[] = {
+  1,   /* field[1] = code */
+  3,   /* field[3] = details */
+  2,   /* field[2] = message */
+  0,   /* field[0] = position */
+};
+static const ProtobufCIntRange raft__client__v1__batch_failure__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 4 }
+};
+const ProtobufCMessageDescriptor raft__client__v1__batch_failure__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "raft.client.v1.BatchFailure",
+  "BatchFailure",
+  "Raft__Client__V1__BatchFailure",
+  "raft.client.v1",
+  sizeof(Raft__Client__V1__BatchFailure),
+  4,
+  raft__client__v1__batch_failure__field_descriptors,
+  raft__client__v1__batch_failure__field_indices_by_name,
+  1,  raft__client__v1__batch_failure__number_ranges,
+  (ProtobufCMessageInit) raft__client__v1__batch_failure__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor raft__client__v1__read_rest_request__field_descriptors[1] =
+{
+  {
+    "rest",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_FIXED64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Client__V1__ReadRestRequest, rest),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned raft__client__v1__read_rest_request__field_indices_by_name[] = {
+  0,   /* field[0] = rest */
+};
+static const ProtobufCIntRange raft__client__v1__read_rest_request__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 1 }
+};
+const ProtobufCMessageDescriptor raft__client__v1__read_rest_request__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "raft.client.v1.ReadRestRequest",
+  "ReadRestRequest",
+  "Raft__Client__V1__ReadRestRequest",
+  "raft.client.v1",
+  sizeof(Raft__Client__V1__ReadRestRequest),
+  1,
+  raft__client__v1__read_rest_request__field_descriptors,
+  raft__client__v1__read_rest_request__field_indices_by_name,
+  1,  raft__client__v1__read_rest_request__number_ranges,
+  (ProtobufCMessageInit) raft__client__v1__read_rest_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
 static const ProtobufCEnumValue raft__client__v1__consistency__enum_values_by_number[5] =

@@ -31,7 +31,12 @@ package enum ClientMethods {
     package static let propose = client(23, "Propose", of: "Machine")
     package static let ask = client(24, "Ask", of: "Machine", roles: readers)
     package static let awaitChange = client(25, "AwaitChange", of: "Machine", roles: readers)
-    /// One of these three or a method for sessions, for one group of a host. The inner method's roles apply, too.
+    package static let proposeBatch = client(27, "ProposeBatch", of: "Machine")
+    package static let askBatch = client(28, "AskBatch", of: "Machine", roles: readers)
+    package static let readRest = client(29, "ReadRest", of: "Machine", roles: readers)
+    /// The most calls in a batch.
+    package static let maximumBatchCount = 256
+    /// One of these methods or a method for sessions, for one group of a host. The inner method's roles apply, too.
     package static let callGroup = client(26, "InGroup", of: "Machine", roles: readers)
     /// How long a node waits before it answers ``awaitChange`` without a change. The client then asks again, so it leaves a
     /// node that is cut off from the others.

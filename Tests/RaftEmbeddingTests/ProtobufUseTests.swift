@@ -95,6 +95,17 @@ struct ProtobufUseTests {
         try check("AskRequest", encode: ask.encoded, decode: AskRequest.init(decoding:))
         try check(
             "AskResponse", encode: AskResponse(answer: [1], index: 2).encoded, decode: AskResponse.init(decoding:))
+        let commands = ProposeBatchRequest(commands: [[1], []], sessions: [session, session])
+        let queries = AskBatchRequest(names: ["q", "r"], queries: [[2], []], consistency: .noOlderThan(.seconds(1)))
+        let results = BatchResponse(
+            results: [.success([1]), .failure(RPCStatus(refusing: "no")), .success([])], rest: 7)
+        try check("ProposeBatchRequest", encode: commands.encoded, decode: ProposeBatchRequest.init(decoding:))
+        try check("AskBatchRequest", encode: queries.encoded, decode: AskBatchRequest.init(decoding:))
+        try check("BatchResponse", encode: results.encoded, decode: BatchResponse.init(decoding:))
+        try check("ReadRestRequest", encode: ReadRestRequest(rest: 7).encoded, decode: ReadRestRequest.init(decoding:))
+        #expect(try ProposeBatchRequest(decoding: commands.encoded()) == commands)
+        #expect(try AskBatchRequest(decoding: queries.encoded()) == queries)
+        #expect(try BatchResponse(decoding: results.encoded()) == results)
         try check("InGroupRequest", encode: envelope.encoded, decode: InGroupRequest.init(decoding:))
         try check("InGroupRequest") {
             InGroupRequest.adding(generation: 7, to: [])

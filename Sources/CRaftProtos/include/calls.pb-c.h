@@ -33,6 +33,11 @@ typedef struct Raft__Client__V1__ProposeRequest Raft__Client__V1__ProposeRequest
 typedef struct Raft__Client__V1__ProposeResponse Raft__Client__V1__ProposeResponse;
 typedef struct Raft__Client__V1__AskRequest Raft__Client__V1__AskRequest;
 typedef struct Raft__Client__V1__AskResponse Raft__Client__V1__AskResponse;
+typedef struct Raft__Client__V1__ProposeBatchRequest Raft__Client__V1__ProposeBatchRequest;
+typedef struct Raft__Client__V1__AskBatchRequest Raft__Client__V1__AskBatchRequest;
+typedef struct Raft__Client__V1__BatchResponse Raft__Client__V1__BatchResponse;
+typedef struct Raft__Client__V1__BatchFailure Raft__Client__V1__BatchFailure;
+typedef struct Raft__Client__V1__ReadRestRequest Raft__Client__V1__ReadRestRequest;
 
 
 /* --- enums --- */
@@ -370,6 +375,101 @@ struct  Raft__Client__V1__AskResponse
 #define RAFT__CLIENT__V1__ASK_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__client__v1__ask_response__descriptor) \
     , {0,NULL}, 0 }
+
+
+/*
+ * Up to 256 commands, each with its own entry, permission and result. They are not forwarded.
+ */
+struct  Raft__Client__V1__ProposeBatchRequest
+{
+  ProtobufCMessage base;
+  size_t n_commands;
+  ProtobufCBinaryData *commands;
+  /*
+   * For each command, the three numbers of a SessionRequest.
+   */
+  size_t n_sessions;
+  uint64_t *sessions;
+};
+#define RAFT__CLIENT__V1__PROPOSE_BATCH_REQUEST__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&raft__client__v1__propose_batch_request__descriptor) \
+    , 0,NULL, 0,NULL }
+
+
+/*
+ * Up to 256 queries, which are answered from one state.
+ */
+struct  Raft__Client__V1__AskBatchRequest
+{
+  ProtobufCMessage base;
+  size_t n_names;
+  char **names;
+  /*
+   * One for each name.
+   */
+  size_t n_queries;
+  ProtobufCBinaryData *queries;
+  Raft__Client__V1__Consistency consistency;
+  uint64_t bound;
+};
+#define RAFT__CLIENT__V1__ASK_BATCH_REQUEST__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&raft__client__v1__ask_batch_request__descriptor) \
+    , 0,NULL, 0,NULL, RAFT__CLIENT__V1__CONSISTENCY__LINEARIZABLE, 0 }
+
+
+/*
+ * The results of a batch, in its order.
+ */
+struct  Raft__Client__V1__BatchResponse
+{
+  ProtobufCMessage base;
+  /*
+   * The output or answer of each call; empty if it has failed.
+   */
+  size_t n_values;
+  ProtobufCBinaryData *values;
+  size_t n_failures;
+  Raft__Client__V1__BatchFailure **failures;
+  /*
+   * Not 0 if further results did not fit. The node keeps them for ReadRest until the timeout of this call is over.
+   */
+  uint64_t rest;
+};
+#define RAFT__CLIENT__V1__BATCH_RESPONSE__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&raft__client__v1__batch_response__descriptor) \
+    , 0,NULL, 0,NULL, 0 }
+
+
+/*
+ * The status with which a call would have ended alone.
+ */
+struct  Raft__Client__V1__BatchFailure
+{
+  ProtobufCMessage base;
+  /*
+   * In `values`.
+   */
+  uint32_t position;
+  uint32_t code;
+  char *message;
+  ProtobufCBinaryData details;
+};
+#define RAFT__CLIENT__V1__BATCH_FAILURE__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&raft__client__v1__batch_failure__descriptor) \
+    , 0, 0, (char *)protobuf_c_empty_string, {0,NULL} }
+
+
+/*
+ * Answered with a BatchResponse, once, and only to the caller of the batch.
+ */
+struct  Raft__Client__V1__ReadRestRequest
+{
+  ProtobufCMessage base;
+  uint64_t rest;
+};
+#define RAFT__CLIENT__V1__READ_REST_REQUEST__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&raft__client__v1__read_rest_request__descriptor) \
+    , 0 }
 
 
 /* Raft__Client__V1__SessionRequest methods */
@@ -714,6 +814,101 @@ Raft__Client__V1__AskResponse *
 void   raft__client__v1__ask_response__free_unpacked
                      (Raft__Client__V1__AskResponse *message,
                       ProtobufCAllocator *allocator);
+/* Raft__Client__V1__ProposeBatchRequest methods */
+void   raft__client__v1__propose_batch_request__init
+                     (Raft__Client__V1__ProposeBatchRequest         *message);
+size_t raft__client__v1__propose_batch_request__get_packed_size
+                     (const Raft__Client__V1__ProposeBatchRequest   *message);
+size_t raft__client__v1__propose_batch_request__pack
+                     (const Raft__Client__V1__ProposeBatchRequest   *message,
+                      uint8_t             *out);
+size_t raft__client__v1__propose_batch_request__pack_to_buffer
+                     (const Raft__Client__V1__ProposeBatchRequest   *message,
+                      ProtobufCBuffer     *buffer);
+Raft__Client__V1__ProposeBatchRequest *
+       raft__client__v1__propose_batch_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   raft__client__v1__propose_batch_request__free_unpacked
+                     (Raft__Client__V1__ProposeBatchRequest *message,
+                      ProtobufCAllocator *allocator);
+/* Raft__Client__V1__AskBatchRequest methods */
+void   raft__client__v1__ask_batch_request__init
+                     (Raft__Client__V1__AskBatchRequest         *message);
+size_t raft__client__v1__ask_batch_request__get_packed_size
+                     (const Raft__Client__V1__AskBatchRequest   *message);
+size_t raft__client__v1__ask_batch_request__pack
+                     (const Raft__Client__V1__AskBatchRequest   *message,
+                      uint8_t             *out);
+size_t raft__client__v1__ask_batch_request__pack_to_buffer
+                     (const Raft__Client__V1__AskBatchRequest   *message,
+                      ProtobufCBuffer     *buffer);
+Raft__Client__V1__AskBatchRequest *
+       raft__client__v1__ask_batch_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   raft__client__v1__ask_batch_request__free_unpacked
+                     (Raft__Client__V1__AskBatchRequest *message,
+                      ProtobufCAllocator *allocator);
+/* Raft__Client__V1__BatchResponse methods */
+void   raft__client__v1__batch_response__init
+                     (Raft__Client__V1__BatchResponse         *message);
+size_t raft__client__v1__batch_response__get_packed_size
+                     (const Raft__Client__V1__BatchResponse   *message);
+size_t raft__client__v1__batch_response__pack
+                     (const Raft__Client__V1__BatchResponse   *message,
+                      uint8_t             *out);
+size_t raft__client__v1__batch_response__pack_to_buffer
+                     (const Raft__Client__V1__BatchResponse   *message,
+                      ProtobufCBuffer     *buffer);
+Raft__Client__V1__BatchResponse *
+       raft__client__v1__batch_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   raft__client__v1__batch_response__free_unpacked
+                     (Raft__Client__V1__BatchResponse *message,
+                      ProtobufCAllocator *allocator);
+/* Raft__Client__V1__BatchFailure methods */
+void   raft__client__v1__batch_failure__init
+                     (Raft__Client__V1__BatchFailure         *message);
+size_t raft__client__v1__batch_failure__get_packed_size
+                     (const Raft__Client__V1__BatchFailure   *message);
+size_t raft__client__v1__batch_failure__pack
+                     (const Raft__Client__V1__BatchFailure   *message,
+                      uint8_t             *out);
+size_t raft__client__v1__batch_failure__pack_to_buffer
+                     (const Raft__Client__V1__BatchFailure   *message,
+                      ProtobufCBuffer     *buffer);
+Raft__Client__V1__BatchFailure *
+       raft__client__v1__batch_failure__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   raft__client__v1__batch_failure__free_unpacked
+                     (Raft__Client__V1__BatchFailure *message,
+                      ProtobufCAllocator *allocator);
+/* Raft__Client__V1__ReadRestRequest methods */
+void   raft__client__v1__read_rest_request__init
+                     (Raft__Client__V1__ReadRestRequest         *message);
+size_t raft__client__v1__read_rest_request__get_packed_size
+                     (const Raft__Client__V1__ReadRestRequest   *message);
+size_t raft__client__v1__read_rest_request__pack
+                     (const Raft__Client__V1__ReadRestRequest   *message,
+                      uint8_t             *out);
+size_t raft__client__v1__read_rest_request__pack_to_buffer
+                     (const Raft__Client__V1__ReadRestRequest   *message,
+                      ProtobufCBuffer     *buffer);
+Raft__Client__V1__ReadRestRequest *
+       raft__client__v1__read_rest_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   raft__client__v1__read_rest_request__free_unpacked
+                     (Raft__Client__V1__ReadRestRequest *message,
+                      ProtobufCAllocator *allocator);
 /* --- per-message closures --- */
 
 typedef void (*Raft__Client__V1__SessionRequest_Closure)
@@ -770,6 +965,21 @@ typedef void (*Raft__Client__V1__AskRequest_Closure)
 typedef void (*Raft__Client__V1__AskResponse_Closure)
                  (const Raft__Client__V1__AskResponse *message,
                   void *closure_data);
+typedef void (*Raft__Client__V1__ProposeBatchRequest_Closure)
+                 (const Raft__Client__V1__ProposeBatchRequest *message,
+                  void *closure_data);
+typedef void (*Raft__Client__V1__AskBatchRequest_Closure)
+                 (const Raft__Client__V1__AskBatchRequest *message,
+                  void *closure_data);
+typedef void (*Raft__Client__V1__BatchResponse_Closure)
+                 (const Raft__Client__V1__BatchResponse *message,
+                  void *closure_data);
+typedef void (*Raft__Client__V1__BatchFailure_Closure)
+                 (const Raft__Client__V1__BatchFailure *message,
+                  void *closure_data);
+typedef void (*Raft__Client__V1__ReadRestRequest_Closure)
+                 (const Raft__Client__V1__ReadRestRequest *message,
+                  void *closure_data);
 
 /* --- services --- */
 
@@ -796,6 +1006,11 @@ extern const ProtobufCMessageDescriptor raft__client__v1__propose_request__descr
 extern const ProtobufCMessageDescriptor raft__client__v1__propose_response__descriptor;
 extern const ProtobufCMessageDescriptor raft__client__v1__ask_request__descriptor;
 extern const ProtobufCMessageDescriptor raft__client__v1__ask_response__descriptor;
+extern const ProtobufCMessageDescriptor raft__client__v1__propose_batch_request__descriptor;
+extern const ProtobufCMessageDescriptor raft__client__v1__ask_batch_request__descriptor;
+extern const ProtobufCMessageDescriptor raft__client__v1__batch_response__descriptor;
+extern const ProtobufCMessageDescriptor raft__client__v1__batch_failure__descriptor;
+extern const ProtobufCMessageDescriptor raft__client__v1__read_rest_request__descriptor;
 
 PROTOBUF_C__END_DECLS
 

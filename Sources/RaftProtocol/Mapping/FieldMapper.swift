@@ -4,7 +4,7 @@ package import RaftTransport
 package final class FieldMapper {
     package typealias Pointer<Pointee> = UnsafeMutablePointer<Pointee>?
 
-    private let isDecoding: Bool
+    let isDecoding: Bool
     /// Outgoing messages are limited before they are built.
     private let arena = MessageArena(budget: .max)
     /// Set it to make decoding fail.

@@ -175,6 +175,11 @@ enum ClientTargets {
         Kind(
             HeldResponse.self,
             HeldResponse(node: 2, items: [.init(id: "a", group: "g", kind: "query", key: "k", text: "t")])),
+        Kind(ProposeBatchRequest.self, ProposeBatchRequest(commands: [[1, 2], []], sessions: [session, session])),
+        Kind(AskBatchRequest.self, AskBatchRequest(names: ["q", "r"], queries: [[1], []], consistency: .lease)),
+        Kind(
+            BatchResponse.self, BatchResponse(results: [.success([1]), .failure(RPCStatus(refusing: "no"))], rest: 7)),
+        Kind(ReadRestRequest.self, ReadRestRequest(rest: 7)),
     ]
 
     /// Watch messages, outputs of session commands, and the records of a snapshot. The records arrive in chunks and
@@ -312,6 +317,10 @@ extension ProposeRequest: ClientMessage {}
 extension ProposeResponse: ClientMessage {}
 extension AskRequest: ClientMessage {}
 extension AskResponse: ClientMessage {}
+extension ProposeBatchRequest: ClientMessage {}
+extension AskBatchRequest: ClientMessage {}
+extension BatchResponse: ClientMessage {}
+extension ReadRestRequest: ClientMessage {}
 extension AwaitCopiesRequest: ClientMessage {}
 extension InGroupRequest: ClientMessage {}
 extension ListGroupsRequest: ClientMessage {}
