@@ -4,8 +4,8 @@
 /// decides, on any thread, so give all members the same rules.
 public struct ClientRules<Machine: StateMachine>: Sendable {
     private(set) var allowsCommand: (@Sendable (_ group: String, Machine.Command, Principal) -> Bool)?
-    /// By their names. Each knows the type of its query.
-    private(set) var queries: [String: @Sendable (MachineCall<Machine>, AskRequest) throws -> Void] = [:]
+    /// By their names.
+    private(set) var queries: [String: AllowedQuery<Machine>] = [:]
     private var types: [String: ObjectIdentifier] = [:]
     /// A name that two types of query have.
     private var ambiguousName: String?
@@ -13,6 +13,8 @@ public struct ClientRules<Machine: StateMachine>: Sendable {
     package var check: (@Sendable (_ group: String, Machine.Command) -> String?)?
     /// Returns why a host refuses every call for a group of this name.
     package var refusalOfGroup: (@Sendable (_ name: String) -> String?)?
+    /// Whether decoding a command refuses all that the command cannot hold, so that a client's bytes can enter the log.
+    var decodesStrictly = false
     /// For rules that the library has made, where the program lists its queries elsewhere.
     var remedyForUnknownQuery: String?
 
@@ -53,6 +55,6 @@ public struct ClientRules<Machine: StateMachine>: Sendable {
     ) where Asked.Machine == Machine {
         let other = types.updateValue(ObjectIdentifier(type), forKey: type.queryName)
         if let other, other != ObjectIdentifier(type) { ambiguousName = type.queryName }
-        queries[type.queryName] = { try $0.answer($1, isAllowed) }
+        queries[type.queryName] = AllowedQuery(isAllowed)
     }
 }

@@ -7,10 +7,11 @@ final class MachineService<Machine: StateMachine>: Sendable {
     /// Nil if outputs cannot be sent.
     let outputs = OutputCodec<Machine.Output>.found
     let audit: AuditLog
+    let kept: KeptResults
 
     init(_ rules: ClientRules<Machine>, _ shared: SharedServices, isForHosts: Bool = false) {
         (self.rules, self.isForHosts) = (rules, isForHosts)
-        audit = shared.audit
+        (audit, kept) = (shared.audit, KeptResults(shared.loop))
     }
 
     /// - Parameters:
@@ -19,8 +20,11 @@ final class MachineService<Machine: StateMachine>: Sendable {
     func serve(_ call: ServerCall, on node: any ServingNode<Machine>, group: String = "", loop: any Loop) {
         let own = MachineCall(call: call, node: node, group: group, service: self, loop: loop)
         switch call.method.id {
-        case ClientMethods.propose.id: loop.post(Block { own.failing { try own.propose() } })
-        case ClientMethods.ask.id, ClientMethods.awaitChange.id: loop.post(Block { own.failing { try own.ask() } })
+        case ClientMethods.propose.id, ClientMethods.proposeBatch.id:
+            loop.post(Block { own.failing { try own.propose() } })
+        case ClientMethods.ask.id, ClientMethods.askBatch.id, ClientMethods.awaitChange.id:
+            loop.post(Block { own.failing { try own.ask() } })
+        case ClientMethods.readRest.id: loop.post(Block { [kept] in own.failing { try kept.serve(call) } })
         default: own.failing { try own.serveSession() }
         }
     }
@@ -28,7 +32,9 @@ final class MachineService<Machine: StateMachine>: Sendable {
 
 extension ClientMethods {
     /// The methods of ``MachineService``.
-    static let ofMachines = [propose, ask, awaitChange, registerSession, keepSession, closeSession]
+    static let ofMachines = [
+        propose, proposeBatch, ask, askBatch, awaitChange, readRest, registerSession, keepSession, closeSession,
+    ]
 }
 
 extension ServiceTable {

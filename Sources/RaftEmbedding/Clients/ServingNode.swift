@@ -18,9 +18,11 @@ package protocol ServingNode<Served>: AnyObject, Sendable {
     /// What waits for an operator.
     var problem: String? { get }
 
+    /// - Parameter encode: for outputs that are not stored.
     func propose(
-        _ command: Served.Command, for caller: String?, options: ProposalOptions,
-        completion: @escaping @Sendable (Result<Served.Output, RaftError>) -> Void)
+        _ commands: [EncodedCommand], for caller: String?, options: ProposalOptions,
+        encode: @escaping @Sendable (Served.Output) -> [UInt8],
+        completion: @escaping @Sendable ([EncodedReply]) -> Void)
 
     /// - Parameter scope: what the audit log says before an action.
     func adminServices(_ shared: SharedServices, scope: String) -> MachineServices
@@ -37,9 +39,10 @@ extension RaftNode: ServingNode {
     package var problem: String? { nil }
 
     package func propose(
-        _ command: Machine.Command, for caller: String?, options: ProposalOptions,
-        completion: @escaping @Sendable (Result<Machine.Output, RaftError>) -> Void
-    ) { propose(command, options: options, completion: completion) }
+        _ commands: [EncodedCommand], for caller: String?, options: ProposalOptions,
+        encode: @escaping @Sendable (Machine.Output) -> [UInt8],
+        completion: @escaping @Sendable ([EncodedReply]) -> Void
+    ) { propose(commands, options: options, encode: { .success(encode($0)) }, completion: completion) }
 
     package func adminServices(_ shared: SharedServices, scope: String) -> MachineServices { MachineServices() }
 }

@@ -70,11 +70,11 @@ final class TransportMetrics: Sendable {
     func refused(_ rule: RefusalRule) { refusals[rule]?.increment() }
 
     /// - Parameter method: nil for a call with an unknown method number.
-    func ended(_ method: Method?, _ code: RPCStatus.Code) {
+    func ended(_ method: Method?, _ code: RPCStatus.Code, count: Int = 1) {
         let key = Self.key(method, code)
         let counter = calls.withLock { calls in
             if let last = calls.last, last.key == key {
-                last.ending.count &+= 1
+                last.ending.count &+= UInt64(count)
                 return last.ending.counter
             }
             let ending =
@@ -85,12 +85,12 @@ final class TransportMetrics: Sendable {
                         label: "raft_requests",
                         dimensions: [("method", method?.name ?? "none"), ("status", "\(code)")],
                         factory: factory))
-            ending.count &+= 1
+            ending.count &+= UInt64(count)
             calls.endings[key] = ending
             calls.last = (key, ending)
             return ending.counter
         }
-        counter.increment()
+        counter.increment(by: count)
     }
 
     /// Records how long an answered call took.

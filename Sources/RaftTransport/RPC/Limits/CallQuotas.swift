@@ -54,18 +54,24 @@ final class CallQuota: Sendable {
 
     deinit { owner.forget(principal) }
 
-    /// Reserves a slot for one more call. It must be given back exactly once; a ``CallSlot`` does so automatically.
+    /// Reserves slots for more calls. Each must be given back exactly once; a ``CallSlot`` does so automatically.
     ///
     /// - Returns: false when the caller has reached its limit.
-    func take() -> Bool {
-        guard counter.atWork.add(1, ordering: .relaxed).newValue <= maximum else {
-            releaseSlot()
+    func take(_ count: Int = 1) -> Bool {
+        guard counter.atWork.add(count, ordering: .relaxed).newValue <= maximum else {
+            releaseSlot(count)
             return false
         }
         return true
     }
 
-    func releaseSlot() { counter.atWork.subtract(1, ordering: .relaxed) }
+    func releaseSlot(_ count: Int = 1) { counter.atWork.subtract(count, ordering: .relaxed) }
+
+    var refusal: RPCStatus {
+        RPCStatus(
+            .resourceExhausted,
+            "\(maximum) calls are in progress for \(principal) over all its connections; wait for some to end")
+    }
 }
 
 /// The quota slot of a stream. It is given back when the last reference is released, even if the caller or its

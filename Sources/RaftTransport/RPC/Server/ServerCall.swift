@@ -17,9 +17,10 @@ public final class ServerCall: Sendable {
     private let outbox: Outbox
     private let deadline: NIODeadline
     private let cancelled = Atomic<Bool>(false)
-    /// The caller's quota. The call uses one slot of it until it is answered or released.
+    /// The caller's quota. The call uses its slots until it is answered or released.
     private let share: CallQuota?
     private let hasReleasedSlot = Atomic<Bool>(false)
+    private let batchCount = Atomic(1)
     /// The call that arrived, if this one was made from it. Answering this call answers that one.
     private let original: ServerCall?
     /// The span of this call, if it is traced. It ends with the answer.
@@ -96,7 +97,20 @@ public final class ServerCall: Sendable {
 
     private func releaseSlot() {
         guard let share, !hasReleasedSlot.exchange(true, ordering: .relaxed) else { return }
-        share.releaseSlot()
+        share.releaseSlot(callCount)
+    }
+
+    /// More than 1 for a batch.
+    var callCount: Int { batchCount.load(ordering: .relaxed) }
+
+    /// Makes a batch count as so many calls, in the metrics and in its caller's quota. Call it once, before the answer.
+    ///
+    /// - Throws: `resourceExhausted` if the quota has no room for them.
+    package func count(as count: Int) throws(RPCStatus) {
+        if let original { return try original.count(as: count) }
+        guard count > 1 else { return }
+        if let share, !share.take(count - 1) { throw share.refusal }
+        batchCount.store(count, ordering: .relaxed)
     }
 
     /// Whether no one waits for the answer any more: the caller cancelled, its deadline passed, or its connection is

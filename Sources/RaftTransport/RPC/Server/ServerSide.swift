@@ -112,12 +112,7 @@ final class ServerSide: ConnectionSide {
                 .resourceExhausted,
                 "\(open.count + abandoned.count) calls are in progress for this connection; wait for some to end")
         }
-        if let share, !share.take() {
-            return RPCStatus(
-                .resourceExhausted,
-                "\(share.maximum) calls are in progress for \(connection.principal) over all its connections; wait for some to end"
-            )
-        }
+        if let share, !share.take() { return share.refusal }
         func makeCall() -> ServerCall {
             let call = ServerCall(
                 method, principal: connection.principal, request: bytes, timeoutMilliseconds: timeout, stream: stream,
@@ -182,7 +177,7 @@ final class ServerSide: ConnectionSide {
             guard case .call(let current)? = open[call.stream], current === call else { return }
             open[call.stream] = nil
             let code: RPCStatus.Code = if case .failure(let status) = result { status.code } else { .ok }
-            metrics?.ended(call.method, code)
+            metrics?.ended(call.method, code, count: call.callCount)
             answerCount &+= 1
             // The last use is only needed while nothing is open.
             if open.isEmpty || answerCount % TransportMetrics.callsPerTiming == 0 {

@@ -1,0 +1,33 @@
+/// A type of query that clients may ask, without that type.
+struct AllowedQuery<Machine: StateMachine>: Sendable {
+    /// Returns how to encode the answer, which need not be on the state machine's thread; nil if the client has it.
+    typealias Answering = @Sendable (borrowing Machine) throws -> Encoding?
+    typealias Encoding = @Sendable () throws -> [UInt8]
+
+    let subject: @Sendable (_ query: [UInt8]) -> TrapSubject
+    /// Decodes a query and asks whether the caller may ask it.
+    let admit: @Sendable (AskRequest, MachineCall<Machine>) throws -> Answering
+
+    init<Asked: Query>(_ isAllowed: @escaping @Sendable (String, Asked, Principal) -> Bool)
+    where Asked.Machine == Machine {
+        subject = { TrapSubject(query: $0, of: Asked.self) }
+        admit = { request, call in
+            let query = try call.reading("query") {
+                try CodedValue.message(Asked.self, from: request.query, isStrict: true)
+            }
+            guard call.service.isForHosts || isAllowed(call.group, query, call.call.principal) else {
+                throw call.denial("ask this \(request.name)")
+            }
+            let known: Asked.Answer? = try call.reading("known answer") {
+                request.known.isEmpty
+                    ? nil : .some(try CodedValue.message(Asked.Answer.self, from: request.known, isStrict: false))
+            }
+            return { [knownBytes = request.known] machine in
+                let answer = try query.answer(from: machine)
+                // An answer with NaN, or with a property that is not coded, differs from its own decoded form.
+                if let known, answer == known || (try? CodedValue.message(answer)) == knownBytes { return nil }
+                return { try CodedValue.message(answer) }
+            }
+        }
+    }
+}

@@ -1,0 +1,112 @@
+extension MachineCall {
+    func propose() throws(RPCStatus) {
+        guard acceptsCommands, let outputs = service.outputs else { throw denial("send commands") }
+        let requests = try commands()
+        try call.count(as: requests.count)
+        let (traps, responder) = (node.traps, responder)
+        let scope = BatchScope(count: requests.count, traps) { [caller] in
+            TrapSubject(requests[$0].command[...], of: Machine.Command.self).from(caller)
+        }
+        var (commands, refusals): ([EncodedCommand], [RPCStatus?]) = ([], [])
+        commands.reserveCapacity(requests.count)
+        refusals.reserveCapacity(requests.count)
+        scope.run(refusingThrough: responder) {
+            node.codingCommands {
+                for (position, request) in requests.enumerated() {
+                    scope.enter(position)
+                    do throws(RPCStatus) {
+                        if let held = traps?.refusal(of: request.command[...], Machine.Command.self) {
+                            throw RPCStatus(held)
+                        }
+                        commands.append(try admit(request))
+                        refusals.append(nil)
+                    } catch {
+                        refusals.append(error)
+                    }
+                }
+            }
+        }
+        let options = ProposalOptions(call, forwards: requests.first?.forwards ?? false)
+        node.propose(commands, for: caller, options: options, encode: outputs.encode) {
+            [refusals, loop] replies in
+            // Stored replies need none of the program's code, and so no other thread.
+            if replies.allSatisfy({ if case .stored = $0 { true } else { false } }) {
+                return responder.respond(replies, besides: refusals, scope)
+            }
+            loop.post(
+                Block {
+                    scope.run(refusingThrough: nil) {
+                        DataForm.$allowsBytes.withValue(.always) {
+                            responder.respond(replies, besides: refusals, scope)
+                        }
+                    }
+                })
+        }
+    }
+
+    private func commands() throws(RPCStatus) -> [ProposeRequest] {
+        guard call.method.id == ClientMethods.proposeBatch.id else {
+            return [try ProposeRequest(decoding: call.request)]
+        }
+        let batch = try ProposeBatchRequest(decoding: call.request)
+        return zip(batch.commands, batch.sessions).map { ProposeRequest(command: $0, session: $1, forwards: false) }
+    }
+
+    /// Decodes a command, asks whether the caller may send it, and returns it as it enters the log.
+    private func admit(_ request: ProposeRequest) throws(RPCStatus) -> EncodedCommand {
+        let command = try reading("command") { try decode(request.command) }
+        if let reason = service.rules.check?(group, command) { throw RPCStatus(refusing: reason) }
+        guard service.isForHosts || service.rules.allowsCommand?(group, command, call.principal) == true else {
+            throw denial("send this command")
+        }
+        let isFit = service.rules.decodesStrictly && node.readsClientsForm
+        let bytes = isFit ? request.command : try encode(command, decodedFrom: request.command)
+        return EncodedCommand(bytes, requiredVersion: command.requiredVersion, session: request.session)
+    }
+
+    /// As in the log, a program's decoder gets a slice that does not begin at index 0.
+    private func decode(_ bytes: [UInt8]) throws -> Machine.Command {
+        try Machine.Command(decoding: service.rules.decodesStrictly ? bytes[...] : ([0] + bytes).dropFirst())
+    }
+
+    /// A program's decoder may ignore a part of a client's bytes that a member with another release would read.
+    private func encode(_ command: Machine.Command, decodedFrom given: [UInt8]) throws(RPCStatus) -> [UInt8] {
+        var bytes: [UInt8] = []
+        command.encode(into: &bytes)
+        guard bytes != given, !command.isCertainlyDecodable else { return bytes }
+        do { _ = try decode(bytes) } catch {
+            throw RPCStatus(RaftError(undecodable: Machine.Command.self, error, byteCount: bytes.count))
+        }
+        return bytes
+    }
+}
+
+extension Responder {
+    /// - Parameter refusals: for each command of the batch; nil for those that have a reply.
+    fileprivate func respond(_ replies: [EncodedReply], besides refusals: [RPCStatus?], _ scope: BatchScope) {
+        var next = 0
+        respond(count: refusals.count) { position in
+            if let refusal = refusals[position] { return .failure(refusal) }
+            defer { next += 1 }
+            scope.enter(position)
+            return replies[next].bytes.mapError { RPCStatus($0) }
+        }
+    }
+}
+
+extension EncodedReply {
+    fileprivate var bytes: Result<[UInt8], RaftError> {
+        let result: Result<[UInt8], RaftError> =
+            switch self {
+            case .stored(let bytes): .success(Array(bytes))
+            case .unencoded(let encode): encode()
+            case .failure(let error): .failure(error)
+            }
+        guard case .success(let bytes) = result, bytes.count > Responder.maximumResultBytes else { return result }
+        return .failure(
+            RaftError(
+                .replyDropped,
+                "the command was applied, but its output has \(bytes.count) bytes, the limit is \(Responder.maximumResultBytes); return less",
+                outcome: .unknown))
+    }
+}
