@@ -84,10 +84,8 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
     public func read<Asked: Query>(
         _ query: Asked, _ consistency: ReadConsistency = .linearizable, timeout: Duration? = nil
     ) async throws(RaftClientError) -> Asked.Answer where Asked.Machine == Machine {
-        try Self.answer(
-            to: query,
-            in: try await client.router(of: groupName).ask(Self.request(query, consistency), timeout: timeout)
-        ).value
+        let request = try Self.request(query, consistency)
+        return try Self.answer(to: query, in: await client.router(of: groupName).answer(to: request, timeout: timeout))
     }
 
     /// Waits until the answer to a query meets a condition. The node sends an answer only when it has changed.
@@ -103,7 +101,7 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
         var last: AskResponse?
         while true {
             let next = try await change(of: Self.request(query, consistency), after: last, until: deadline)
-            let answer = try Self.answer(to: query, in: next)
+            let answer = Observed(try Self.answer(to: query, in: next.answer), at: next.index)
             if condition(answer.value) { return answer }
             last = next
         }
@@ -121,7 +119,7 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
                 let next = try await change(
                     of: Self.request(query, consistency), after: last.withLock { $0 }, until: nil)
                 last.withLock { $0 = next }
-                return try Self.answer(to: query, in: next)
+                return Observed(try Self.answer(to: query, in: next.answer), at: next.index)
             } catch {
                 guard error.code == .cancelled else { throw error }
                 return nil
@@ -168,13 +166,8 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
         }
     }
 
-    private static func answer<Asked: Query>(to _: Asked, in response: AskResponse) throws(RaftClientError) -> Observed<
-        Asked.Answer
-    > {
-        do {
-            return Observed(
-                try CodedValue.message(Asked.Answer.self, from: response.answer, isStrict: false), at: response.index)
-        } catch {
+    private static func answer<Asked: Query>(to _: Asked, in bytes: [UInt8]) throws(RaftClientError) -> Asked.Answer {
+        do { return try CodedValue.message(Asked.Answer.self, from: bytes, isStrict: false) } catch {
             throw RaftClientError(.refused, "the answer to \(Asked.queryName) cannot be read: \(error)")
         }
     }

@@ -27,7 +27,7 @@ extension NodeID {
     }
 }
 
-private final class PeerChannel: ChannelWrapper {
+private final class PeerChannel: ChannelWrapper, DirectChannel {
     let base: any Channel
     /// An empty host takes that of the others after its start.
     private let generation: @Sendable () -> UInt64
@@ -36,7 +36,17 @@ private final class PeerChannel: ChannelWrapper {
         (self.base, self.generation) = (base, generation)
     }
 
+    var direct: (any DirectChannel)? { base.direct == nil ? nil : self }
     func close() async { await base.close() }
+
+    func call(
+        _ method: Method, _ request: [UInt8], timeout: Duration, endsInDoubt: Bool,
+        completion: @escaping @Sendable (Result<[UInt8], RPCStatus>) -> Void
+    ) {
+        base.direct?.call(
+            HostWire.inGroup, InGroupRequest.adding(generation: generation(), to: request), timeout: timeout,
+            endsInDoubt: endsInDoubt, completion: completion)
+    }
 
     func call(_ method: Method, _ request: [UInt8], timeout: Duration, endsInDoubt: Bool) async throws(RPCStatus)
         -> [UInt8]
@@ -46,9 +56,13 @@ private final class PeerChannel: ChannelWrapper {
             if error.code == .unimplemented {
                 throw RPCStatus(RaftError(.unavailable, "its release takes no calls from other hosts; upgrade it"))
             }
-            guard var detail = error.detail, let leader = detail.leader?.id else { throw error }
-            detail.leader = LeaderHint(id: leader, address: leader.endpoint)
-            throw RPCStatus(error.code, error.message, details: detail.encoded())
+            throw translated(error)
         }
+    }
+
+    func translated(_ status: RPCStatus) -> RPCStatus {
+        guard var detail = status.detail, let leader = detail.leader?.id else { return status }
+        detail.leader = LeaderHint(id: leader, address: leader.endpoint)
+        return RPCStatus(status.code, status.message, details: detail.encoded())
     }
 }

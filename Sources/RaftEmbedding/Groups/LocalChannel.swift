@@ -1,11 +1,12 @@
 /// Makes calls within the process. The handlers keep the timeouts.
-final class LocalChannel: Channel {
+final class LocalChannel: Channel, DirectChannel {
     private typealias Answer = Result<[UInt8], RPCStatus>
+    private struct Caller { let completion: @Sendable (Answer) -> Void }
     private struct State {
         /// Nil once the channel is closed.
         var service: DirectService?
         var lastNumber = 0
-        var waiting: [Int: CheckedContinuation<Answer, Never>] = [:]
+        var waiting: [Int: Caller] = [:]
     }
     private let state: Locked<State>
 
@@ -14,24 +15,15 @@ final class LocalChannel: Channel {
     var isOpen: Bool { state.withLock { $0.service != nil } }
     var isInDoubt: Bool { false }
     var roundTrip: Duration? { .zero }
+    var direct: (any DirectChannel)? { self }
 
     func call(_ method: Method, _ request: [UInt8], timeout: Duration) async throws(RPCStatus) -> [UInt8] {
-        let number = state.withLock { state in
-            state.lastNumber += 1
-            return state.lastNumber
-        }
+        let number = nextNumber()
         let answer: Answer = await withTaskCancellationHandler {
-            await withCheckedContinuation { caller in
-                let service = state.withLock { state -> DirectService? in
-                    guard !Task.isCancelled, let service = state.service else { return nil }
-                    state.waiting[number] = caller
-                    return service
-                }
-                guard let service else {
-                    let status = RPCStatus(.cancelled, "the caller cancelled, or the host has stopped", wasSent: false)
-                    return caller.resume(returning: .failure(status))
-                }
-                service.call(method, request, timeout: timeout) { self.end(number, $0) }
+            await withCheckedContinuation { task in
+                begin(
+                    number, method, request, timeout, unless: { Task.isCancelled },
+                    Caller { task.resume(returning: $0) })
             }
         } onCancel: {
             end(number, .failure(RPCStatus(.cancelled, "the caller cancelled")))
@@ -39,13 +31,43 @@ final class LocalChannel: Channel {
         return try answer.get()
     }
 
+    func call(
+        _ method: Method, _ request: [UInt8], timeout: Duration, endsInDoubt: Bool,
+        completion: @escaping @Sendable (Result<[UInt8], RPCStatus>) -> Void
+    ) {
+        begin(nextNumber(), method, request, timeout, unless: { false }, Caller(completion: completion))
+    }
+
+    private func nextNumber() -> Int {
+        state.withLock { state in
+            state.lastNumber += 1
+            return state.lastNumber
+        }
+    }
+
+    private func begin(
+        _ number: Int, _ method: Method, _ request: [UInt8], _ timeout: Duration, unless isCancelled: () -> Bool,
+        _ caller: Caller
+    ) {
+        let service = state.withLock { state -> DirectService? in
+            guard !isCancelled(), let service = state.service else { return nil }
+            state.waiting[number] = caller
+            return service
+        }
+        guard let service else {
+            let status = RPCStatus(.cancelled, "the caller cancelled, or the host has stopped", wasSent: false)
+            return caller.completion(.failure(status))
+        }
+        service.call(method, request, timeout: timeout) { self.end(number, $0) }
+    }
+
     private func end(_ number: Int, _ answer: Answer) {
-        state.withLock { $0.waiting.removeValue(forKey: number) }?.resume(returning: answer)
+        state.withLock { $0.waiting.removeValue(forKey: number) }?.completion(answer)
     }
 
     func close() {
         for caller in state.withLock({ exchange(&$0, with: State()) }).waiting.values {
-            caller.resume(returning: .failure(RPCStatus(.unavailable, "the host has stopped")))
+            caller.completion(.failure(RPCStatus(.unavailable, "the host has stopped")))
         }
     }
 

@@ -6,7 +6,7 @@ package import RaftTransport
 
 extension CallRouter {
     /// A failed first attempt.
-    package struct FailedAttempt {
+    package struct FailedAttempt: Sendable {
         let endpoint: String
         let status: RPCStatus
         /// When the whole call began.
@@ -172,7 +172,7 @@ extension CallRouter {
 
     /// Tells a distant leader which member is nearest to this client. A lost report does not matter.
     private func reportWrites(now: Duration) {
-        guard let report = directory.withLock({ $0.takeReport(now: now) }),
+        guard !isOfGroup, let report = directory.withLock({ $0.takeReport(now: now) }),
             let nearest = pool.openChannel(to: report.nearest, purpose: .client)?.node,
             let leader = pool.openChannel(to: report.leader, purpose: .client)?.direct
         else { return }
@@ -197,12 +197,12 @@ extension CallRouter {
     }
 
     /// Remembers the leader. Neither a read nor a forwarded write proves that the node leads.
-    package func note(_ place: NodeFinder.Place, served method: Method, isRead: Bool) {
+    package func note(_ place: NodeFinder.Place, served method: Method, isRead: Bool, count: Int = 1) {
         let isWrite = ClientMethods.canForward(method)
         guard !isRead, !place.forwards, !(options.forwardsWrites && isWrite) else { return }
         directory.withLock { directory in
             directory.leads(place.endpoint)
-            if isWrite { directory.reports.noteWrite() }
+            if isWrite { directory.reports.noteWrite(count: UInt32(count)) }
         }
     }
 

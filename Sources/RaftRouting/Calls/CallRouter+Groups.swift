@@ -48,18 +48,32 @@ private struct Borrower: Connector {
     }
 }
 
-private final class BorrowedChannel: ChannelWrapper {
+private final class BorrowedChannel: ChannelWrapper, DirectChannel {
     let base: any Channel
     private let group: String
 
     init(_ group: String, _ base: any Channel) { (self.group, self.base) = (group, base) }
 
+    var direct: (any DirectChannel)? { base.direct == nil ? nil : self }
     func close() {}
+
+    private func inGroup(_ method: Method, _ request: [UInt8]) -> [UInt8] {
+        InGroupRequest(group: group, method: UInt32(method.id), request: request).encoded()
+    }
+
+    func call(
+        _ method: Method, _ request: [UInt8], timeout: Duration, endsInDoubt: Bool,
+        completion: @escaping @Sendable (Result<[UInt8], RPCStatus>) -> Void
+    ) {
+        base.direct?.call(
+            ClientMethods.callGroup, inGroup(method, request), timeout: timeout, endsInDoubt: endsInDoubt,
+            completion: completion)
+    }
 
     func call(_ method: Method, _ request: [UInt8], timeout: Duration, endsInDoubt: Bool) async throws(RPCStatus)
         -> [UInt8]
     {
-        let inner = InGroupRequest(group: group, method: UInt32(method.id), request: request).encoded()
+        let inner = inGroup(method, request)
         do {
             return try await base.call(ClientMethods.callGroup, inner, timeout: timeout, endsInDoubt: endsInDoubt)
         } catch {

@@ -24,6 +24,8 @@ package final class CallRouter: Sendable {
     private let hasClosed = Locked(false)
     /// The routers of the groups that this client has called; nil once it is closed.
     let groups = Locked<[String: CallRouter]?>([:])
+    let isOfGroup: Bool
+    let lanes: Lanes
 
     /// - Parameter name: for hosts of many groups, the group that gets the calls.
     package convenience init(
@@ -56,6 +58,8 @@ package final class CallRouter: Sendable {
         self.clock = clock
         self.random = random
         self.executor = executor
+        isOfGroup = parent != nil
+        lanes = Lanes(attemptTimeout: options.readAttemptTimeout)
         let directory = Locked(EndpointDirectory(endpoints: endpoints, usesAll: options.spreadsReads))
         self.directory = directory
         leaderSearch = LeaderSearch(on: executor, sharing: parent?.leaderSearch)
@@ -129,17 +133,8 @@ package final class CallRouter: Sendable {
             }]
     }
 
-    // The calls for a program's own state machine. They find the leader, repeat and use sessions like those for keys.
-
-    package func propose(_ command: [UInt8], timeout: Duration?) async throws(RaftClientError) -> [UInt8] {
-        try await write(ClientMethods.propose, timeout) {
-            ProposeRequest(command: command, session: $0, forwards: options.forwardsWrites).encoded()
-        } decode: { bytes throws(RPCStatus) in
-            try ProposeResponse(decoding: bytes).output
-        }
-    }
-
-    /// With a known answer, the node waits for another one, for up to ``ClientMethods/longestPoll``.
+    /// Asks a query in a call of its own. With a known answer, the node waits for another one, for up to
+    /// ``ClientMethods/longestPoll``.
     package func ask(_ request: AskRequest, timeout: Duration?) async throws(RaftClientError) -> AskResponse {
         try await call(
             request.known.isEmpty ? ClientMethods.ask : ClientMethods.awaitChange, request.encoded(), isRead: true,

@@ -12,6 +12,7 @@ extension ChannelWrapper {
     package var isInDoubt: Bool { base.isInDoubt }
     package var roundTrip: Duration? { base.roundTrip }
     package var node: NodeID? { base.node }
+    package func translated(_ status: RPCStatus) -> RPCStatus { base.translated(status) }
 
     package func openStream(_ method: Method, _ listener: any ClientStreamListener) -> any ClientStream {
         base.openStream(method, listener)

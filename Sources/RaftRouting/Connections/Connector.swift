@@ -32,10 +32,13 @@ package protocol Channel: AnyObject, Sendable {
     func close() async
     /// The same connection for calls without a task; nil if it does not support them.
     var direct: (any DirectChannel)? { get }
+    /// Returns a status of ``direct``, or of a call in a batch, with the endpoint by which this client knows the leader.
+    func translated(_ status: RPCStatus) -> RPCStatus
 }
 
 extension Channel {
     package var direct: (any DirectChannel)? { nil }
+    package func translated(_ status: RPCStatus) -> RPCStatus { status }
     package var failure: RPCStatus? { nil }
     package var roundTrip: Duration? { nil }
     package var node: NodeID? { nil }
@@ -48,7 +51,7 @@ extension Channel {
 
 /// A connection that reports the outcome of a call in a callback, on the thread that received the answer.
 package protocol DirectChannel: AnyObject, Sendable {
-    /// `completion` is called once, and never from within this call.
+    /// `completion` is called once. A connection over the network never calls it from within this call.
     ///
     /// - Parameter endsInDoubt: as in ``Channel/call(_:_:timeout:endsInDoubt:)``.
     func call(

@@ -64,11 +64,29 @@ final class ClientSessions: Sendable {
         }
     }
 
-    /// Marks a request as finished: its reply has arrived, or it will not be repeated.
-    func answered(_ request: SessionRequest) {
+    /// Returns the requests for up to `count` new commands, as far as the registered sessions have room.
+    func next(upTo count: Int) -> [SessionRequest] {
+        var requests: [SessionRequest] = []
+        requests.reserveCapacity(count)
         state.withLock { state in
-            guard let at = state.sessions.firstIndex(where: { $0.id == request.session }) else { return }
-            state.sessions[at].answered(request.sequence)
+            for at in state.sessions.indices {
+                while requests.count < count, state.sessions[at].openCount < maximumOpen {
+                    requests.append(state.sessions[at].next())
+                }
+            }
+        }
+        return requests
+    }
+
+    /// Marks a request as finished: its reply has arrived, or it will not be repeated.
+    func answered(_ request: SessionRequest) { answered(CollectionOfOne(request)) }
+
+    func answered(_ requests: some Sequence<SessionRequest>) {
+        state.withLock { state in
+            for request in requests {
+                guard let at = state.sessions.firstIndex(where: { $0.id == request.session }) else { continue }
+                state.sessions[at].answered(request.sequence)
+            }
         }
     }
 

@@ -6,7 +6,7 @@ package import RaftTransport
 /// Used by one task at a time.
 package final class NodeFinder {
     /// A node to ask, and the open connection to it.
-    package struct Place {
+    package struct Place: Sendable {
         package let endpoint: String
         package let channel: any Channel
         /// Whether to tell the node to forward the call to the leader.

@@ -10,7 +10,7 @@ struct WriteReports: Sendable {
     private static let interval = Duration.seconds(1)
     private static let pause = Duration.seconds(300)
 
-    mutating func noteWrite() { if count < .max { count += 1 } }
+    mutating func noteWrite(count more: UInt32 = 1) { count += min(more, .max - count) }
 
     mutating func noteUnwanted(now: Duration) { pausedUntil = now + Self.pause }
 

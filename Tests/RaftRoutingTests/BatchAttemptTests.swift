@@ -1,0 +1,192 @@
+import Raft
+import RaftProtocol
+import RaftTransport
+import TestSupport
+import Testing
+
+@testable import RaftRouting
+
+/// A node that echoes the calls that come alone. The test answers the first attempts. Time stands still.
+private final class HandNode: Connector, Channel, DirectChannel, ClientClock {
+    struct Attempt {
+        let method: Method
+        let request: [UInt8]
+        let answer: @Sendable (Result<[UInt8], RPCStatus>) -> Void
+    }
+    let attempts = Locked<[Attempt]>([])
+    let alone = Locked<[ProposeRequest]>([])
+    private let lastSession = Locked<UInt64>(0)
+
+    var now: Duration { .zero }
+    func pause(_ duration: Duration) async throws { try Task.checkCancellation() }
+    func waitOut(_ duration: Duration) async throws { try await Task.sleep(for: .seconds(1000)) }
+
+    var isOpen: Bool { true }
+    var isInDoubt: Bool { false }
+    var direct: (any DirectChannel)? { self }
+    func connect(to endpoint: String, purpose: Purpose, timeout: Duration) -> any Channel { self }
+    func close() {}
+    func openStream(_ method: Method, _ listener: any ClientStreamListener) -> any ClientStream {
+        preconditionFailure("a batch is no stream")
+    }
+
+    func call(_ method: Method, _ request: [UInt8], timeout: Duration) throws(RPCStatus) -> [UInt8] {
+        if method.id == ClientMethods.registerSession.id {
+            lastSession.withLock { $0 += 1 }
+            return RegisterSessionResponse(session: SessionID(lastSession.withLock { $0 })).encoded()
+        }
+        let request = try ProposeRequest(decoding: request)
+        alone.withLock { $0.append(request) }
+        return ProposeResponse(output: request.command).encoded()
+    }
+
+    func call(
+        _ method: Method, _ request: [UInt8], timeout: Duration, endsInDoubt: Bool,
+        completion: @escaping @Sendable (Result<[UInt8], RPCStatus>) -> Void
+    ) {
+        attempts.withLock { $0.append(Attempt(method: method, request: request, answer: completion)) }
+    }
+
+    func next() async throws -> Attempt {
+        try await eventually("a call arrives") { attempts.withLock { !$0.isEmpty } }
+        return attempts.withLock { $0.removeFirst() }
+    }
+}
+
+@Suite("What becomes of the commands in a batch", .timeLimit(.minutes(20)))
+struct BatchAttemptTests {
+    private typealias Caller = Task<Result<[UInt8], RaftClientError>, Never>
+    private let node = HandNode()
+    private let router: CallRouter
+
+    init() async throws {
+        var options = RaftClientOptions()
+        options.usesSessions = true
+        router = CallRouter(endpoints: ["a"], connector: node, options: options, clock: node, random: { 0 })
+        while router.directory.withLock({ $0.leader == nil }) { _ = try await router.propose([0], timeout: nil) }
+        node.alone.withLock { $0 = [] }
+    }
+
+    private var alone: [ProposeRequest] { node.alone.withLock { $0.sorted { $0.command[0] < $1.command[0] } } }
+
+    private func start(_ command: UInt8) -> Caller {
+        Task { [router] in
+            do throws(RaftClientError) { return .success(try await router.propose([command], timeout: nil)) } catch {
+                return .failure(error)
+            }
+        }
+    }
+
+    /// Makes the commands 1 to 3 wait behind four others. `open` answers those.
+    private func waiting() async throws -> (callers: [Caller], open: () async -> Void) {
+        var first: [(Caller, HandNode.Attempt)] = []
+        for _ in 1...4 { first.append((start(0), try await node.next())) }
+        var callers: [Caller] = []
+        for command in 1...3 {
+            callers.append(start(UInt8(command)))
+            try await eventually("it waits") { router.lanes.commands.rules.withLock { $0.waitingCount == command } }
+        }
+        return (
+            callers,
+            {
+                for (caller, attempt) in first {
+                    #expect(attempt.method.id == ClientMethods.propose.id)
+                    attempt.answer(.success(ProposeResponse(output: [9]).encoded()))
+                    #expect(await caller.value == .success([9]))
+                }
+            }
+        )
+    }
+
+    private func batch() async throws -> (callers: [Caller], numbers: [SessionRequest], attempt: HandNode.Attempt) {
+        let (callers, open) = try await waiting()
+        await open()
+        let attempt = try await node.next()
+        let request = try ProposeBatchRequest(decoding: attempt.request)
+        #expect(attempt.method.id == ClientMethods.proposeBatch.id && request.commands == [[1], [2], [3]])
+        return (callers, request.sessions, attempt)
+    }
+
+    /// The first byte of each output, or the code of the error. Checks that no session number stays in use.
+    private func ends(of callers: [Caller]) async -> [String] {
+        var ends: [String] = []
+        for caller in callers {
+            switch await caller.value {
+            case .success(let output): ends.append("\(output[0])")
+            case .failure(let error): ends.append("\(error.code)")
+            }
+        }
+        #expect(router.sessions?.all.allSatisfy { $0.openCount == 0 } == true)
+        return ends
+    }
+
+    @Test("Each caller gets its own result, and only what can succeed elsewhere is repeated")
+    func split() async throws {
+        let (callers, numbers, attempt) = try await batch()
+        let trap = RPCStatus(RaftError(.invalidConfiguration, "the program has trapped"))
+        attempt.answer(
+            .success(BatchResponse(results: [.success([7]), .failure(trap), .failure(.notLeader())]).encoded()))
+        #expect(await ends(of: callers) == ["7", "refused", "3"])
+        #expect(alone.map(\.session) == [numbers[2]])
+    }
+
+    @Test(
+        "Without a usable answer, each command is repeated with its number",
+        arguments: [
+            .failure(RPCStatus(.unavailable, "the connection is closed")), .success([0xFF]),
+            .success(BatchResponse(results: [.success([7])]).encoded()),
+            .success(BatchResponse(results: [], rest: 1).encoded()),
+            .success(BatchResponse(results: Array(repeating: .success([7]), count: 4)).encoded()),
+        ] as [Result<[UInt8], RPCStatus>])
+    func repeated(answer: Result<[UInt8], RPCStatus>) async throws {
+        let (callers, numbers, attempt) = try await batch()
+        attempt.answer(answer)
+        #expect(await ends(of: callers) == ["1", "2", "3"])
+        #expect(alone.map(\.session) == numbers)
+    }
+
+    @Test("Results that follow later are fetched; if they are lost, their commands keep their numbers")
+    func rest() async throws {
+        let (callers, numbers, attempt) = try await batch()
+        attempt.answer(.success(BatchResponse(results: [.success([7])], rest: 5).encoded()))
+        let second = try await node.next()
+        #expect(try ReadRestRequest(decoding: second.request).rest == 5)
+        second.answer(.success(BatchResponse(results: [.success([8])], rest: 6).encoded()))
+        try await node.next().answer(.failure(RPCStatus(refusing: "there are no such results")))
+        #expect(await ends(of: callers) == ["7", "8", "3"])
+        #expect(alone.map(\.session) == [numbers[2]])
+    }
+
+    @Test("A node without batches gets single calls from then on")
+    func olderRelease() async throws {
+        let (callers, _, attempt) = try await batch()
+        attempt.answer(.failure(RPCStatus(.unimplemented, "there is no such method")))
+        #expect(await ends(of: callers) == ["1", "2", "3"])
+        #expect(await ends(of: (4...20).map(start)).count == 17)
+        #expect(alone.count == 20 && node.attempts.withLock { $0.isEmpty })
+    }
+
+    @Test("A command that has had no effect moves from an expired session to a new one")
+    func expiredSession() async throws {
+        let (callers, numbers, attempt) = try await batch()
+        let expired = RPCStatus(RaftError(.sessionExpired, "it has expired", outcome: .unknown))
+        attempt.answer(.success(BatchResponse(results: [.success([7]), .success([8]), .failure(expired)]).encoded()))
+        #expect(await ends(of: callers) == ["7", "8", "3"])
+        #expect(alone.count == 1 && alone.first?.session?.session != numbers[2].session)
+    }
+
+    @Test("A cancelled caller returns at once, learns whether it was sent, and leaves the others in their batch")
+    func cancellation() async throws {
+        let (callers, open) = try await waiting()
+        callers[0].cancel()
+        _ = await callers[0].value
+        await open()
+        let attempt = try await node.next()
+        #expect(try ProposeBatchRequest(decoding: attempt.request).commands == [[2], [3]])
+        callers[1].cancel()
+        _ = await callers[1].value
+        attempt.answer(.success(BatchResponse(results: [.failure(.notLeader()), .success([8])]).encoded()))
+        #expect(await ends(of: callers) == ["cancelled", "outcomeUnknown", "8"])
+        #expect(alone.isEmpty)
+    }
+}

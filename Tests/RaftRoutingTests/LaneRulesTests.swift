@@ -1,0 +1,122 @@
+import Raft
+import RaftProtocol
+import TestSupport
+import Testing
+
+@testable import RaftRouting
+
+@Suite("Which calls travel together")
+struct LaneRulesTests {
+    private typealias Rules = LaneRules<Int>
+
+    /// Four calls are on their way, as batches 1 to 4, until second 2.
+    private func busy() -> Rules {
+        var rules = Rules(attemptTimeout: .seconds(2))
+        for call in 1...4 { #expect(rules.add(call)?.batch?.calls == [call]) }
+        return rules
+    }
+
+    @Test("The first calls wait for nothing, and those that arrive meanwhile are the next batch")
+    func nextBatch() throws {
+        var rules = busy()
+        for call in 5...9 { #expect(rules.add(call) == nil) }
+        let batch = try #require(rules.end(2, .answered, now: .seconds(1)).batch)
+        #expect(batch.calls == [5, 6, 7, 8, 9] && batch.deadline == .seconds(3))
+        #expect(rules.add(10, now: .seconds(1)) == nil)
+        for number in [1, 3, 4] { #expect(rules.end(number, .answered, now: .seconds(1)).batch == nil) }
+        #expect(rules.end(batch.number, .answered, now: .seconds(1)).batch?.calls == [10])
+    }
+
+    @Test("Far from the node, more calls leave at once")
+    func distant() {
+        var rules = Rules(attemptTimeout: .seconds(2))
+        rules.roundTrip = .milliseconds(50)
+        #expect((1...100).count { rules.add($0) != nil } == 64)
+    }
+
+    @Test("A full batch does not wait, and a large call joins none")
+    func sizes() {
+        var rules = busy()
+        #expect(rules.add(5, byteCount: Rules.maximumCallBytes) == nil)
+        #expect(rules.add(6, byteCount: Rules.maximumCallBytes + 1)?.alone == [6])
+        #expect(rules.add(7, byteCount: Rules.maximumCallBytes)?.batch?.calls == [5, 7])
+        let counts = (1...600).compactMap { rules.add($0)?.batch?.calls.count }
+        #expect(counts == [ClientMethods.maximumBatchCount, ClientMethods.maximumBatchCount])
+    }
+
+    @Test("A call with little time neither waits for others nor cuts their attempt short")
+    func deadlines() {
+        var rules = busy()
+        #expect(rules.add(5, deadline: .seconds(1))?.alone == [5])
+        for (call, deadline) in [(6, 2100), (7, 3000), (8, 10_000)] {
+            #expect(rules.add(call, deadline: .milliseconds(deadline)) == nil)
+        }
+        let departure = rules.end(1, .answered, now: .milliseconds(1500))
+        #expect(departure.alone == [6] && departure.batch?.calls == [7, 8])
+        #expect(departure.batch?.deadline == .seconds(3))
+        var idle = Rules(attemptTimeout: .seconds(2))
+        #expect(idle.add(1, deadline: .zero)?.alone == [1])
+    }
+
+    @Test("A cancelled call is not sent, unless it has left")
+    func removal() {
+        var rules = busy()
+        for call in 5...6 { _ = rules.add(call) }
+        #expect([5, 5, 1].map { call in rules.remove { $0 == call } } == [true, false, false])
+        #expect(rules.end(1, .answered, now: .zero).batch?.calls == [6])
+    }
+
+    @Test("After a failure the waiting calls go alone; after a node without batches all do, for a while")
+    func failures() {
+        var rules = busy()
+        _ = rules.add(5)
+        #expect(rules.end(1, .failed, now: .zero).alone == [5])
+        #expect(rules.add(6)?.batch?.calls == [6])
+        _ = rules.add(7)
+        #expect(rules.end(2, .unsupported, now: .zero).alone == [7])
+        #expect(rules.add(8, deadline: .seconds(99), now: Rules.pause - .seconds(1))?.alone == [8])
+        #expect(rules.add(9, deadline: .seconds(99), now: Rules.pause)?.batch?.calls == [9])
+    }
+
+    @Test("Whatever happens, each call leaves once, and none is held beyond its deadline", arguments: 1...20)
+    func invariant(seed: UInt64) {
+        var (random, rules) = (RandomSource(seed: seed), Rules(attemptTimeout: .seconds(2)))
+        func draw(_ count: Int) -> Int { Int(random.next() % UInt64(count)) }
+        var (now, deadlines): (Duration, [Int: Duration]) = (.zero, [:])
+        var ends: [(time: Duration, number: Int)] = []
+        func leave(_ departure: Rules.Departure?) {
+            for call in departure?.alone ?? [] { #expect(deadlines.removeValue(forKey: call) ?? .seconds(-1) >= now) }
+            guard let batch = departure?.batch else { return }
+            for call in batch.calls { #expect(deadlines.removeValue(forKey: call) ?? .seconds(-1) >= batch.deadline) }
+            #expect(batch.deadline > now)
+            ends.append(
+                (draw(9) == 0 ? batch.deadline : min(batch.deadline, now + .milliseconds(draw(50))), batch.number))
+        }
+        func pass(to time: Duration) {
+            while let next = ends.min(by: { $0.time < $1.time }), next.time <= time {
+                ends.removeAll { $0.number == next.number }
+                now = next.time
+                leave(rules.end(next.number, draw(20) == 0 ? .failed : .answered, now: now))
+            }
+            now = time
+        }
+        for call in 1...1000 {
+            pass(to: now + .milliseconds(draw(8)))
+            let deadline = now + .milliseconds([0, 20, 1000, 2500, 10_000, 10_000][draw(6)])
+            deadlines[call] = deadline
+            leave(rules.add(call, byteCount: draw(10) == 0 ? draw(20_000) : 10, deadline: deadline, now: now))
+            let other = call - draw(5)
+            if draw(10) == 0, rules.remove(where: { $0 == other }) {
+                #expect(deadlines.removeValue(forKey: other) != nil)
+            }
+        }
+        pass(to: now + .seconds(100))
+        #expect(deadlines.isEmpty)
+    }
+}
+
+extension LaneRules<Int> {
+    fileprivate mutating func add(
+        _ call: Int, byteCount: Int = 10, deadline: Duration = .seconds(10), now: Duration = .zero, _: Void = ()
+    ) -> Departure? { add(call, byteCount: byteCount, deadline: deadline, now: now) }
+}
