@@ -10,6 +10,7 @@ enum ActorBenchmark {
           node-instructions [4096]  the same, proposed at the leader's replica, without routing and sessions
           memory [250000]           the bytes of an idle actor, on one host with N actors
           rate [3]                  messages and raw commands a second on three hosts, for N seconds each
+          remote [10]               a client's calls a second at three host processes, for N seconds each; needs Linux
 
         Data goes to a temporary folder in the current one. Hosts listen on 127.0.0.1:22101 to 22103.
         """
@@ -27,6 +28,9 @@ enum ActorBenchmark {
         if arguments.count == 3, let work = Instructions.Work(rawValue: arguments[0]), let count {
             return try await Instructions(site: Site(path: arguments[2])).perform(work, count)
         }
+        if arguments.count == 3, arguments[0] == "host", let id = UInt64(arguments[1]) {
+            return try await Remote(site: Site(path: arguments[2])).serve(NodeID(id))
+        }
         guard arguments.count <= 2, count ?? 1 > 0 else { throw Failure(usage) }
         let site = Site(path: "actor-benchmark-\(UUID())")
         defer { try? FileManager.default.removeItem(atPath: site.path) }
@@ -37,6 +41,7 @@ enum ActorBenchmark {
             try Instructions(site: site).compare(.messageAtNode, with: .enumCaseAtNode, count ?? 4096)
         case "memory": try await Memory(site: site).measure(actorCount: count ?? 250_000)
         case "rate": try await Rate(site: site, duration: .seconds(count ?? 3)).compare()
+        case "remote": try await Remote(site: site).measure(for: .seconds(count ?? 10))
         default: throw Failure(usage)
         }
     }

@@ -1,7 +1,7 @@
 internal import Foundation
 internal import RaftRuntime
 
-/// The certificates and directories of up to three hosts in this process.
+/// The certificates and directories of up to three hosts and a client.
 struct Site {
     let path: String
 
@@ -26,7 +26,11 @@ struct Site {
             try authority.issue(Principal(cluster: "benchmark", node: id)).write(
                 certificate: tls(id).certificate, key: tls(id).key)
         }
+        try authority.issue(Principal(cluster: "benchmark", role: .client, name: "load")).write(
+            certificate: clientTLS.certificate, key: clientTLS.key)
     }
+
+    var clientTLS: TLSFiles { TLSFiles(certificate: path + "/load.pem", key: path + "/load-key.pem", ca: tls(1).ca) }
 
     func tls(_ id: NodeID) -> TLSFiles {
         TLSFiles(certificate: "\(path)/\(id).pem", key: "\(path)/\(id)-key.pem", ca: path + "/ca.pem")
