@@ -15,7 +15,9 @@ struct TrapTests {
 
     private struct Shares: Application, Codable {
         static let divisor = Locked(0)
-        static let migrations = [StateMigration<Self>(to: 2) { if $0.total > 0 { $0.total /= divisor.withLock { $0 } } }]
+        static let migrations = [
+            StateMigration<Self>(to: 2) { if $0.total > 0 { $0.total /= divisor.withLock { $0 } } }
+        ]
         var total = 0
         mutating func apply(_ command: Counter.Add, in context: inout Context) -> Int {
             total += command.amount

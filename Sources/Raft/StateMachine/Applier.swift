@@ -28,7 +28,11 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
     private(set) var lastAppliedID: LogID = .zero
     /// The configuration that was in force at `lastApplied`.
     private(set) var configuration: (id: LogID, configuration: ClusterConfiguration)? {
-        didSet { applicationVersion = configuration?.configuration.policy.applicationVersion ?? 0 }
+        didSet {
+            applicationVersion = configuration?.configuration.policy.applicationVersion ?? 0
+            guard settings.environment.share != nil, Machine.execution == .worker, let configuration else { return }
+            traps?.takeTurn(as: settings.id, among: configuration.configuration)
+        }
     }
     private(set) var applicationVersion: UInt32 = 0
     /// What a restore must not take from the state machine.
@@ -80,10 +84,11 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
         builder: SnapshotBuilder? = nil, settings: Configuration = Configuration(id: 1), logger: Logger? = nil
     ) {
         (self.settings, self.logger) = (settings, logger)
-        traps = settings.environment.traps.map { ReplicaTraps($0, cluster: settings.cluster, node: node) }
+        let gate = ServingGate(of: settings.id)
+        traps = settings.environment.traps.map { ReplicaTraps($0, cluster: settings.cluster, node: node, gate: gate) }
         failedCommand = FailedCommand(
             marks: settings.environment.applyMarks, cluster: settings.cluster, isNamed: traps != nil)
-        gate = ServingGate(of: settings.id)
+        self.gate = gate
         codec = Machine.sessions == .none ? nil : OutputCodec<Machine.Output>.found
         self.builder = Machine.makesSnapshots ? builder : nil
         let isCoded = Machine.self is any Codable.Type || Machine.self is any CodedStateWrapper.Type

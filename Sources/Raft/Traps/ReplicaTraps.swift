@@ -12,9 +12,12 @@ package final class ReplicaTraps: @unchecked Sendable {
     private var slot: UnsafeMutablePointer<UInt64>?
     /// Why the replica waits before an entry.
     let wait = Locked<String?>(nil)
+    /// 0 to 2; no majority of the members has the same. It stays 0 where the process has nothing else to serve.
+    let turn = Atomic(0)
+    private let gate: ServingGate?
 
-    init(_ ledger: TrapLedger, cluster: String, node: MessageQueue<Message>) {
-        (self.ledger, self.cluster, self.node) = (ledger, cluster, node)
+    init(_ ledger: TrapLedger, cluster: String, node: MessageQueue<Message>, gate: ServingGate? = nil) {
+        (self.ledger, self.cluster, self.node, self.gate) = (ledger, cluster, node, gate)
     }
 
     package var isHolding: Bool { ledger.isHolding }
@@ -49,11 +52,15 @@ package final class ReplicaTraps: @unchecked Sendable {
     /// - Parameters:
     ///   - subject: called after a trap or during a hang, on any thread.
     ///   - refuse: answers the caller after a trap.
+    ///   - isEverywhere: whether the other members may run the same code at this moment, as for a watched query.
     package func run<Value, Failure>(
         _ subject: @escaping @Sendable () -> TrapSubject, refuse: (@Sendable (RaftError) -> Void)? = nil,
-        _ body: () throws(Failure) -> Value
+        isEverywhere: Bool = false, _ body: () throws(Failure) -> Value
     ) throws(Failure) -> Value {
-        try run(TrapScope(self, thread: ledger.thread(), refuse: refuse) { (subject(), nil) }, mayHang: true, body)
+        let scope = TrapScope(self, thread: ledger.thread(), refuse: refuse, isEverywhere: isEverywhere) {
+            (subject(), nil)
+        }
+        return try run(scope, mayHang: true, body)
     }
 
     /// For code that has a timeout of its own.
@@ -86,6 +93,17 @@ package final class ReplicaTraps: @unchecked Sendable {
             if mayHang { ledger.running.withLock { $0[ObjectIdentifier(scope)] = nil } }
         }
         return try TrapScope.$current.withValue(scope) { Result(catching: body) }.get()
+    }
+
+    func takeTurn(as id: NodeID, among members: ClusterConfiguration) {
+        let ids = members.members.map(\.id)
+        turn.store(min(3 * ids.count { $0 < id } / max(ids.count, 3), 2), ordering: .relaxed)
+    }
+
+    /// Sends clients and the leadership to other members, until the process ends.
+    func retire(because trap: Trap) {
+        gate?.hold(because: trap.summary)
+        node.post(.stateRoom(.trap(RaftError(.unavailable, trap.summary))))
     }
 
     // MARK: Records

@@ -13,7 +13,10 @@ package final class TrapScope: Sendable {
     static let tasks = Locked<[ObjectIdentifier: TrapScope]>([:])
     /// Each costs a write to the disk while the process ends.
     private static let maximumSuspectCount = 64
+    /// Long enough for the previous member's restart.
+    private static let turnLength = Duration.seconds(3)
 
+    private let isEverywhere: Bool
     private let traps: ReplicaTraps
     private let find: @Sendable () -> Finding
     private let refuse: (@Sendable (RaftError) -> Void)?
@@ -27,8 +30,9 @@ package final class TrapScope: Sendable {
 
     init(
         _ traps: ReplicaTraps, thread: UInt?, refuse: (@Sendable (RaftError) -> Void)? = nil,
-        find: @escaping @Sendable () -> Finding
+        isEverywhere: Bool = false, find: @escaping @Sendable () -> Finding
     ) {
+        self.isEverywhere = isEverywhere
         (self.traps, self.thread, self.refuse, self.find) = (traps, thread, refuse, find)
     }
 
@@ -55,9 +59,10 @@ package final class TrapScope: Sendable {
 
     /// Records that the calling code has trapped, and tells its caller and the other members. The process must end soon.
     ///
+    /// - Parameter pause: lets hosts that may have trapped together end in turn, so that their other groups keep a majority.
     /// - Returns: false outside a scope.
     @discardableResult
-    package static func noteTrap() -> Bool {
+    package static func noteTrap(pause: (Duration) -> Void = { _ in }) -> Bool {
         guard let scope = current, !scope.isOver.load(ordering: .relaxed),
             scope.thread.map({ $0 == scope.traps.ledger.thread() }) ?? true
         else { return false }
@@ -66,6 +71,10 @@ package final class TrapScope: Sendable {
         guard entry == nil, subject.activity != .state else { return true }
         // Otherwise the caller or the next leader would end one member after the other.
         scope.announce(trap)
+        if scope.isEverywhere, case let turn = scope.traps.turn.load(ordering: .relaxed), turn > 0 {
+            scope.traps.retire(because: trap)
+            pause(turnLength * turn)
+        }
         scope.traps.ledger.onTrap(())
         return true
     }
@@ -75,10 +84,10 @@ package final class TrapScope: Sendable {
     ///
     /// - Parameter pause: lets the other effects end.
     /// - Returns: whether any effect is suspected.
-    package static func noteStrayTrap(pause: () -> Void) -> Bool {
+    package static func noteStrayTrap(pause: (Duration) -> Void) -> Bool {
         let begun = tasks.withLock { Array($0.values) }
         guard !begun.isEmpty else { return false }
-        pause()
+        pause(.milliseconds(150))
         let suspects = begun.filter { !$0.isOver.load(ordering: .relaxed) }.prefix(maximumSuspectCount)
         for scope in suspects {
             scope.traps.suspect(scope.finding.subject.adding(", or in other code while it ran")).map(scope.announce)

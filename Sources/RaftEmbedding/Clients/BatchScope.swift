@@ -17,13 +17,16 @@ final class BatchScope: Sendable {
 
     /// Runs `body`, which calls ``enter(_:)`` before it works on a call.
     ///
-    /// - Parameter responder: answers the batch after a trap, so that the client does not take that call to the next
-    ///   member. Nil if any call may have had an effect.
-    func run<Value>(refusingThrough responder: Responder?, _ body: () -> Value) -> Value {
+    /// - Parameters:
+    ///   - responder: answers the batch after a trap, so that the client does not take that call to the next member. Nil
+    ///     if any call may have had an effect.
+    ///   - isWatched: whether it runs again after each entry.
+    func run<Value>(refusingThrough responder: Responder?, isWatched: Bool = false, _ body: () -> Value) -> Value {
         guard let traps, count > 0 else { return body() }
         var refuse: (@Sendable (RaftError) -> Void)?
         if let responder { refuse = { [self] in self.refuse($0, responder) } }
-        return traps.run({ [self] in subject(current.load(ordering: .relaxed)) }, refuse: refuse, body)
+        return traps.run(
+            { [self] in subject(current.load(ordering: .relaxed)) }, refuse: refuse, isEverywhere: isWatched, body)
     }
 
     /// Not inlined: the optimizer may drop a store that only a trap would leave visible.

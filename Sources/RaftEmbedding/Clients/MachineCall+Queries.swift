@@ -38,7 +38,7 @@ extension MachineCall {
         node.state.add(wait) { machine, index in
             var answers: [Answer] = []
             answers.reserveCapacity(admitted.count)
-            scope.run(refusingThrough: responder) {
+            scope.run(refusingThrough: responder, isWatched: !requests[0].known.isEmpty) {
                 for (position, admission) in admitted.enumerated() {
                     scope.enter(position)
                     if let answer = admission.answer(from: machine, unless: scope.refusal(at: position)) {

@@ -19,8 +19,9 @@ extension SharedServices {
         let marks = ApplyMarks.open(
             in: directory.path, hasGroups: hasGroups, besides: Set(traps.compactMap(\.place?.entry)), logger: logger)
         raft_trap_listen {
+            let pause = { (time: Duration) in _ = usleep(UInt32(time / .microseconds(1))) }
             // The other threads use this time to answer the caller, tell the other members and hand leaderships over.
-            if TrapScope.noteTrap() || TrapScope.noteStrayTrap(pause: { usleep(150_000) }) { usleep(300_000) }
+            if TrapScope.noteTrap(pause: pause) || TrapScope.noteStrayTrap(pause: pause) { pause(.milliseconds(300)) }
         }
         let ledger = TrapLedger(
             traps, build: "\(Release.build ?? "") \(configuration.applicationVersion)", applied: marks?.applied,

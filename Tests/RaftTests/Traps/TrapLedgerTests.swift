@@ -77,6 +77,23 @@ struct TrapLedgerTests {
         #expect(try start().refusal(of: limits) == nil)
     }
 
+    @Test("Members that trap in a watched query end in turn, and for any other query at once")
+    func turns() throws {
+        func pauses(among ids: [NodeID], isEverywhere: Bool) throws -> [Duration] {
+            let members = try ClusterConfiguration(voters: ids.map { .init(id: $0, address: "a:\($0)") })
+            return try ids.map { id in
+                let traps = try start()
+                var paused = Duration.zero
+                traps.takeTurn(as: id, among: members)
+                traps.run(Self.ann, isEverywhere: isEverywhere) { _ = TrapScope.noteTrap { paused += $0 } }
+                return paused
+            }
+        }
+        #expect(try pauses(among: [2, 5, 9], isEverywhere: true) == [0, 3, 6].map { .seconds($0) })
+        #expect(try pauses(among: [1, 2, 3, 4, 5], isEverywhere: true) == [0, 0, 3, 3, 6].map { .seconds($0) })
+        #expect(try pauses(among: [2, 5, 9], isEverywhere: false) == [.zero, .zero, .zero])
+    }
+
     @Test("Without marks of earlier runs, every entry that was in the log at the start may have been applied")
     func standing() throws {
         let memory = UnsafeMutableRawPointer.allocate(byteCount: AppliedMarks.byteCount, alignment: 8)
