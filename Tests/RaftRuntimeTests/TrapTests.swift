@@ -61,11 +61,15 @@ struct TrapTests {
                 return try await node.propose(.init(amount: amount))
             }
         }
-        try await requireTrap { for version: UInt32 in [1, 2] { _ = try await add(8, inVersion: version) } }
+        try await requireTrap {
+            _ = try await add(8, inVersion: 1)
+            _ = try await add(0, inVersion: 2)
+        }
         let error = await #expect(throws: RaftError.self) { try await add(0, inVersion: 2) }
         #expect("\(String(describing: error))".contains("trapped in the migration to version 2"))
         Shares.divisor.withLock { $0 = 2 }
-        #expect(try await add(0, inVersion: 3) == 4)
+        let total = try await add(0, inVersion: 3)
+        #expect(total == 4)
     }
 
     @Test("The next start names the entry, passes over it, refuses its command, and keeps everything else")
