@@ -77,7 +77,8 @@ struct ActorTable: Sendable {
             guard !due.isEmpty else { return }
             let current = Locked("")
             let old = cells
-            cells = TrapScope.naming({ "\(Target.kind) \(current.withLock { $0 }.debugDescription)" }) {
+            let name: @Sendable () -> String = { "\(Target.kind) \(current.withLock { $0 }.debugDescription)" }
+            cells = TrapScope.naming(name) {
                 Dictionary(
                     uniqueKeysWithValues: old.map { [migratedVersion] id, cell -> (ActorID, AnyCell) in
                         current.withLock { $0 = id.text }
