@@ -218,6 +218,20 @@ struct SessionTests {
         #expect(sessions.all.map(\.id.rawValue) == [2, 3])
     }
 
+    @Test("Later calls do not fill the session of a slow one, and use it again when that has ended")
+    func slowCall() async throws {
+        let sessions = ClientSessions(maximumOpen: 2) { 0.5 }
+        let slow = try await sessions.next(until: .seconds(5), on: cluster) { .success(SessionID(1)) }
+        let counts = (0..<5).map { _ in
+            let later = sessions.next(upTo: 1)
+            sessions.answered(later)
+            return later.count
+        }
+        #expect(counts == [1, 1, 1, 0, 0])
+        sessions.answered(slow)
+        #expect(sessions.next(upTo: 3).count == 2)
+    }
+
     @Test("If a client gets the id of its own session again, the old calls do not acknowledge the new ones")
     func sameIDAgain() async throws {
         let draws = Locked([0.25, 0.5])

@@ -8,6 +8,7 @@ internal import Raft
 struct ClientSession {
     private var numbers: SessionNumbers
     private let offset: UInt64
+    private var lastNumber: UInt64 = 0
 
     /// - Parameter random: in `0..<1`. The numbers stay below 2^53, up to which JSON readers are exact.
     init(_ id: SessionID, random: Double) { (numbers, offset) = (SessionNumbers(id), UInt64(random * 0x1p52)) }
@@ -16,9 +17,15 @@ struct ClientSession {
     var openCount: Int { numbers.openCount }
     var lowestUnanswered: UInt64 { offset + numbers.lowestUnanswered }
 
+    /// The cluster keeps every reply from the lowest unanswered one on. So one slow command would let later ones fill the
+    /// session, and would then itself be refused for good.
+    func hasRoom(maximumOpen: Int) -> Bool {
+        openCount < maximumOpen && lastNumber + 1 < numbers.lowestUnanswered + 2 * UInt64(maximumOpen)
+    }
+
     mutating func next() -> SessionRequest {
-        let sequence = offset + numbers.next().sequence
-        return SessionRequest(session: id, sequence: sequence, lowestUnanswered: lowestUnanswered)
+        lastNumber = numbers.next().sequence
+        return SessionRequest(session: id, sequence: offset + lastNumber, lowestUnanswered: lowestUnanswered)
     }
 
     /// Ignores a number from an earlier session with this id.

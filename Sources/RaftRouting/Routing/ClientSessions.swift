@@ -29,7 +29,7 @@ final class ClientSessions: Sendable {
     ) async throws(RaftClientError) -> SessionRequest {
         while true {
             let found: Found = state.withLock { held in
-                if let at = held.sessions.firstIndex(where: { $0.openCount < maximumOpen }) {
+                if let at = held.sessions.firstIndex(where: { $0.hasRoom(maximumOpen: maximumOpen) }) {
                     return .request(held.sessions[at].next())
                 }
                 if let attempt = held.registration { return .registering(attempt) }
@@ -70,7 +70,7 @@ final class ClientSessions: Sendable {
         requests.reserveCapacity(count)
         state.withLock { state in
             for at in state.sessions.indices {
-                while requests.count < count, state.sessions[at].openCount < maximumOpen {
+                while requests.count < count, state.sessions[at].hasRoom(maximumOpen: maximumOpen) {
                     requests.append(state.sessions[at].next())
                 }
             }
