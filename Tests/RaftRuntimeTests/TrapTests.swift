@@ -49,13 +49,13 @@ struct TrapTests {
         defer { try? FileManager.default.removeItem(atPath: directory) }
         let (files, logger) = (lab.files(1), lab.logger)
         @Sendable func add(_ amount: Int, inVersion version: UInt32) async throws -> Int {
-            try await withRaftNode(
+            let configure = { (configuration: inout Configuration) in
+                RuntimeLab.quick(&configuration)
+                (configuration.applicationVersion, configuration.acceptsChangedReplay) = (version, true)
+            }
+            return try await withRaftNode(
                 id: 1, directory: directory, application: Shares(), listen: "127.0.0.1:0", tls: files,
-                members: [1: "127.0.0.1:9"],
-                configure: {
-                    RuntimeLab.quick(&$0)
-                    ($0.applicationVersion, $0.acceptsChangedReplay) = (version, true)
-                }, logger: logger
+                members: [1: "127.0.0.1:9"], configure: configure, logger: logger
             ) { node in
                 _ = try await node.raft.untilEveryMemberApplies(version: version, within: .seconds(600))
                 return try await node.propose(.init(amount: amount))
