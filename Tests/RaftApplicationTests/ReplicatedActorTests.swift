@@ -261,13 +261,13 @@ struct ReplicatedActorTests {
     @Test("A copy of a table keeps its states while messages go on, and is written in pages")
     func pages() throws {
         var (table, context) = (ActorTable(of: Shelf.self), Group.Context())
-        func apply<Message: ActorMessage>(_ message: Message, to id: Int) {
-            _ = table.apply(message, by: ActorHandler(Message.self), to: ActorID("\(id)"), in: &context)
+        func apply<Message: ActorMessage>(_ message: Message, to id: Int) throws {
+            _ = try table.apply(message, by: ActorHandler(Message.self), to: ActorID("\(id)"), in: &context)
         }
-        for id in 0..<600 { apply(Fill(count: id), to: id) }
+        for id in 0..<600 { try apply(Fill(count: id), to: id) }
         let earlier = table
-        apply(Fill(count: 1), to: 0)
-        for id in 1..<600 { apply(Clear(), to: id) }
+        try apply(Fill(count: 1), to: 0)
+        for id in 1..<600 { try apply(Clear(), to: id) }
         var restored = ActorTable(of: Shelf.self)
         try earlier.writePages { try restored.add(page: $0) }
         let shelves: [Shelf] = (0..<600).compactMap { restored.state(of: ActorID("\($0)")) }
@@ -281,7 +281,9 @@ struct ReplicatedActorTests {
         let long = String(repeating: "x", count: 16)
         let ids = ["a", "a\0", "a\0b", "b", "e\u{301}", long, long + "\0", long + "a", long + "b", "z", "\u{E9}"]
         var (table, context) = (ActorTable(of: Shelf.self), Group.Context())
-        for id in ids { _ = table.apply(Fill(count: 1), by: ActorHandler(Fill.self), to: ActorID(id), in: &context) }
+        for id in ids {
+            _ = try table.apply(Fill(count: 1), by: ActorHandler(Fill.self), to: ActorID(id), in: &context)
+        }
         var found: [String] = []
         try table.writePages { found += try CodedValue.message(Page.self, from: $0, isStrict: false).ids }
         #expect(found.map { Array($0.utf8) } == ids.map { Array($0.utf8) })

@@ -37,12 +37,12 @@ public struct ActorGroup<Service: ActorService>: Application, Sendable {
 
     public mutating func apply(_ command: Command, in context: inout ApplicationContext<Self>) throws -> Output {
         Output(
-            tables[command.kind.position].apply(
+            try tables[command.kind.position].apply(
                 command.message, by: command.handler, to: ActorID(command.id), in: &context))
     }
 
     public mutating func fire(_ timer: Timer, in context: inout ApplicationContext<Self>) throws {
-        tables[try catalog.kind(named: timer.kind).position].fire(timer, in: &context)
+        try tables[catalog.kind(named: timer.kind).position].fire(timer, in: &context)
     }
 
     public static func limits(of effect: Effect) -> EffectLimits { effect.limits }
@@ -50,7 +50,7 @@ public struct ActorGroup<Service: ActorService>: Application, Sendable {
     public mutating func gaveUp(
         on effect: Effect, id: EffectID, reason: String, in context: inout ApplicationContext<Self>
     ) throws {
-        tables[try catalog.kind(named: effect.kind).position].gaveUp(on: effect, id: id, reason: reason, in: &context)
+        try tables[catalog.kind(named: effect.kind).position].gaveUp(on: effect, id: id, reason: reason, in: &context)
     }
 
     public static var migrations: [StateMigration<Self>] {

@@ -8,7 +8,7 @@ internal import Synchronization
 /// look up types at run time for each message.
 struct ActorTable: Sendable {
     /// Keeps the state out of the dictionary, where each empty slot and each copy for a snapshot would have its size.
-    private class AnyCell: @unchecked Sendable {
+    class AnyCell: @unchecked Sendable {
         // @unchecked: the state is changed only through the sole reference.
         /// The entry that has created the actor. It tells its timers from those of a removed one with the same id.
         final let birth: UInt64
@@ -18,7 +18,7 @@ struct ActorTable: Sendable {
         init(birth: UInt64) { self.birth = birth }
     }
 
-    private final class Cell<Target: ReplicatedActor>: AnyCell, @unchecked Sendable {
+    final class Cell<Target: ReplicatedActor>: AnyCell, @unchecked Sendable {
         // @unchecked: as its superclass.
         var state: Target
 
@@ -28,7 +28,7 @@ struct ActorTable: Sendable {
         }
     }
 
-    private let target: any ReplicatedActor.Type
+    let target: any ReplicatedActor.Type
     /// Invariant: each is a ``Cell`` of ``target``. The catalog gives each table only the messages of its kind.
     private var cells: [ActorID: AnyCell] = [:]
     private var migratedVersion: UInt32 = 0
@@ -41,34 +41,24 @@ struct ActorTable: Sendable {
 
     private static func state<Target: ReplicatedActor>(in cell: AnyCell) -> Target { (cell as! Cell<Target>).state }
 
+    func birth(of id: ActorID) -> UInt64? { cells[id]?.birth }
+
+    /// Up to `limit` ids in ascending order, beginning with the first that is greater than `after`.
+    func ids(after: ActorID?, limit: Int) -> [ActorID] {
+        Array(cells.keys.filter { id in after.map { $0 < id } ?? true }.sorted().prefix(max(0, limit)))
+    }
+
     // MARK: Changes
 
-    typealias Context<Service: ActorService> = ApplicationContext<ActorGroup<Service>>
-
-    mutating func apply<Service, Message: ActorMessage>(
-        _ message: Message, by handler: ActorHandler, to id: ActorID, in context: inout Context<Service>
-    ) -> ActorHandler.Reply {
-        change(Message.Target.self, id, in: &context) { handler.erase(message.apply(to: &$0, in: &$1)) }
-    }
-
-    mutating func fire<Service>(_ timer: ActorGroup<Service>.Timer, in context: inout Context<Service>) {
-        func fire<Target: ReplicatedActor>(_ type: Target.Type) {
-            guard cells[timer.id]?.birth == timer.birth, let own = timer.value as? Target.Timer else { return }
-            change(type, timer.id, in: &context) { $0.fire(own, in: &$1) }
-        }
-        fire(target)
-    }
-
-    mutating func gaveUp<Service>(
-        on effect: ActorGroup<Service>.Effect, id: EffectID, reason: String, in context: inout Context<Service>
-    ) {
-        func giveUp<Target: ReplicatedActor>(_ type: Target.Type) {
-            let actor = ActorID(effect.id)
-            guard let birth = cells[actor]?.birth, birth <= id.index.rawValue, let own = effect.value(of: type)
-            else { return }
-            change(type, actor, in: &context) { $0.gaveUp(on: own, reason: reason, in: &$1) }
-        }
-        giveUp(target)
+    /// The actor's cell, which no copy of the table shares. Change it at once, and do not keep it.
+    ///
+    /// - Parameter birth: For an actor that does not exist yet, and is created.
+    /// - Throws: If the actor's saved state cannot be decoded.
+    @inline(__always)
+    mutating func cellToChange<Target: ReplicatedActor>(of id: ActorID, birth: UInt64) throws -> Cell<Target> {
+        let cell = (unsharedCell(of: id) ?? addCell(Target.self, id, birth: birth)) as! Cell<Target>
+        cell.isChecked.store(false, ordering: .relaxed)
+        return cell
     }
 
     mutating func migrate(to version: UInt32) {
@@ -92,48 +82,6 @@ struct ActorTable: Sendable {
         migratedVersion = version
     }
 
-    // The rare steps are functions that are not inlined, because this would else look up their types for every message.
-    @inline(__always)
-    private mutating func change<Service, Target: ReplicatedActor, Reply>(
-        _: Target.Type, _ id: ActorID, in outer: inout Context<Service>,
-        _ body: (inout Target, inout ActorContext<Target>) -> Reply
-    ) -> Reply {
-        let cell =
-            (unsharedCell(of: id) ?? addCell(Target.self, id, birth: outer.entry.index.rawValue)) as! Cell<Target>
-        cell.isChecked.store(false, ordering: .relaxed)
-        var context = ActorContext<Target>()
-        (context.id, context.entry, context.now, context.version) = (id.text, outer.entry, outer.now, outer.version)
-        (context.caller, context.random, context.pendingEffectCount) = (outer.caller, outer.random, outer.effects.count)
-        if outer.timers.count > 0 { Self.showTimers(of: outer, to: &context, birth: cell.birth) }
-        let reply = body(&cell.state, &context)
-        // With a second reference, the next change would copy all timers.
-        context.earlierDueTime = nil
-        outer.random = context.random
-        if context.hasRequests { Self.passRequests(of: context, to: &outer, id, birth: cell.birth) }
-        if context.isRemoved { remove(id) }
-        return reply
-    }
-
-    @inline(never)
-    private static func showTimers<Service, Target>(
-        of outer: Context<Service>, to context: inout ActorContext<Target>, birth: UInt64
-    ) {
-        context.earlierDueTime = { [timers = outer.timers, id = ActorID(context.id)] in
-            timers.dueTime(of: .init(kind: Target.kind, id: id, birth: birth, value: $0))
-        }
-    }
-
-    @inline(never)
-    private static func passRequests<Service, Target>(
-        of context: ActorContext<Target>, to outer: inout Context<Service>, _ id: ActorID, birth: UInt64
-    ) {
-        for (timer, due) in context.timers {
-            let key = ActorGroup<Service>.Timer(kind: Target.kind, id: id, birth: birth, value: timer)
-            if let due, !context.isRemoved { outer.setTimer(key, at: due) } else { outer.cancelTimer(key) }
-        }
-        for effect in context.effects { outer.request(.init(kind: Target.kind, id: id.text, value: effect)) }
-    }
-
     /// Nil if the actor does not exist, or a snapshot shares its cell.
     private mutating func unsharedCell(of id: ActorID) -> AnyCell? {
         func unshared(_ slot: inout AnyCell?) -> AnyCell? { isKnownUniquelyReferenced(&slot) ? slot : nil }
@@ -148,7 +96,7 @@ struct ActorTable: Sendable {
         return cell
     }
 
-    private mutating func remove(_ id: ActorID) {
+    mutating func remove(_ id: ActorID) {
         cells[id] = nil
         // A dictionary never shrinks by itself.
         if cells.capacity > 4 * cells.count + 64 { cells = Dictionary(uniqueKeysWithValues: cells.map { ($0, $1) }) }

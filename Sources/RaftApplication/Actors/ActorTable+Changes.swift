@@ -1,0 +1,73 @@
+internal import Raft
+
+// Runs the code of actors.
+
+extension ActorTable {
+    typealias Context<Service: ActorService> = ApplicationContext<ActorGroup<Service>>
+
+    mutating func apply<Service, Message: ActorMessage>(
+        _ message: Message, by handler: ActorHandler, to id: ActorID, in context: inout Context<Service>
+    ) throws -> ActorHandler.Reply {
+        try change(Message.Target.self, id, in: &context) { handler.erase(message.apply(to: &$0, in: &$1)) }
+    }
+
+    mutating func fire<Service>(_ timer: ActorGroup<Service>.Timer, in context: inout Context<Service>) throws {
+        func fire<Target: ReplicatedActor>(_ type: Target.Type) throws {
+            guard birth(of: timer.id) == timer.birth, let own = timer.value as? Target.Timer else { return }
+            try change(type, timer.id, in: &context) { $0.fire(own, in: &$1) }
+        }
+        try fire(target)
+    }
+
+    mutating func gaveUp<Service>(
+        on effect: ActorGroup<Service>.Effect, id: EffectID, reason: String, in context: inout Context<Service>
+    ) throws {
+        func giveUp<Target: ReplicatedActor>(_ type: Target.Type) throws {
+            let actor = ActorID(effect.id)
+            guard let birth = birth(of: actor), birth <= id.index.rawValue, let own = effect.value(of: type)
+            else { return }
+            try change(type, actor, in: &context) { $0.gaveUp(on: own, reason: reason, in: &$1) }
+        }
+        try giveUp(target)
+    }
+
+    // The rare steps are functions that are not inlined, because this would else look up their types for every message.
+    @inline(__always)
+    private mutating func change<Service, Target: ReplicatedActor, Reply>(
+        _: Target.Type, _ id: ActorID, in outer: inout Context<Service>,
+        _ body: (inout Target, inout ActorContext<Target>) -> Reply
+    ) throws -> Reply {
+        let cell: Cell<Target> = try cellToChange(of: id, birth: outer.entry.index.rawValue)
+        var context = ActorContext<Target>()
+        (context.id, context.entry, context.now, context.version) = (id.text, outer.entry, outer.now, outer.version)
+        (context.caller, context.random, context.pendingEffectCount) = (outer.caller, outer.random, outer.effects.count)
+        if outer.timers.count > 0 { Self.showTimers(of: outer, to: &context, birth: cell.birth) }
+        let reply = body(&cell.state, &context)
+        // With a second reference, the next change would copy all timers.
+        context.earlierDueTime = nil
+        outer.random = context.random
+        if context.hasRequests { Self.passRequests(of: context, to: &outer, id, birth: cell.birth) }
+        if context.isRemoved { remove(id) }
+        return reply
+    }
+
+    @inline(never)
+    private static func showTimers<Service, Target>(
+        of outer: Context<Service>, to context: inout ActorContext<Target>, birth: UInt64
+    ) {
+        context.earlierDueTime = { [timers = outer.timers, id = ActorID(context.id)] in
+            timers.dueTime(of: .init(kind: Target.kind, id: id, birth: birth, value: $0))
+        }
+    }
+
+    @inline(never)
+    private static func passRequests<Service, Target>(
+        of context: ActorContext<Target>, to outer: inout Context<Service>, _ id: ActorID, birth: UInt64
+    ) {
+        for (timer, due) in context.timers {
+            let key = ActorGroup<Service>.Timer(kind: Target.kind, id: id, birth: birth, value: timer)
+            if let due, !context.isRemoved { outer.setTimer(key, at: due) } else { outer.cancelTimer(key) }
+        }
+        for effect in context.effects { outer.request(.init(kind: Target.kind, id: id.text, value: effect)) }
+    }
+}
