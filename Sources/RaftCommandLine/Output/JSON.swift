@@ -1,3 +1,5 @@
+internal import Raft
+
 #if canImport(FoundationEssentials)
     internal import FoundationEssentials
 #else
