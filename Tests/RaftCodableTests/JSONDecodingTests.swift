@@ -1,0 +1,95 @@
+import Foundation
+import Raft
+import RaftCodable
+import Testing
+
+@Suite("Values from and to JSON")
+struct JSONDecodingTests {
+    private struct Parcel: Codable, Equatable {
+        enum Speed: Codable, Equatable {
+            case slow
+            case within(days: UInt8)
+        }
+        enum Color: String, Codable { case red }
+        struct Item: Codable, Equatable { var name: String }
+
+        var count: Int
+        var note: String?
+        var weight: Double?
+        var isPaid: Bool?
+        var speed: Speed?
+        var color: Color?
+        var items: [Item]?
+        var prices: [Int: UInt64]?
+        var label: Data?
+        var code: [UInt8]?
+        var delay: Duration?
+    }
+
+    private struct Nothing: Codable, Equatable {}
+
+    private func refusal(of json: String, as type: (some Decodable).Type) -> String? {
+        #expect(throws: RaftError.self, "\(json)") { try CodedValue.value(type, fromJSON: json) }?.message
+    }
+
+    @Test("What is written as JSON is read back as the same value")
+    func roundTrip() throws {
+        let full = Parcel(
+            count: .min, note: "a\"\\\n\u{1B}[2J\u{202E}é😀", weight: -1.5e-7, isPaid: true, speed: .within(days: 2),
+            color: .red, items: [.init(name: "tea")], prices: [-1: .max], label: Data([0, 255]), code: [7],
+            delay: .milliseconds(1500))
+        for parcel in [full, Parcel(count: 0, weight: -.infinity, speed: .slow, items: [], label: Data())] {
+            #expect(try CodedValue.value(Parcel.self, fromJSON: CodedValue.json(parcel)) == parcel)
+        }
+        let typed = #" { "count" : -0, "note": null, "weight": 3, "code": [1, 2] } "#
+        #expect(try CodedValue.value(Parcel.self, fromJSON: typed) == Parcel(count: 0, weight: 3, code: [1, 2]))
+        #expect(try CodedValue.value(Nothing.self, fromJSON: "{}") == Nothing())
+    }
+
+    @Test("An error names the field, and what was expected")
+    func wrongValues() {
+        for (fields, text) in [
+            (#""note":1"#, "note: expected a string, found 1"),
+            (#""isPaid":"yes""#, "isPaid: expected true or false, found a string"),
+            (#""weight":1e999"#, "weight: expected a number that fits in Double, found 1e999"),
+            (#""items":[{"name":"a"},{}]"#, "items.1.name: expected a string, found nothing"),
+            (#""items":[{"name":"a","size":1}]"#, "items.0.size: no such field; expected only name"),
+            (#""items":{}"#, "items: expected a list for Array<Item>, found an object"),
+            (#""speed":"slow""#, #"speed: expected an object for Speed, such as {"slow":{}}, found a string"#),
+            (
+                #""speed":{"fast":{}}"#,
+                "speed: expected an object with one case of Speed; speed.fast: no such field or case"
+            ),
+            (#""speed":{"within":{"days":256}}"#, "speed.within.days: expected an integer from 0 to 255, found 256"),
+            (#""label":"0x1""#, "label: expected a list for Data, found a string"),
+            (#""delay":[0]"#, "delay.1: expected an integer, found nothing"),
+            (#""count":2"#, "count: expected this field once, found it twice"),
+        ] {
+            #expect(refusal(of: #"{"count":1,\#(fields)}"#, as: Parcel.self) == text)
+        }
+        #expect(refusal(of: #"{"count":1.5}"#, as: Parcel.self) == "count: expected an integer, found 1.5")
+        #expect(refusal(of: #"{"count":1,"color":"blue"}"#, as: Parcel.self)?.hasPrefix("color: ") == true)
+        #expect(
+            refusal(of: #"{"cuont":1}"#, as: Parcel.self)
+                == "count: expected an integer, found nothing; cuont: no such field or case")
+        #expect(refusal(of: #"{"\u001b":1}"#, as: Nothing.self) == #"\x1b: no such field; expected no fields"#)
+    }
+
+    @Test("Text that is not JSON is refused with the place of its fault")
+    func malformed() {
+        for json in [
+            "", "{", "[1,]", "[,1]", "[1 2]", #"{"a":1,}"#, "{a:1}", #"{"a" 1}"#, "{} {}", "'a'", #""a"#, #""\q""#,
+            #""\ud800""#, "\"\n\"", "01", "+1", ".5", "1.", "1.e3", "1e", "-", "nul", "NaN",
+        ] {
+            #expect(refusal(of: json, as: Nothing.self)?.hasPrefix("this is not JSON: expected ") == true, "\(json)")
+        }
+        #expect(refusal(of: "[1 2]", as: [Int].self) == "this is not JSON: expected a comma or ] after 3 bytes")
+        #expect(refusal(of: String(repeating: "[", count: 100_000), as: [Int].self) == "more than 200 levels")
+    }
+
+    @Test("A value above the limit is not written")
+    func limit() throws {
+        #expect(try CodedValue.json("ab", maximumBytes: 4) == #""ab""#)
+        for text in ["abc", "abcde"] { #expect(throws: RaftError.self) { try CodedValue.json(text, maximumBytes: 4) } }
+    }
+}
