@@ -81,6 +81,10 @@ package enum ClientMethods {
         id: 29, name: "raft.admin.v1.Node/RepairAgenda", purpose: .admin, roles: [.admin])
     package static let held = Method(id: 40, name: "raft.admin.v1.Node/Held", purpose: .admin, roles: [.admin])
 
+    /// Only within ``inGroup``. The service of a group's clients serves it, so no method for clients may have its id.
+    package static let inspectActors = Method(
+        id: 60, name: "raft.admin.v1.Node/InspectActors", purpose: .admin, roles: [.admin])
+
     /// Only members call this, and they may forward it.
     package static let requestBackupTurn = Method(
         id: 17, name: "raft.admin.v1.Node/RequestBackupTurn", purpose: .admin, roles: [.peer])

@@ -28,6 +28,8 @@ public struct ActorGroup<Service: ActorService>: Application, Sendable {
         return tables[kind.position].state(of: ActorID(id))
     }
 
+    func table(of kind: ActorCatalog.Kind) -> ActorTable { tables[kind.position] }
+
     /// The state of an actor, or the one with which it would begin.
     func state<Target: ReplicatedActor>(of type: Target.Type, _ id: String) -> Target {
         self[type, id] ?? Target(migratedTo: migratedVersion)

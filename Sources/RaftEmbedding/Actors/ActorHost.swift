@@ -7,6 +7,7 @@ public final class ActorHost<Service: ActorService>: Sendable {
     /// The host underneath, for its groups and their local replicas.
     public let application: ApplicationHost<ActorGroup<Service>>
     private let groups: [ClusterClient<ActorGroup<Service>>]
+    private let inspector: ActorInspector<Service>
     /// By kind.
     private let handlers = Locked<[String: Handler]>([:])
     /// Ends with the first handler.
@@ -15,6 +16,7 @@ public final class ActorHost<Service: ActorService>: Sendable {
     init(_ application: ApplicationHost<ActorGroup<Service>>, _ layout: GroupLayout) {
         self.application = application
         groups = layout.names.map(application.client)
+        inspector = ActorInspector(layout) { [router = application.raft.client.client] in router }
     }
 
     /// The id of this host.
@@ -26,6 +28,18 @@ public final class ActorHost<Service: ActorService>: Sendable {
     /// Returns a reference to an actor on any host. Its calls need no permission, and have no caller.
     public func actor<Target>(_ type: Target.Type, _ id: String) -> ActorReference<Service, Target> {
         groups[Service.groupIndex(of: type.kind, id)].actor(type, id)
+    }
+
+    /// Like ``actor(_:_:)``, for calls by names with JSON. They need no permission either, so pass no stranger's request on.
+    public func actor(kind: String, _ id: String) -> AnyActorReference<Service> {
+        AnyActorReference(kind: kind, id: id, group: groups[Service.groupIndex(of: kind, id)])
+    }
+
+    /// Like ``ActorClient/ids(of:after:limit:timeout:)``. It needs no permission, and is not audited.
+    public func ids(
+        of type: (some ReplicatedActor).Type, after: String? = nil, limit: Int = 1000, timeout: Duration? = nil
+    ) async throws(RaftClientError) -> [String] {
+        try await inspector.page(of: type.kind, after: after, limit: limit, timeout: timeout).ids
     }
 
     /// Waits until every group exists and has a leader.

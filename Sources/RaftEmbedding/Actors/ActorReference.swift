@@ -1,6 +1,7 @@
 /// Calls one actor, wherever its group is. It is cheap to make, and any number of tasks can share it.
 ///
-/// An unlisted type, an id without 1 to 255 bytes and an oversized message fail with `RaftClientError.Code.refused`.
+/// An unlisted type, an id without 1 to 255 bytes and an oversized message fail with `RaftClientError.Code.refused`. Each error
+/// names the call, the kind and the id.
 public struct ActorReference<Service: ActorService, Target: ReplicatedActor>: Sendable {
     /// The id of the actor.
     public let id: String
@@ -14,17 +15,25 @@ public struct ActorReference<Service: ActorService, Target: ReplicatedActor>: Se
     public func send<Message: ActorMessage<Target>>(
         _ message: Message, timeout: Duration? = nil
     ) async throws(RaftClientError) -> Message.Reply {
-        let command: ActorGroup<Service>.Command
-        do { command = try .init(message, to: id) } catch { throw RaftClientError(.refused, error.message) }
-        let output = try await group.propose(command, timeout: timeout)
-        do { return try output.reply(to: Message.self) } catch { throw RaftClientError(.outcomeUnknown, error.message) }
+        do throws(RaftClientError) {
+            let command: ActorGroup<Service>.Command
+            do { command = try .init(message, to: id) } catch { throw RaftClientError(.refused, error.message) }
+            let output = try await group.propose(command, timeout: timeout)
+            do { return try output.reply(to: Message.self) } catch {
+                throw RaftClientError(.outcomeUnknown, error.message)
+            }
+        } catch {
+            throw error.about(ActorNames.message(Message.name, to: Target.kind, id))
+        }
     }
 
     /// Returns the answer to a query.
     public func read<Asked: ActorQuery<Target>>(
         _ query: Asked, _ consistency: ReadConsistency = .linearizable, timeout: Duration? = nil
     ) async throws(RaftClientError) -> Asked.Answer {
-        try await group.read(question(query), consistency, timeout: timeout)
+        do { return try await group.read(question(query), consistency, timeout: timeout) } catch {
+            throw naming(error, Asked.name)
+        }
     }
 
     /// Waits until the answer to a query meets a condition: see ``ClusterClient/until(_:_:within:_:)``.
@@ -33,16 +42,29 @@ public struct ActorReference<Service: ActorService, Target: ReplicatedActor>: Se
         _ query: Asked, _ consistency: ReadConsistency = .linearizable, within timeout: Duration? = nil,
         _ condition: (Asked.Answer) -> Bool
     ) async throws(RaftClientError) -> Observed<Asked.Answer> {
-        try await group.until(question(query), consistency, within: timeout, condition)
+        do { return try await group.until(question(query), consistency, within: timeout, condition) } catch {
+            throw naming(error, Asked.name)
+        }
     }
 
     /// The answer to a query, and then each one that differs: see ``ClusterClient/changes(_:of:)``.
     public func changes<Asked: ActorQuery<Target>>(
         _ consistency: ReadConsistency = .linearizable, of query: Asked
     ) -> AsyncThrowingStream<Observed<Asked.Answer>, any Error> {
-        do { return group.changes(consistency, of: try question(query)) } catch {
-            return AsyncThrowingStream { $0.finish(throwing: error) }
+        let name = Asked.name
+        let answers: AsyncThrowingStream<Observed<Asked.Answer>, any Error>
+        do { answers = group.changes(consistency, of: try question(query)) } catch {
+            return AsyncThrowingStream { $0.finish(throwing: naming(error, name)) }
         }
+        return AsyncThrowingStream {
+            // All iterators of a stream share its position.
+            var iterator = answers.makeAsyncIterator()
+            do { return try await iterator.next() } catch let error as RaftClientError { throw naming(error, name) }
+        }
+    }
+
+    private func naming(_ error: RaftClientError, _ query: String) -> RaftClientError {
+        error.about(ActorNames.query(query, of: Target.kind, id))
     }
 
     private func question<Asked>(_ query: Asked) throws(RaftClientError) -> ActorQuestion<Service, Asked> {

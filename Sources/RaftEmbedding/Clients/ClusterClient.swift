@@ -15,7 +15,7 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
         public init() {}
     }
 
-    private let client: CallRouter
+    let client: CallRouter
     private let waits: WaitConnections
     private let groupName: String?
     private var timeout: Duration { client.options.timeout }

@@ -25,6 +25,7 @@ final class MachineService<Machine: StateMachine>: Sendable {
         case ClientMethods.ask.id, ClientMethods.askBatch.id, ClientMethods.awaitChange.id:
             loop.post(Block { own.failing { try own.ask() } })
         case ClientMethods.readRest.id: loop.post(Block { [kept] in own.failing { try kept.serve(call) } })
+        case ClientMethods.inspectActors.id: loop.post(Block { own.failing { try own.inspectActors() } })
         default: own.failing { try own.serveSession() }
         }
     }
@@ -35,6 +36,8 @@ extension ClientMethods {
     static let ofMachines = [
         propose, proposeBatch, ask, askBatch, awaitChange, readRest, registerSession, keepSession, closeSession,
     ]
+    /// Those that it serves on a host.
+    static let ofGroups = ofMachines + [inspectActors]
 }
 
 extension ServiceTable {

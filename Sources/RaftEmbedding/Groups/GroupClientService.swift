@@ -38,7 +38,7 @@ final class GroupClientService<Node: ServingNode>: Sendable {
         call.answering { () throws(RPCStatus) in try serve(call, forHost: true) }
     }
 
-    private func serve(_ call: ServerCall, forHost: Bool) throws(RPCStatus) {
+    func serve(_ call: ServerCall, forHost: Bool) throws(RPCStatus) {
         let request = try InGroupRequest(decoding: call.request)
         if forHost, case let own = host.generation, request.generation != own.id {
             throw RPCStatus(RaftError(.unavailable, own.refusal(of: request.generation, on: call.principal.node ?? 0)))
@@ -48,7 +48,7 @@ final class GroupClientService<Node: ServingNode>: Sendable {
         guard let (node, loop) = replicas.serving(request.group), node.raft.gate.refusal == nil,
             node.raft.withStatus({ $0.role != .stopped && !$0.isRemoved })
         else { return redirect(call, from: request.group) }
-        guard let method = ClientMethods.ofMachines.first(where: { $0.id == request.method }) else {
+        guard let method = ClientMethods.ofGroups.first(where: { $0.id == request.method }) else {
             throw RPCStatus(.unimplemented, "a group has no method \(request.method) for \(call.principal)")
         }
         guard forHost || method.admits(call.principal) else {

@@ -159,7 +159,7 @@ final class GroupServer<Node: ServingNode>: Sendable {
         shared.every(.seconds(20)) { [replays, log = host.log, thread = shared.preparation] in
             thread.post(Block { replays.flush(for: log) })
         }
-        shared.serve(admin: GroupService(host, replicas, shared).table)
+        shared.serve(admin: GroupService(host, replicas, clients, shared).table)
         await withCheckedContinuation { started in
             host.start { started.resume() }
             // By then it has recalled the other hosts.

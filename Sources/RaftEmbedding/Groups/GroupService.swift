@@ -5,12 +5,16 @@ final class GroupService<Node: ServingNode>: Sendable {
 
     private let host: GroupHost<Machine>
     private let replicas: LocalReplicas<Node>
+    private let clients: GroupClientService<Node>
     private let shared: SharedServices
     /// The readers of the replicas whose snapshots are being saved.
     private let readers = Locked<[String: (node: ObjectIdentifier, reads: SnapshotReads)]>([:])
 
-    init(_ host: GroupHost<Machine>, _ replicas: LocalReplicas<Node>, _ shared: SharedServices) {
-        (self.host, self.replicas, self.shared) = (host, replicas, shared)
+    init(
+        _ host: GroupHost<Machine>, _ replicas: LocalReplicas<Node>, _ clients: GroupClientService<Node>,
+        _ shared: SharedServices
+    ) {
+        (self.host, self.replicas, self.clients, self.shared) = (host, replicas, clients, shared)
     }
 
     var table: ServiceTable {
@@ -45,6 +49,8 @@ final class GroupService<Node: ServingNode>: Sendable {
 
     private func serveInGroup(_ call: ServerCall) throws(RPCStatus) {
         let request = try InGroupRequest(decoding: call.request)
+        // It finds its group on any host, and runs the program's code, like a query.
+        if request.method == ClientMethods.inspectActors.id { return try clients.serve(call, forHost: false) }
         let name = request.group
         guard let group = host.group(name) else {
             // With this code a client asks the next host. The command line of 0.3.0 looks for these words.

@@ -1,0 +1,120 @@
+package import Raft
+internal import RaftCodable
+
+/// What an administrator or a host asks the leader of a group about its actors. It is sent as CBOR, and so is its answer.
+///
+/// It never passes ``ActorService/allows(_:)``, which programs have written with only their own calls in mind.
+package enum ActorInspection: Codable, Sendable {
+    /// For an ``ActorPage``. Without a kind, that has only the counts.
+    case list(kind: String?, after: String?, limit: Int)
+    /// For an ``ActorReport``.
+    case show(kind: String, id: String)
+
+    /// For the audit log and for errors.
+    package var action: String {
+        switch self {
+        case .list(nil, _, _): "count the actors"
+        case .list(let kind?, _, _): "list the actors of kind \(ActorNames.shown(name: kind))"
+        case .show(let kind, let id): "show \(ActorNames.actor(kind, id))"
+        }
+    }
+
+    fileprivate var subject: TrapSubject {
+        guard case .show(let kind, let id) = self else { return TrapSubject(.query, key: "(list)", text: action) }
+        // No query has this name.
+        return TrapSubject(
+            .query, key: "\(kind)/(show)/\(id)", family: "\(kind)/(show)", text: "showing \(ActorNames.actor(kind, id))"
+        )
+    }
+}
+
+/// A node that runs an ``ActorGroup``.
+package protocol ActorNode: Sendable {
+    /// Nil if it leads. Only the leader knows which effects fail.
+    var redirection: RaftError? { get }
+
+    /// - Parameters:
+    ///   - loop: searches the timers and encodes the answer, so that messages need not wait for that.
+    ///   - done: called on any thread.
+    func answer(
+        _ inspection: ActorInspection, for caller: String?, timeout: Duration?, on loop: any Loop,
+        done: @escaping @Sendable (Result<[UInt8], RaftError>) -> Void)
+}
+
+/// Only ``ActorGroup`` conforms. A conditional conformance cannot name its service.
+package protocol InspectedGroup: Application {
+    /// Copies what the answer needs, and returns how to encode it.
+    static func prepare(
+        _ inspection: ActorInspection, from hosted: borrowing HostedApplication<Self>, on node: ApplicationNode<Self>
+    ) throws -> @Sendable () throws -> [UInt8]
+}
+
+extension ApplicationNode: ActorNode where Machine: InspectedGroup {
+    package var redirection: RaftError? {
+        raft.withStatus {
+            $0.role == .leader ? nil : RaftError(.notLeader, "host \($0.id) does not lead", leader: $0.leader)
+        }
+    }
+
+    package func answer(
+        _ inspection: ActorInspection, for caller: String?, timeout: Duration?, on loop: any Loop,
+        done: @escaping @Sendable (Result<[UInt8], RaftError>) -> Void
+    ) {
+        let (traps, subject) = (raft.traps, inspection.subject.from(caller))
+        let refuse = { @Sendable (refusal: RaftError) in
+            done(.failure(refusal))
+            // After a trap, this thread never ends the answers that it is collecting.
+            WakeupBatch.flush()
+        }
+        @Sendable func scoped<Value>(_ body: () throws -> Value) -> Result<Value, RaftError> {
+            if let held = traps?.refusal(of: subject) { return .failure(held) }
+            return Result { try traps.run({ subject }, refuse: refuse, body) }
+                .mapError { RaftError(.invalidConfiguration, CodedValue.reason($0)) }
+        }
+        raft.lookWithIndex(.linearizable, timeout: timeout, forClient: true) { [self] hosted, _ in
+            let prepared = scoped { try Machine.prepare(inspection, from: hosted, on: self) }
+            loop.post(Block { done(prepared.flatMap { scoped($0) }) })
+        } failure: {
+            done(.failure($0))
+        }
+    }
+}
+
+extension ActorGroup: InspectedGroup {
+    package static func prepare(
+        _ inspection: ActorInspection, from hosted: borrowing HostedApplication<Self>, on node: ApplicationNode<Self>
+    ) throws -> @Sendable () throws -> [UInt8] {
+        let group = hosted.application
+        switch inspection {
+        case .list(let kind, let after, let limit):
+            let page = try group.page(of: kind, after: after, limit: limit)
+            return { try CodedValue.message(page) }
+        case .show(let name, let id):
+            let kind = try ActorCatalog.of(Service.self).kind(named: name)
+            if let index = group.index, let reason = Service.misrouting(of: name, id, to: index) {
+                throw RaftError(.invalidConfiguration, reason)
+            }
+            func state<Target: ReplicatedActor>(of type: Target.Type) -> (any ReplicatedActor)? { group[type, id] }
+            let (own, birth) = (state(of: kind.type), group.table(of: kind).birth(of: ActorID(id)))
+            let (context, failures) = (hosted.context, node.duties.failures)
+            let first = ActorReport(host: node.status.id.rawValue, exists: birth != nil)
+            return {
+                var report = first
+                report.add(state: own)
+                report.add(agenda: context, of: name, ActorID(id), birth: birth, failures: failures)
+                return try CodedValue.message(report)
+            }
+        }
+    }
+
+    private func page(of kind: String?, after: String?, limit: Int) throws(RaftError) -> ActorPage {
+        let catalog = ActorCatalog.of(Service.self)
+        var page = ActorPage()
+        for kind in catalog.kinds { page.counts[kind.name] = table(of: kind).count }
+        guard let kind else { return page }
+        let limit = min(max(limit, 1), ActorPage.maximumCount)
+        let ids = table(of: try catalog.kind(named: kind)).ids(after: after.map { ActorID($0) }, limit: limit + 1)
+        (page.ids, page.hasMore) = (ids.prefix(limit).map(\.text), ids.count > limit)
+        return page
+    }
+}

@@ -1,0 +1,62 @@
+/// Calls one actor by the stored names of its kind, messages and queries, with JSON. It is for a front that other languages
+/// or people call.
+///
+/// ```swift
+/// let reply = try await shop.actor(kind: "inventory", "tea").send("reserve", json: #"{"count": 2}"#)
+/// ```
+///
+/// The JSON is decoded here, so the hosts get the same calls as from an ``ActorReference``, and the errors are the same. An
+/// unknown name and JSON that does not fit the type fail with `RaftClientError.Code.refused`.
+public struct AnyActorReference<Service: ActorService>: Sendable {
+    /// The kind and the id of the actor.
+    public let kind: String
+    public let id: String
+    let group: ClusterClient<ActorGroup<Service>>
+
+    /// Sends a message, and returns its reply as JSON; `null` if it has none.
+    @discardableResult
+    public func send(
+        _ name: String, json: String = "{}", timeout: Duration? = nil
+    ) async throws(RaftClientError) -> String {
+        try await send(message(named: name, json: json), timeout: timeout)
+    }
+
+    /// Returns the answer to a query as JSON. It never sends a message, even if one has this name.
+    public func read(
+        _ name: String, json: String = "{}", _ consistency: ReadConsistency = .linearizable, timeout: Duration? = nil
+    ) async throws(RaftClientError) -> String {
+        try await read(query(named: name, json: json), consistency, timeout: timeout)
+    }
+
+    package func message(named name: String, json: String) throws(RaftClientError) -> any ActorMessage {
+        do { return try Service.message(named: name, of: kind, json: json) } catch {
+            throw RaftClientError(.refused, error.message).about(ActorNames.message(name, to: kind, id))
+        }
+    }
+
+    package func query(named name: String, json: String) throws(RaftClientError) -> any ActorQuery {
+        do { return try Service.query(named: name, of: kind, json: json) } catch {
+            throw RaftClientError(.refused, error.message).about(ActorNames.query(name, of: kind, id))
+        }
+    }
+
+    package func send<Message: ActorMessage>(
+        _ message: Message, timeout: Duration? = nil
+    ) async throws(RaftClientError) -> String {
+        let reply = try await group.actor(Message.Target.self, id).send(message, timeout: timeout)
+        do { return try Message.json(of: reply) } catch {
+            throw RaftClientError(.outcomeUnknown, "it was applied, but its reply is no JSON: \(error.message)")
+                .about(ActorNames.message(Message.name, to: kind, id))
+        }
+    }
+
+    package func read<Asked: ActorQuery>(
+        _ query: Asked, _ consistency: ReadConsistency = .linearizable, timeout: Duration? = nil
+    ) async throws(RaftClientError) -> String {
+        let answer = try await group.actor(Asked.Target.self, id).read(query, consistency, timeout: timeout)
+        do { return try CodedValue.json(answer) } catch {
+            throw RaftClientError(.refused, "its answer is no JSON: \(error.message)")
+                .about(ActorNames.query(Asked.name, of: kind, id))
+        }
+    }
+}
