@@ -2,7 +2,8 @@ internal import RaftCommandLine
 internal import RaftPlatform
 
 extension ActorClient {
-    /// Takes the addresses and the `client` certificate from a context file, as the program `raft` does.
+    /// Takes the addresses and the `client` certificate from a context file, as the program `raft` does. Only `ids(of:)`
+    /// reads and uses its `admin` certificate.
     ///
     /// - Parameters:
     ///   - context: the file, or its folder. Nil means `$RAFT_CONTEXT`, else `./raft-dev/context.json`, which `dev` writes,
@@ -10,8 +11,18 @@ extension ActorClient {
     ///   - options: timeouts, sessions and the choice of hosts.
     /// - Throws: `RaftError.Code.invalidConfiguration` if the file or its certificate is missing or wrong.
     public convenience init(context: String? = nil, options: Options = Options()) throws(RaftError) {
-        let (endpoints, tls) = try findCluster(at: ClusterContext.path(context))
-        try self.init(endpoints: endpoints, tls: tls, options: options)
+        let (cluster, files): (ClusterContext, TLSFiles)
+        do throws(Failure) {
+            cluster = try .ofService(at: ClusterContext.path(context))
+            files = try cluster.tls(.client).files
+        } catch {
+            throw RaftError(.invalidConfiguration, error.message)
+        }
+        try self.init(endpoints: cluster.endpoints, tls: files, options: options) { () throws(RaftError) in
+            do throws(Failure) { return try cluster.tls(.admin).context } catch {
+                throw RaftError(.invalidConfiguration, error.message)
+            }
+        }
     }
 }
 
@@ -26,18 +37,16 @@ public func withActorClient<Service: ActorService, Value>(
     return try await withClosing(client, body) { await client.close() }
 }
 
-private func findCluster(at path: String) throws(RaftError) -> (endpoints: [String], tls: TLSFiles) {
-    let candidates: [String] = [path, path + "/context.json"]
-    if candidates.contains(where: { access($0, F_OK) != 0 && errno == ENOENT }) {
-        throw RaftError(
-            .invalidConfiguration,
-            "no context file at \(path); run the service's `dev` command in this folder, or set RAFT_CONTEXT to the file of your cluster"
-        )
-    }
-    do throws(Failure) {
-        let context = try ClusterContext.load(path)
-        return (context.endpoints, try context.tls(.client).files)
-    } catch {
-        throw RaftError(.invalidConfiguration, error.message)
+extension ClusterContext {
+    /// Like `load`, with the advice for a service's own program if there is no file.
+    static func ofService(at path: String) throws(Failure) -> ClusterContext {
+        let candidates: [String] = [path, path + "/context.json"]
+        if candidates.contains(where: { access($0, F_OK) != 0 && errno == ENOENT }) {
+            throw Failure(
+                .usage,
+                "no context file at \(path); run the service's `dev` command in this folder, or set RAFT_CONTEXT to the file of your cluster"
+            )
+        }
+        return try load(path)
     }
 }

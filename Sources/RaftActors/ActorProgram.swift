@@ -3,10 +3,10 @@ internal import RaftCommandLine
 /// A service of actors that is a whole program. Mark it `@main`.
 ///
 /// The command `serve` runs one host, with the flags, environment variables and signals of `raft serve`. The command `dev`
-/// runs three on this machine, and makes their certificates.
+/// runs three on this machine, and makes their certificates. The command `actor` lists, shows and calls actors.
 public protocol ActorProgram: ActorService {
     /// The program's own commands, such as clients. Write the type out: an array of another type is ignored. One that
-    /// is called `serve` or `dev` replaces ours.
+    /// is called `serve`, `dev` or `actor` replaces ours.
     static var commands: [any ParsableCommand.Type] { get }
 
     /// Changes the defaults of a host, and of each of its groups. Flags and variables have precedence.

@@ -5,7 +5,9 @@ internal import RaftPlatform
 struct ProgramCommand<Program: ActorProgram>: AsyncParsableCommand {
     static var configuration: CommandConfiguration {
         let own = Program.commands.flatMap { [$0._commandName] + $0.configuration.aliases }
-        let usual: [any ParsableCommand.Type] = [DevCommand<Program>.self, ServeCommand<ServedHost<Program>>.self]
+        let usual: [any ParsableCommand.Type] = [
+            DevCommand<Program>.self, ServeCommand<ServedHost<Program>>.self, ActorCommand<Program>.self,
+        ]
         return CommandConfiguration(
             commandName: programName, discussion: Failure.exitCodeHelp,
             subcommands: usual.filter { !own.contains($0._commandName) } + Program.commands)

@@ -11,10 +11,11 @@ private struct Nothing: ReplicatedActor {
 }
 
 private struct Dev: ParsableCommand {}
+private struct Actor: ParsableCommand {}
 
 private enum Empty: ActorProgram {
     static let actors: [any ReplicatedActor.Type] = [Nothing.self]
-    static let commands: [any ParsableCommand.Type] = [Dev.self]
+    static let commands: [any ParsableCommand.Type] = [Dev.self, Actor.self]
     static func allows(_ call: ActorCall) -> Bool { false }
 }
 
@@ -104,6 +105,7 @@ struct ServedHostTests {
     @Test("A program's own command wins over ours of the same name")
     func ownCommand() throws {
         #expect(try ProgramCommand<Empty>.parseAsRoot(["dev"]) is Dev)
+        #expect(try ProgramCommand<Empty>.parseAsRoot(["actor"]) is Actor)
         #expect(try ProgramCommand<Empty>.parseAsRoot(["serve"]) is ServeCommand<ServedHost<Empty>>)
     }
 

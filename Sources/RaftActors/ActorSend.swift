@@ -1,0 +1,67 @@
+internal import RaftCommandLine
+
+struct ActorSend<Program: ActorProgram>: AsyncParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "send", abstract: "Send a message or a query to an actor, and print the reply as JSON.",
+            discussion: """
+                Uses the context's client certificate, and the service allows or refuses it like any client's call. A \
+                refusal that is a case of the reply counts as success.
+
+                \(Failure.exitCodeHelp)
+                """)
+    }
+
+    @Argument(help: "The kind of the actor.") var kind: String
+    @Argument(help: "Its id.") var id: String
+    @Argument(help: "The message or query, as `actor list` names it.") var name: String
+    @Argument(help: "Its fields, such as '{\"count\": 2}'; - reads them from standard input.") var json = "{}"
+    @Flag(help: "Never send a message, even if one has this name.") var query = false
+    @OptionGroup var options: ActorOptions
+
+    func run() async throws {
+        let text = try await result()
+        try Console.out(text, orExitWith: try isQuery ? .refused : .unwritten)
+    }
+
+    private var isQuery: Bool {
+        get throws {
+            let type = try Program.actorType(named: kind)
+            return query || type.queryNames.contains(name) && !type.messageNames.contains(name)
+        }
+    }
+
+    func result() async throws -> String {
+        try Program.checkArguments(kind: kind, id: id)
+        let type = try Program.actorType(named: kind)
+        guard query || (type.messageNames + type.queryNames).contains(name) else {
+            let names = Set(type.messageNames + type.queryNames).sorted().joined(separator: ", ")
+            throw Failure(
+                .usage,
+                "\(ActorNames.actor(kind, id)) has no message or query \(ActorNames.shown(name: name)); it has \(names.isEmpty ? "none" : names)"
+            )
+        }
+        guard let fields = json == "-" ? String(validating: try Console.readAll(), as: UTF8.self) : json else {
+            throw Failure(.usage, "standard input is not UTF-8, so it is no JSON")
+        }
+        let context = try options.loadContext()
+        var settings = ActorClient<Program>.Options()
+        settings.timeout = options.timeout.duration
+        let reply = try await withActorClient(
+            Program.self, endpoints: context.endpoints, tls: try context.tls(.client).files, options: settings
+        ) { try await call($0.actor(kind: kind, id), with: fields) }
+        return (options.output == .json ? JSON.object([.init("reply", .verbatim(reply))]).text : reply) + "\n"
+    }
+
+    private func call(_ actor: AnyActorReference<Program>, with fields: String) async throws -> String {
+        func usage<Value>(_ decode: () throws -> Value) throws -> Value {
+            do { return try decode() } catch { throw Failure(.usage, "\(error)") }
+        }
+        if try isQuery {
+            let query = try usage { try actor.query(named: name, json: fields) }
+            return try await actor.read(query)
+        }
+        let message = try usage { try actor.message(named: name, json: fields) }
+        return try await actor.send(message)
+    }
+}
