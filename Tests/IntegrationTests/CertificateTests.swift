@@ -190,8 +190,10 @@ struct CertificateTests {
         let judged = try await cluster.run(
             "cert", "verify", "client-mallory.pem", "--cluster", "test", "--crl", "crl.pem")
         #expect(judged.code == 1 && judged.text.contains("NO   is not revoked"))
-        let wrote = cluster.log(of: 1) + cluster.log(of: 2) + cluster.log(of: 3)
-        #expect(wrote.contains("ended a connection of raft://test/client/mallory"))
+        // A node writes this line after it has ended the connection.
+        try await eventually("a node logs it") {
+            (1...3).contains { cluster.log(of: $0).contains("ended a connection of raft://test/client/mallory") }
+        }
         _ = try await bystander.put([1], [3])
 
         // A follower, so that no election is needed.

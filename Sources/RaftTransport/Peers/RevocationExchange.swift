@@ -95,6 +95,7 @@ package final class RevocationExchange: Sendable {
                 "took a revocation list from \(sender): \(summary.revoked.count) revoked, \(dropped.count) connections ended"
             )
         }
+        logger.note(dropped)
         return results.contains { $0.count > 0 } ? dropped : nil
     }
 

@@ -54,7 +54,7 @@ public final class CertificateWatcher: Sendable {
             _ = read("a revocation list has arrived")
         }
         logNewWarnings()
-        note(tls.dropExpired())
+        logger.note(tls.dropExpired())
         warn()
         loop.after(interval, Block { self.check() })
     }
@@ -84,7 +84,7 @@ public final class CertificateWatcher: Sendable {
                 "loaded certificate \(tls.principal) (\(cause)): valid until \(UTC.text(status.notAfter))\(lists ?? "")",
                 isUsed: true)
             if let problem = status.ownRevocation { logger.error("this node's own \(problem)") }
-            note(dropped)
+            logger.note(dropped)
         }
         guard let failure else { return .success(dropped ?? []) }
         if isNew || dropped != nil {
@@ -104,13 +104,6 @@ public final class CertificateWatcher: Sendable {
         state.withLock { $0.listener }?(text, isUsed)
     }
 
-    private func note(_ dropped: [DroppedConnection]) {
-        for connection in dropped.prefix(20) {
-            logger.notice("ended a connection of \(connection.principal): \(connection.reason)")
-        }
-        if dropped.count > 20 { logger.notice("ended \(dropped.count - 20) further connections") }
-    }
-
     private func warn() {
         let (all, now) = (tls.status.validities, UTC.now)
         for validity in state.withLock({ $0.expiry.check(all, now: now) }) {
@@ -118,5 +111,14 @@ public final class CertificateWatcher: Sendable {
                 level: validity.level(now: now) >= 3 ? .error : .warning,
                 "\(validity.text(of: "this node's", now: now)); \(validity.advice)")
         }
+    }
+}
+
+extension Logger {
+    func note(_ dropped: [DroppedConnection]) {
+        for connection in dropped.prefix(20) {
+            notice("ended a connection of \(connection.principal): \(connection.reason)")
+        }
+        if dropped.count > 20 { notice("ended \(dropped.count - 20) further connections") }
     }
 }
