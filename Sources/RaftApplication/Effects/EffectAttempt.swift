@@ -7,4 +7,5 @@ public struct EffectAttempt: Hashable, Sendable {
     public let number: Int
     /// The term of the leader.
     public let term: Term
+    var queue = ""
 }

@@ -4,6 +4,7 @@ package import Raft
 package struct EffectRunner: Sendable {
     private let maximumConcurrent: Int
     private let timeout: Duration
+    private let threads: EffectThreadTable
     private let queue = AsyncStream.makeStream(of: (@Sendable () async -> Void).self)
 
     /// - Parameter maximumConcurrent: for each node.
@@ -14,6 +15,7 @@ package struct EffectRunner: Sendable {
                 "maximumConcurrent is \(maximumConcurrent) and timeout \(timeout); both must be above zero")
         }
         (self.maximumConcurrent, self.timeout) = (maximumConcurrent, timeout)
+        threads = EffectThreadTable(threadCount: min(maximumConcurrent, 16))
     }
 
     package func performer<Effect: Sendable>(
@@ -30,10 +32,12 @@ package struct EffectRunner: Sendable {
                 return ended(refusal)
             }
             let run: @Sendable () async throws -> Void = { [traps = node.traps] in
-                guard let traps else { return try await perform(effect, id, which) }
-                try await traps.runTask(subject) {
-                    do { try await perform(effect, id, which) } catch let error where !(error is CancellationError) {
-                        throw DescribedError(description: "\(error)")
+                try await threads.run(in: which.queue) {
+                    guard let traps else { return try await perform(effect, id, which) }
+                    try await traps.runTask(subject) {
+                        do { try await perform(effect, id, which) } catch {
+                            throw error is CancellationError ? error : DescribedError(description: "\(error)")
+                        }
                     }
                 }
             }

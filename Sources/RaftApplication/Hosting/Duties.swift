@@ -177,11 +177,10 @@ final class Duties<Machine: Application>: Sendable {
                 }
             propose(report, noted: noted ?? report, in: term)
         }
-        for attempt in step.start {
+        for (attempt, queue) in zip(step.start, step.queues) {
             guard let effect = context.effects[attempt.id] else { continue }
-            performer?.perform(effect, attempt.id, EffectAttempt(number: attempt.number, term: term)) { [self] in
-                ended(attempt, in: term, $0)
-            }
+            let which = EffectAttempt(number: attempt.number, term: term, queue: queue)
+            performer?.perform(effect, attempt.id, which) { [self] in ended(attempt, in: term, $0) }
         }
         for (attempt, reason) in step.giveUp { giveUp(attempt, because: reason, in: term) }
         if let id = step.stuck.first, isTimeToWarn(now) {

@@ -7,6 +7,8 @@ struct DutyRules {
         /// Propose an entry that fires the due timers, and says that these effects are done.
         var upkeep: [EffectID]?
         var start: [Attempt] = []
+        /// The queue of each of these.
+        var queues: [String] = []
         /// Effects that have no attempt left. The entry that says so takes the place of an attempt.
         var giveUp: [(attempt: Attempt, reason: String)] = []
         /// Effects whose attempts have ignored their cancellation, and have lost their slots.
@@ -155,6 +157,7 @@ struct DutyRules {
                 step.giveUp.append((attempt, failure.reason))
             } else {
                 step.start.append(attempt)
+                step.queues.append(name)
             }
         }
         if queues[name]?.isIdle == true { queues[name] = nil }

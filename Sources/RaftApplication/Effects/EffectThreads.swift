@@ -1,0 +1,56 @@
+internal import DequeModule
+internal import Dispatch
+internal import Raft
+
+/// Runs the effects of one queue. Swift's tasks share a few threads, so effects that block those would stop all others.
+final class EffectThreads: TaskExecutor {
+    private let maximumCount: Int
+    private let state = Locked((jobs: Deque<UnownedJob>(), threadCount: 0))
+
+    init(maximumCount: Int) { self.maximumCount = maximumCount }
+
+    func enqueue(_ job: consuming ExecutorJob) {
+        let job = UnownedJob(job)
+        let addsThread = state.withLock { state in
+            state.jobs.append(job)
+            guard state.threadCount < maximumCount else { return false }
+            state.threadCount += 1
+            return true
+        }
+        guard addsThread else { return }
+        // A serial queue gets a thread even if all processors are busy.
+        DispatchQueue(label: "raft-effects").async { [self] in
+            while let job = next() { job.runSynchronously(on: asUnownedTaskExecutor()) }
+        }
+    }
+
+    private func next() -> UnownedJob? {
+        state.withLock { state in
+            if state.jobs.isEmpty { state.threadCount -= 1 }
+            return state.jobs.popFirst()
+        }
+    }
+}
+
+/// The ``EffectThreads`` of the queues that have running effects.
+final class EffectThreadTable: Sendable {
+    private let threadCount: Int
+    private let queues = Locked<[String: (threads: EffectThreads, userCount: Int)]>([:])
+
+    init(threadCount: Int) { self.threadCount = threadCount }
+
+    func run(in queue: String, _ body: @Sendable () async throws -> Void) async throws {
+        let threads = queues.withLock { queues in
+            let (threads, count) = queues[queue] ?? (EffectThreads(maximumCount: threadCount), 0)
+            queues[queue] = (threads, count + 1)
+            return threads
+        }
+        defer {
+            queues.withLock { queues in
+                queues[queue]?.userCount -= 1
+                if queues[queue]?.userCount == 0 { queues[queue] = nil }
+            }
+        }
+        try await withTaskExecutorPreference(threads) { try await body() }
+    }
+}
