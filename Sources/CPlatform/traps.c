@@ -12,24 +12,24 @@
 enum { stack_size = 1 << 20, patience_seconds = 10 };
 
 static struct sigaction earlier[NSIG];
-static void (*_Atomic listener)(void);
+static void (*_Atomic listener)(bool);
 static pthread_key_t stack_key;
 static _Thread_local bool has_stack __attribute__((tls_model("initial-exec")));
 
 static bool is_trap(int number, const siginfo_t *info) {
-    // The runtime aborts when malloc fails, and that says nothing about the code that asked.
-    if (errno == ENOMEM) return false;
     if (number == SIGABRT) return info->si_pid == getpid();
     // A signal from another process is no trap.
     return info->si_code > 0;
 }
 
 static void handle(int number, siginfo_t *info, void *context) {
+    // The runtime aborts when malloc fails.
+    const bool lacks_memory = errno == ENOMEM;
     if (is_trap(number, info)) {
         // The listener allocates and takes locks, which the code that has trapped may hold.
         signal(SIGALRM, SIG_DFL);
         alarm(patience_seconds);
-        listener();
+        listener(lacks_memory);
         alarm(0);
     }
     const struct sigaction *next = &earlier[number];
@@ -57,7 +57,7 @@ static void install(void) {
         sigaction(numbers[at], &action, &earlier[numbers[at]]);
 }
 
-void raft_trap_listen(void (*on_trap)(void)) {
+void raft_trap_listen(void (*on_trap)(bool)) {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
     listener = on_trap;
     pthread_once(&once, install);

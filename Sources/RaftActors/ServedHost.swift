@@ -98,7 +98,7 @@ extension ServePlan {
             defaults(&options, &plan.process.node)
             plan.process.adopt(options)
             (plan.host, plan.process.acceptsUnlistedHosts) = (options.configuration, options.acceptsUnlistedHosts)
-            plan.process.rejoins = options.rejoins
+            (plan.process.rejoins, plan.process.endsAfterHang) = (options.rejoins, true)
             plan.process.node.applicationVersion = version
         }
     }

@@ -169,7 +169,7 @@ void raft_fault_forget(raft_fault_region *region);
 void raft_fault_blame(raft_fault_region *region);
 
 /// Calls `on_trap` on a thread that traps, aborts or overflows its stack, before the process ends.
-void raft_trap_listen(void (*on_trap)(void));
+void raft_trap_listen(void (*on_trap)(bool lacks_memory));
 /// Gives this thread a stack for that call, unless it has one. Call it after `raft_trap_listen`.
 void raft_trap_prepare_thread(void);
 

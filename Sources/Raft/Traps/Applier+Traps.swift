@@ -4,7 +4,7 @@
 /// What an Applier knows about the entries at which it has trapped.
 struct TrappedEntries {
     struct Wait {
-        let trap: Trap
+        var trap: Trap
         let place: Trap.Place
         var rules: PassOverRules
         /// The last entry that the rules have read.
@@ -63,10 +63,14 @@ extension Applier {
                 return (.applyingRun, nil)
             }
             let entry = batch[index.distance(above: batch.firstIndex)]
-            let bytes = entry.payload.dropFirst(entry.kind == .sessionCommand ? SessionRequest.headerSize : 0)
-            return (part ?? TrapSubject(bytes, of: Machine.Command.self), entry.id)
+            return (part ?? Self.subject(of: entry), entry.id)
         }
         return try traps.run(scope, mayHang: true, body)
+    }
+
+    private static func subject(of entry: Entry) -> TrapSubject {
+        let bytes = entry.payload.dropFirst(entry.kind == .sessionCommand ? SessionRequest.headerSize : 0)
+        return TrapSubject(bytes, of: Machine.Command.self)
     }
 
     // MARK: Notes
@@ -81,6 +85,7 @@ extension Applier {
             for position in 0..<batch.count where batch.kind(at: position) == .blank {
                 switch TrapNote(batch[position].payload) {
                 case .hold(let number, let build, let subject)?: traps.learn(subject, number: number, build: build)
+                case .withdrawal(let number)?: traps.unlearn(number)
                 case .passed(let entry)?
                 where entry.index > trapped.base && trapped.passed[entry] == nil
                     && !settings.skippedEntries.contains(entry):
@@ -132,7 +137,7 @@ extension Applier {
     @discardableResult
     private func explainWait() -> String {
         guard let wait = trapped.wait else { return "" }
-        let missing = wait.rules.missing.filter { $0 != settings.id }
+        let missing = wait.place.standing == .unfinished ? [] : wait.rules.missing.filter { $0 != settings.id }
         let others = missing.isEmpty ? "" : ". Members that have not reported this trap: \(missing)"
         let text = "\(wait.trap.summary)\(others); see `raft held list`"
         traps?.wait.withLock { $0 = text }
@@ -155,7 +160,9 @@ extension Applier {
         let note: TrapNote
         if triesAgain {
             // Without a promise there is nothing to withdraw.
-            guard wait.place.standing != .perhapsApplied else { return resume(forgetting: wait.trap) }
+            guard ![.perhapsApplied, .unfinished].contains(wait.place.standing) else {
+                return resume(forgetting: wait.trap)
+            }
             note = .withdrawal(number: number)
         } else {
             // Without snapshots the entry stays in the log, and each new member would have to trap at it.
@@ -192,6 +199,9 @@ extension Applier {
             let batch = try result.get()
             if batch.firstIndex == wait.place.entry.index, batch.id(at: 0) != wait.place.entry {
                 return resume(forgetting: wait.trap)
+            }
+            if batch.firstIndex == wait.place.entry.index, wait.place.standing == .unfinished {
+                traps?.rename(&wait.trap, to: Self.subject(of: batch[0]).after(.ending))
             }
             for position in 0..<batch.count {
                 wait.rules.read(batch[position])

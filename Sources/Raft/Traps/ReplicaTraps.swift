@@ -25,7 +25,7 @@ package final class ReplicaTraps: @unchecked Sendable {
 
     /// What an operator should know.
     package var problems: [String] {
-        let hangs = ledger.hangs.filter { $0.cluster == cluster }.map(\.text)
+        let hangs = ledger.hangs.all.filter { $0.cluster == cluster }.map(\.text)
         if let wait = wait.withLock({ $0 }) { return hangs + [wait] }
         var ids: Set<String> = []
         return hangs
@@ -63,7 +63,7 @@ package final class ReplicaTraps: @unchecked Sendable {
         return try run(scope, mayHang: true, body)
     }
 
-    /// For code that has a timeout of its own.
+    /// For code that has a timeout of its own. It hangs if it ignores its cancellation.
     package func runTask(_ subject: @escaping @Sendable () -> TrapSubject, _ body: () async throws -> Void) async throws
     {
         _ = ledger.thread()
@@ -72,8 +72,13 @@ package final class ReplicaTraps: @unchecked Sendable {
         defer {
             scope.isOver.store(true, ordering: .relaxed)
             TrapScope.tasks.withLock { $0[ObjectIdentifier(scope)] = nil }
+            ledger.hangs.running.withLock { $0[ObjectIdentifier(scope)] = nil }
         }
-        try await TrapScope.$current.withValue(scope) { try await body() }
+        try await withTaskCancellationHandler {
+            try await TrapScope.$current.withValue(scope) { try await body() }
+        } onCancel: {
+            ledger.hangs.running.withLock { $0[ObjectIdentifier(scope)] = scope }
+        }
     }
 
     /// For work on the whole state, which may take long.
@@ -87,10 +92,10 @@ package final class ReplicaTraps: @unchecked Sendable {
     func run<Value, Failure>(_ scope: TrapScope, mayHang: Bool, _ body: () throws(Failure) -> Value) throws(Failure)
         -> Value
     {
-        if mayHang { ledger.running.withLock { $0[ObjectIdentifier(scope)] = scope } }
+        if mayHang { ledger.hangs.running.withLock { $0[ObjectIdentifier(scope)] = scope } }
         defer {
             scope.isOver.store(true, ordering: .relaxed)
-            if mayHang { ledger.running.withLock { $0[ObjectIdentifier(scope)] = nil } }
+            if mayHang { ledger.hangs.running.withLock { $0[ObjectIdentifier(scope)] = nil } }
         }
         return try TrapScope.$current.withValue(scope) { Result(catching: body) }.get()
     }
@@ -100,10 +105,18 @@ package final class ReplicaTraps: @unchecked Sendable {
         turn.store(min(3 * ids.count { $0 < id } / max(ids.count, 3), 2), ordering: .relaxed)
     }
 
-    /// Sends clients and the leadership to other members, until the process ends.
-    func retire(because trap: Trap) {
-        gate?.hold(because: trap.summary)
-        node.post(.stateRoom(.trap(RaftError(.unavailable, trap.summary))))
+    /// Sends clients and the leadership to other members, until it is called with nil.
+    func retire(because reason: String?) {
+        gate?.hold(because: reason)
+        node.post(.stateRoom(.trap((reason ?? wait.withLock { $0 }).map { RaftError(.unavailable, $0) })))
+    }
+
+    /// Ends the hold of a hang on all members.
+    func withdraw(_ number: UInt64, attemptCount: Int = 100) {
+        send(.withdrawal(number: number)) { [self] isSettled in
+            guard !isSettled, attemptCount > 1 else { return }
+            node.loop.after(HangWatch.interval, Block { [self] in withdraw(number, attemptCount: attemptCount - 1) })
+        }
     }
 
     // MARK: Records
@@ -126,6 +139,11 @@ package final class ReplicaTraps: @unchecked Sendable {
                 hold.place = nil
                 return place.standing == .passed ? hold : nil
             }
+        }
+        if let entry = ledger.unfinished.withLock({ $0.removeValue(forKey: cluster) }),
+            !atEntries.contains(where: { $0.place?.entry == entry })
+        {
+            _ = suspect(TrapSubject(.command, key: "\(entry)", text: "a command").after(.ending), at: entry)
         }
     }
 
@@ -158,12 +176,12 @@ package final class ReplicaTraps: @unchecked Sendable {
         return trap
     }
 
-    /// Notes that something was running when other code trapped. Returns its hold if that has happened before.
-    func suspect(_ subject: TrapSubject) -> Trap? {
+    /// Notes that something was running when the process ended. Returns its hold if that has happened before.
+    func suspect(_ subject: TrapSubject, at entry: LogID? = nil) -> Trap? {
         if ledger.all.contains(where: {
             $0.cluster == cluster && $0.build == ledger.build && $0.subject.isSame(subject)
         }) {
-            return record(subject, at: nil)
+            return record(subject, at: entry, as: .unfinished)
         }
         let trap = Trap(
             number: ledger.drawNumber(), cluster: cluster, build: ledger.build, subject: subject, isReleased: true)
@@ -177,6 +195,18 @@ package final class ReplicaTraps: @unchecked Sendable {
         ledger.change { traps in
             guard !traps.contains(where: { $0.number == number }) else { return }
             traps.append(Trap(number: number, cluster: cluster, build: build, subject: subject))
+        }
+    }
+
+    /// Forgets the hold of a hang that has ended.
+    func unlearn(_ number: UInt64) {
+        ledger.change { $0.removeAll { $0.number == number && $0.subject.failure == .hang } }
+    }
+
+    func rename(_ trap: inout Trap, to subject: TrapSubject) {
+        trap.subject = subject
+        ledger.change { [number = trap.number] traps in
+            for at in traps.indices where traps[at].number == number { traps[at].subject = subject }
         }
     }
 

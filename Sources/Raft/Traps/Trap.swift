@@ -10,6 +10,8 @@ package struct Trap: Hashable, Sendable {
         case passed
         /// The members have passed over it, but this replica has applied it.
         case wronglyApplied
+        /// Two processes have ended in it without a trap. That is no evidence against it, so it is not passed over.
+        case unfinished
     }
 
     package struct Place: Hashable, Sendable {
@@ -37,7 +39,9 @@ package struct Trap: Hashable, Sendable {
     }
 
     /// Empty on a single node.
-    package var group: String { String(cluster.drop { $0 != "/" }.dropFirst()) }
+    package var group: String { Self.group(of: cluster) }
+
+    package static func group(of cluster: String) -> String { String(cluster.drop { $0 != "/" }.dropFirst()) }
 
     /// What has happened, and what follows from it.
     package var summary: String {
@@ -47,6 +51,8 @@ package struct Trap: Hashable, Sendable {
                 "it is passed over only if all members trap at it; start those that are down, or correct the program"
             case (.perhapsApplied?, _):
                 "this member may have applied it before, so it cannot be passed over; run a program that applies it"
+            case (.unfinished?, _):
+                "that has happened twice, so this member waits before the entry; correct the program, skip the entry (`raft log skip`), or add memory and run `raft held retry \(id)`"
             case (.wronglyApplied?, _): "the others have passed over it, and this member has applied it"
             case (.passed?, .command): "it has no effect, and calls like it are refused"
             case (nil, .command): "calls like it are refused"
@@ -55,7 +61,7 @@ package struct Trap: Hashable, Sendable {
             case (_, .state): "correct the program"
             }
         let entry = place.map { " (entry \($0.entry))" } ?? ""
-        return "the program has trapped in \(MemberText.escaped(subject.text))\(entry): \(consequence)"
+        return "\(subject.report)\(entry): \(consequence)"
     }
 
     // MARK: The file

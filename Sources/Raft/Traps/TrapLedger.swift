@@ -11,7 +11,9 @@ package final class TrapLedger: Sendable {
     let thread: @Sendable () -> UInt
     /// Hears that the process is about to end because of a trap outside an entry.
     package let onTrap = LockedFunction<Void>()
-    let running = Locked<[ObjectIdentifier: TrapScope]>([:])
+    package let hangs = HangWatch()
+    /// By cluster, the entries that the last process was applying when it ended.
+    let unfinished: Locked<[String: LogID]>
     private let state: Locked<(traps: [Trap], random: RandomSource)>
     private let holdsAny = Atomic(false)
     /// Held while the file is written, so that readers of `state` do not wait for the disk.
@@ -22,11 +24,11 @@ package final class TrapLedger: Sendable {
     ///   - traps: must be durable.
     ///   - save: replaces them, and returns whether that is durable.
     package init(
-        _ traps: [Trap], build: String, applied: AppliedMarks?, seed: UInt64,
+        _ traps: [Trap], build: String, applied: AppliedMarks?, unfinished: [String: LogID] = [:], seed: UInt64,
         thread: @escaping @Sendable () -> UInt = { 0 }, save: @escaping @Sendable ([Trap]) -> Bool
     ) {
         (self.build, self.applied, self.thread) = (build, applied, thread)
-        self.save = Locked(Saver(write: save))
+        (self.save, self.unfinished) = (Locked(Saver(write: save)), Locked(unfinished))
         state = Locked((traps, RandomSource(seed: seed)))
         holdsAny.store(traps.contains(where: isHeld), ordering: .releasing)
     }
@@ -79,22 +81,5 @@ package final class TrapLedger: Sendable {
             // A change that is lost costs another trap. No promise rests on it: those are read at a start.
             _ = saver.write(traps)
         }
-    }
-
-    // MARK: Hangs
-
-    /// Code that ``watch()`` has seen so often hangs.
-    package static let hangCount = 5
-
-    /// Call it every second. Returns what has just been found to hang.
-    package func watch() -> [(cluster: String, text: String)] {
-        running.withLock { Array($0.values) }.compactMap { scope in
-            scope.sightings.add(1, ordering: .relaxed).newValue == Self.hangCount ? scope.hang : nil
-        }
-    }
-
-    package var hangs: [(cluster: String, text: String)] {
-        running.withLock { Array($0.values) }.filter { $0.sightings.load(ordering: .relaxed) >= Self.hangCount }
-            .map(\.hang)
     }
 }

@@ -11,11 +11,11 @@ package enum TrapNote: Hashable, Sendable {
     }
 
     case testimony(Testimony)
-    /// Cancels the testimony with this number, even one that comes later in the log.
+    /// Cancels the testimony with this number, even one that comes later in the log. Or ends the hold of a hang.
     case withdrawal(number: UInt64)
     /// The entry was passed over. Warns a member that has joined since, and has applied it.
     case passed(LogID)
-    /// Asks the others not to run what has trapped outside an entry.
+    /// Asks the others not to run what has trapped or hangs outside an entry.
     case hold(number: UInt64, build: String, TrapSubject)
 
     /// A note is forwarded like an operation on a session, none of which begins with this byte.
@@ -70,9 +70,9 @@ package enum TrapNote: Hashable, Sendable {
     package var text: String {
         switch self {
         case .testimony(let testimony): "node \(testimony.member) has trapped at entry \(testimony.entry)"
-        case .withdrawal: "a member tries an entry again at which it has trapped"
+        case .withdrawal: "a member takes back its report of a trap or a hang"
         case .passed(let entry): "entry \(entry) was passed over"
-        case .hold(_, _, let subject): "a member has trapped in \(MemberText.escaped(subject.text))"
+        case .hold(_, _, let subject): "on a member, \(subject.report)"
         }
     }
 }

@@ -17,14 +17,13 @@ package final class TrapScope: Sendable {
     private static let turnLength = Duration.seconds(3)
 
     private let isEverywhere: Bool
-    private let traps: ReplicaTraps
+    let traps: ReplicaTraps
     private let find: @Sendable () -> Finding
     private let refuse: (@Sendable (RaftError) -> Void)?
     /// Nil for code that may move between threads.
     private let thread: UInt?
     /// A task that the code has started keeps the scope after its end.
     let isOver = Atomic(false)
-    let sightings = Atomic(0)
     private let part = Locked<Part?>(nil)
     private struct Part { let name: @Sendable () -> String }
 
@@ -36,7 +35,9 @@ package final class TrapScope: Sendable {
         (self.traps, self.thread, self.refuse, self.find) = (traps, thread, refuse, find)
     }
 
-    private var finding: Finding {
+    var isOnOneThread: Bool { thread != nil }
+
+    var finding: Finding {
         let (subject, entry) = find()
         return (part.withLock { $0 }.map { subject.adding(" (\($0.name()))") } ?? subject, entry)
     }
@@ -51,28 +52,26 @@ package final class TrapScope: Sendable {
         return try body()
     }
 
-    var hang: (cluster: String, text: String) {
-        let (subject, entry) = finding
-        let place = entry.map { " (entry \($0))" } ?? ""
-        return (traps.cluster, "the program hangs in \(MemberText.escaped(subject.text))\(place)")
-    }
-
     /// Records that the calling code has trapped, and tells its caller and the other members. The process must end soon.
     ///
-    /// - Parameter pause: lets hosts that may have trapped together end in turn, so that their other groups keep a majority.
+    /// - Parameters:
+    ///   - lacksMemory: whether an allocation has failed. Any entry can be the victim of that, so it counts as a kill.
+    ///   - pause: lets hosts that may have trapped together end in turn, so that their other groups keep a majority.
     /// - Returns: false outside a scope.
     @discardableResult
-    package static func noteTrap(pause: (Duration) -> Void = { _ in }) -> Bool {
+    package static func noteTrap(lacksMemory: Bool = false, pause: (Duration) -> Void = { _ in }) -> Bool {
         guard let scope = current, !scope.isOver.load(ordering: .relaxed),
             scope.thread.map({ $0 == scope.traps.ledger.thread() }) ?? true
         else { return false }
         let (subject, entry) = scope.finding
-        let trap = scope.traps.record(subject, at: entry)
-        guard entry == nil, subject.activity != .state else { return true }
+        let isOutsideEntries = entry == nil && subject.activity != .state
+        guard isOutsideEntries || !lacksMemory else { return true }
+        let trap = scope.traps.record(subject.after(lacksMemory ? .ending : .trap), at: entry)
+        guard isOutsideEntries else { return true }
         // Otherwise the caller or the next leader would end one member after the other.
         scope.announce(trap)
         if scope.isEverywhere, case let turn = scope.traps.turn.load(ordering: .relaxed), turn > 0 {
-            scope.traps.retire(because: trap)
+            scope.traps.retire(because: trap.summary)
             pause(turnLength * turn)
         }
         scope.traps.ledger.onTrap(())
@@ -106,8 +105,8 @@ extension Trap {
     /// In the text of each ``refusal``.
     package static let remedy = "The hold ends with another build of the program, or with `raft held retry"
 
-    /// No client repeats a call with this code.
+    /// Clients repeat the call only during a hang, which may still end.
     var refusal: RaftError {
-        RaftError(.invalidConfiguration, "\(summary). \(Self.remedy) \(id)`")
+        RaftError(subject.failure == .hang ? .unavailable : .invalidConfiguration, "\(summary). \(Self.remedy) \(id)`")
     }
 }

@@ -8,7 +8,14 @@ package struct TrapSubject: Hashable, Sendable {
         case state
     }
 
+    package enum Failure: UInt8, Sendable {
+        case trap, hang
+        /// A lack of memory, or a kill. It may have another cause than the subject.
+        case ending
+    }
+
     package var activity: Activity
+    package var failure = Failure.trap
     /// Equal for all calls that are held together. For timers and effects it is the id in `raft timer` and `raft effect`.
     package var key: String
     /// Equal for calls that run the same code; empty if they are never held together.
@@ -32,7 +39,26 @@ package struct TrapSubject: Hashable, Sendable {
 
     func isSame(_ other: TrapSubject) -> Bool { (activity, key, family) == (other.activity, other.key, other.family) }
 
-    func adding(_ words: String) -> TrapSubject { TrapSubject(activity, key: key, family: family, text: text + words) }
+    func adding(_ words: String) -> TrapSubject {
+        TrapSubject(activity, key: key, family: family, text: text + words).after(failure)
+    }
+
+    func after(_ failure: Failure) -> TrapSubject {
+        var subject = self
+        subject.failure = failure
+        return subject
+    }
+
+    /// What has happened.
+    var report: String {
+        let event =
+            switch failure {
+            case .trap: "the program has trapped"
+            case .hang: "the program hangs"
+            case .ending: "the process has run out of memory or was killed"
+            }
+        return "\(event) in \(MemberText.escaped(text))"
+    }
 
     package func from(_ caller: String?) -> TrapSubject {
         caller.map { adding(", from \($0)") } ?? self
@@ -58,7 +84,7 @@ extension [UInt8] {
     mutating func put(_ text: String) { put(counted: Array(text.utf8)) }
 
     mutating func put(_ subject: TrapSubject) {
-        append(subject.activity.rawValue)
+        self += [subject.activity.rawValue, subject.failure.rawValue]
         for text in [subject.key, subject.family, subject.text] { put(text) }
     }
 
@@ -72,11 +98,11 @@ extension ByteReader {
     mutating func takeText() throws(RaftError) -> String { String(decoding: try takeCounted(), as: UTF8.self) }
 
     mutating func takeSubject() throws(RaftError) -> TrapSubject {
-        let number = try take(UInt8.self)
-        guard let activity = TrapSubject.Activity(rawValue: number) else {
-            throw RaftError(.corrupt, "activity \(number) of a trap needs a later release")
-        }
-        return TrapSubject(activity, key: try takeText(), family: try takeText(), text: try takeText())
+        let numbers = (try take(UInt8.self), try take(UInt8.self))
+        guard let activity = TrapSubject.Activity(rawValue: numbers.0),
+            let failure = TrapSubject.Failure(rawValue: numbers.1)
+        else { throw RaftError(.corrupt, "kind \(numbers) of a trap needs a later release") }
+        return TrapSubject(activity, key: try takeText(), family: try takeText(), text: try takeText()).after(failure)
     }
 
     mutating func takeLogID() throws(RaftError) -> LogID {

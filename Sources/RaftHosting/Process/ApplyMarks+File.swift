@@ -13,14 +13,15 @@ extension ApplyMarks {
     /// - Returns: nil if the file cannot be written. The node must start on a full disk, too.
     package static func open(
         in directory: String, hasGroups: Bool, besides known: Set<LogID> = [], logger: Logger
-    ) -> (applying: ApplyMarks, applied: AppliedMarks)? {
+    ) -> (applying: ApplyMarks, applied: AppliedMarks, unfinished: [String: LogID])? {
         let (path, size) = (directory + "/applying", byteCount + AppliedMarks.byteCount)
         let file = RaftPlatform.open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
         defer { if file >= 0 { close(file) } }
         var bytes = [UInt8](repeating: 0, count: size)
         _ = pread(file, &bytes, size, 0)
-        for (cluster, entry) in unfinished(in: Array(bytes[..<byteCount])) where !known.contains(entry) {
-            let group = MemberText.escaped(String(cluster.drop { $0 != "/" }.dropFirst()))
+        let entries = unfinished(in: Array(bytes[..<byteCount]))
+        for (cluster, entry) in entries where !known.contains(entry) {
+            let group = MemberText.escaped(Trap.group(of: cluster))
             let remedy =
                 hasGroups
                 ? "stop the hosts of the group and run `raft log skip \(entry) --group \(group) --data DIR` for each"
@@ -45,7 +46,8 @@ extension ApplyMarks {
         UnsafeMutableRawBufferPointer(start: memory + spare.lowerBound, count: boot.count).copyBytes(from: boot)
         return (
             ApplyMarks(memory) { withExtendedLifetime(mapping) {} },
-            AppliedMarks(memory + byteCount) { withExtendedLifetime(mapping) {} }
+            AppliedMarks(memory + byteCount) { withExtendedLifetime(mapping) {} },
+            Dictionary(entries.map { ($0.cluster, $0.entry) }) { first, _ in first }
         )
     }
 

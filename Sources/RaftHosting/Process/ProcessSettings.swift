@@ -29,6 +29,8 @@ package struct ProcessSettings: Sendable {
     /// Of each group of actors.
     package var maximumEffectCount = 16
     package var effectTimeout = Duration.seconds(60)
+    /// Whether the process is ours to end if a query does not return.
+    package var endsAfterHang = false
 
     package var metrics: String?
     package var health: String?

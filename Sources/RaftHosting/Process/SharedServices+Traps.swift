@@ -18,14 +18,16 @@ extension SharedServices {
         }
         let marks = ApplyMarks.open(
             in: directory.path, hasGroups: hasGroups, besides: Set(traps.compactMap(\.place?.entry)), logger: logger)
-        raft_trap_listen {
+        raft_trap_listen { lacksMemory in
             let pause = { (time: Duration) in _ = usleep(UInt32(time / .microseconds(1))) }
             // The other threads use this time to answer the caller, tell the other members and hand leaderships over.
-            if TrapScope.noteTrap(pause: pause) || TrapScope.noteStrayTrap(pause: pause) { pause(.milliseconds(300)) }
+            if TrapScope.noteTrap(lacksMemory: lacksMemory, pause: pause) || TrapScope.noteStrayTrap(pause: pause) {
+                pause(.milliseconds(300))
+            }
         }
         let ledger = TrapLedger(
             traps, build: "\(Release.build ?? "") \(configuration.applicationVersion)", applied: marks?.applied,
-            seed: .random(in: .min ... .max),
+            unfinished: marks?.unfinished ?? [:], seed: .random(in: .min ... .max),
             thread: {
                 raft_trap_prepare_thread()
                 return raft_thread_id()
@@ -33,31 +35,38 @@ extension SharedServices {
         (configuration.environment.applyMarks, configuration.environment.traps) = (marks?.applying, ledger)
         self.traps.withLock { $0 = ledger }
         for trap in ledger.held { logger.error("\(Self.place(trap.cluster))\(trap.summary); see `raft held list`") }
-        every(.seconds(1)) { [logger] in
-            for (cluster, text) in ledger.watch() { logger.error("\(Self.place(cluster))\(text)") }
+        let isEnding = Locked(false)
+        every(HangWatch.interval) { [logger, loop, endsAfterHang = settings.endsAfterHang] in
+            for hang in ledger.hangs.look() { logger.error("\(Self.place(hang.cluster))\(hang.text)") }
+            guard endsAfterHang, let hang = ledger.hangs.endless, !isEnding.withLock({ exchange(&$0, with: true) })
+            else { return }
+            logger.error("\(Self.place(hang.cluster))\(hang.text); this process ends, so that it can be restarted")
+            ledger.onTrap(())
+            loop.after(.seconds(1), Block { _exit(1) })
         }
     }
 
     private static func place(_ cluster: String) -> String {
-        cluster.firstIndex(of: "/").map { "group \(MemberText.escaped(String(cluster[$0...].dropFirst()))): " } ?? ""
+        let group = Trap.group(of: cluster)
+        return group.isEmpty ? "" : "group \(MemberText.escaped(group)): "
     }
 
     /// Lists what this process holds and what hangs in it, or ends holds.
     func serveHeld(_ call: ServerCall, _ request: HeldRequest) {
         let ledger = traps.withLock { $0 }
-        @Sendable func respond(_ call: ServerCall, _ traps: [Trap], hangs: [(cluster: String, text: String)] = []) {
+        @Sendable func respond(_ call: ServerCall, _ traps: [Trap], hangs: [HangWatch.Hang] = []) {
             let items = traps.map {
                 HeldResponse.Item(
                     id: $0.id, group: $0.group, kind: "\($0.subject.activity)", key: $0.subject.key, text: $0.summary)
             }
             let hanging = hangs.prefix(100).map {
-                HeldResponse.Item(
-                    id: "", group: String($0.cluster.drop { $0 != "/" }.dropFirst()), kind: "hang", key: "",
-                    text: $0.text)
+                HeldResponse.Item(id: "", group: Trap.group(of: $0.cluster), kind: "hang", key: "", text: $0.text)
             }
             call.respond(HeldResponse(node: settings.node.id, items: items + hanging).encoded())
         }
-        guard !request.release.isEmpty else { return respond(call, ledger?.held ?? [], hangs: ledger?.hangs ?? []) }
+        guard !request.release.isEmpty else {
+            return respond(call, ledger?.held ?? [], hangs: ledger?.hangs.all ?? [])
+        }
         audit.serve(call, .application, "end the hold \(MemberText.escaped(request.release.cut(toBytes: 64)))") {
             [preparation] call in
             preparation.post(Block { respond(call, ledger?.release(request.release) ?? []) })

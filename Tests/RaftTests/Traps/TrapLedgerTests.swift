@@ -8,15 +8,25 @@ struct TrapLedgerTests {
     private let saved = Locked<[UInt8]>(Trap.encode([]))
     private let mailbox = MessageQueue<Message>(loop: ManualLoop())
 
-    private func start(build: String = "a", applied: AppliedMarks? = nil, logEnd: LogIndex = 0) throws -> ReplicaTraps {
-        let ledger = TrapLedger(try Trap.decode(saved.withLock { $0 }), build: build, applied: applied, seed: 1) {
-            [saved] traps in
+    private func start(
+        build: String = "a", applied: AppliedMarks? = nil, logEnd: LogIndex = 0, endedIn entry: LogID? = nil
+    ) throws -> ReplicaTraps {
+        let ledger = TrapLedger(
+            try Trap.decode(saved.withLock { $0 }), build: build, applied: applied,
+            unfinished: entry.map { ["shop/actors-1": $0] } ?? [:], seed: 1
+        ) { [saved] traps in
             saved.withLock { $0 = Trap.encode(traps) }
             return true
         }
         let traps = ReplicaTraps(ledger, cluster: "shop/actors-1", node: mailbox)
         traps.open(ApplierStart(logEnd: LogID(term: 1, index: logEnd)))
         return traps
+    }
+
+    private func takeNotes() -> [TrapNote] {
+        var messages: [Message] = []
+        mailbox.takeAll(into: &messages)
+        return messages.compactMap { if case .propose(let own) = $0 { TrapNote(own.payload[...]) } else { nil } }
     }
 
     private static let ann: @Sendable () -> TrapSubject = { query("ann") }
@@ -111,10 +121,61 @@ struct TrapLedgerTests {
     func hang() throws {
         let traps = try start()
         traps.run(Self.ann) {
-            let found = (0..<2 * TrapLedger.hangCount).flatMap { _ in traps.ledger.watch().map(\.text) }
+            let found = (0..<2 * HangWatch.hangCount).flatMap { _ in traps.ledger.hangs.look().map(\.text) }
             #expect(found == ["the program hangs in query history of ann"] && traps.problems == found)
         }
         #expect(traps.problems.isEmpty)
+    }
+
+    @Test("The other members refuse a query for as long as it hangs here, and only a restart may end it")
+    func hangingQuery() throws {
+        let (traps, other) = (try start(), try start())
+        traps.run(Self.ann) {
+            for _ in 1..<HangWatch.holdCount { _ = traps.ledger.hangs.look() }
+            #expect(takeNotes() == [])
+            for _ in HangWatch.holdCount...HangWatch.endlessCount {
+                #expect(traps.ledger.hangs.endless == nil)
+                _ = traps.ledger.hangs.look()
+            }
+            #expect(traps.ledger.hangs.endless != nil)
+        }
+        guard case .hold(let number, let build, let subject)? = takeNotes().first else {
+            Issue.record("there was no hold")
+            return
+        }
+        other.learn(subject, number: number, build: build)
+        #expect(other.refusal(of: Self.query("ann"))?.code == .unavailable)
+        _ = traps.ledger.hangs.look()
+        #expect(takeNotes() == [.withdrawal(number: number)])
+        other.unlearn(number)
+        #expect(other.refusal(of: Self.query("ann")) == nil)
+    }
+
+    @Test("A long batch of short queries is no hang")
+    func progress() throws {
+        let (traps, position) = (try start(), Locked(0))
+        let current: @Sendable () -> TrapSubject = { Self.query("\(position.withLock { $0 })") }
+        traps.run(current) {
+            for _ in 0..<2 * HangWatch.hangCount {
+                position.withLock { $0 += 1 }
+                #expect(traps.ledger.hangs.look() == [])
+            }
+        }
+        #expect(takeNotes() == [])
+    }
+
+    @Test("A member waits before an entry in which two of its processes have ended, and promises nothing")
+    func unfinished() throws {
+        let (first, second) = (LogID(term: 1, index: 4), LogID(term: 1, index: 5))
+        #expect(try start(endedIn: first).atEntries == [] && start(endedIn: second).atEntries == [])
+        #expect(try start(build: "b", endedIn: second).atEntries == [])
+        #expect(try start(endedIn: second).atEntries.map(\.place?.standing) == [.unfinished])
+    }
+
+    @Test("A query that exhausts the memory is held")
+    func memory() throws {
+        try start().run(Self.ann) { #expect(TrapScope.noteTrap(lacksMemory: true)) }
+        #expect(try start().refusal(of: Self.query("ann"))?.message.contains("has run out of memory") == true)
     }
 
     @Test("A changed or cut list is refused, and a cut note is none")
