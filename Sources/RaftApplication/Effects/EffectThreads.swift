@@ -39,7 +39,7 @@ final class EffectThreadTable: Sendable {
 
     init(threadCount: Int) { self.threadCount = threadCount }
 
-    func run(in queue: String, _ body: @Sendable () async throws -> Void) async throws {
+    func run(in queue: String, _ body: @escaping @Sendable () async throws -> Void) async throws {
         let threads = queues.withLock { queues in
             let (threads, count) = queues[queue] ?? (EffectThreads(maximumCount: threadCount), 0)
             queues[queue] = (threads, count + 1)
@@ -51,6 +51,9 @@ final class EffectThreadTable: Sendable {
                 if queues[queue]?.userCount == 0 { queues[queue] = nil }
             }
         }
-        try await withTaskExecutorPreference(threads) { try await body() }
+        try await withThrowingTaskGroup { group in
+            group.addTask(executorPreference: threads) { try await body() }
+            try await group.waitForAll()
+        }
     }
 }
