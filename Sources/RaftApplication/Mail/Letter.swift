@@ -1,0 +1,88 @@
+internal import Raft
+
+/// A message from one actor to another, as outboxes and entries hold it.
+struct Letter: Sendable {
+    enum Purpose: UInt8 {
+        case message = 1
+        case reply
+        /// It could not be delivered, and is on its way back.
+        case returned
+    }
+
+    var purpose: Purpose
+    /// It waits until the receiver's group has this version of the service.
+    var requiredVersion: UInt32 = 0
+    var sender, receiver: ActorAddress
+    var name: String
+    /// The encoded message. A reply has its request here.
+    var body: ArraySlice<UInt8>
+    /// For a message, the name of the ``ActorReply`` that it wants, if any. For a reply, its value. For a returned letter,
+    /// the reason.
+    var note: ArraySlice<UInt8> = []
+
+    var text: String {
+        "\(purpose == .returned ? "undelivered" : "message") \(name) to \(receiver), from \(sender)"
+    }
+
+    /// Held together with a client's message of the same name to the same actor.
+    var subject: TrapSubject {
+        let held = purpose == .returned ? "undelivered \(name)" : name
+        return TrapSubject(.command, key: "\(receiver.kind)/\(held)/\(receiver.id)", text: text)
+    }
+
+    func returned(because reason: String) -> Letter {
+        Letter(
+            purpose: .returned, sender: receiver, receiver: sender, name: name, body: purpose == .message ? body : [],
+            note: Array(reason.cut(toBytes: 300).utf8)[...])
+    }
+
+    var encoded: [UInt8] {
+        var bytes: [UInt8] = []
+        bytes.reserveCapacity(64 + body.count + note.count)
+        bytes.append(purpose.rawValue)
+        bytes.put(requiredVersion)
+        bytes.put(short: sender.kind)
+        bytes.put(short: sender.id)
+        bytes.put(short: receiver.kind)
+        bytes.put(short: receiver.id)
+        bytes.put(short: name)
+        bytes.put(UInt32(truncatingIfNeeded: note.count))
+        bytes += note
+        bytes += body
+        return bytes
+    }
+}
+
+extension Letter {
+    init(decoding bytes: ArraySlice<UInt8>) throws(RaftError) {
+        var rest = ByteReader(bytes, of: "message between actors")
+        let number = try rest.take(UInt8.self)
+        guard let purpose = Purpose(rawValue: number) else {
+            throw RaftError(.corrupt, "kind \(number) of messages between actors needs a later release")
+        }
+        self.purpose = purpose
+        requiredVersion = try rest.take(UInt32.self)
+        sender = ActorAddress(kind: try rest.takeShortText(), id: try rest.takeShortText())
+        receiver = ActorAddress(kind: try rest.takeShortText(), id: try rest.takeShortText())
+        name = try rest.takeShortText()
+        note = try rest.take(count: Int(try rest.take(UInt32.self)))
+        body = rest.rest
+    }
+}
+
+extension [UInt8] {
+    /// What it cuts is too long to be a name or an id, and stays so.
+    mutating func put(short text: String) {
+        var text = text
+        text.withUTF8 { bytes in
+            put(UInt16(Swift.min(bytes.count, 300)))
+            append(contentsOf: UnsafeBufferPointer(rebasing: bytes.prefix(300)))
+        }
+    }
+}
+
+extension ByteReader {
+    mutating func takeShortText() throws(RaftError) -> String {
+        String(decoding: try take(count: Int(try take(UInt16.self))), as: UTF8.self)
+    }
+}

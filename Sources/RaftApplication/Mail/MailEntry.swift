@@ -1,0 +1,181 @@
+internal import Raft
+
+/// The way from one group of actors to another, or to itself. Its letters are applied in order.
+struct MailRoute: Hashable, Comparable, Sendable {
+    let source, destination: UInt8
+
+    var reversed: MailRoute { MailRoute(source: destination, destination: source) }
+
+    static func < (a: MailRoute, b: MailRoute) -> Bool { (a.source, a.destination) < (b.source, b.destination) }
+}
+
+/// The place of a letter on its route.
+///
+/// A recovery sets a group's counters back, but makes its indexes jump ahead. So the index comes first in the order.
+struct MailPosition: Hashable, Comparable, Sendable {
+    /// Of the entry that has sent it.
+    var index: UInt64 = 0
+    /// Counts the letters of the route, from 1.
+    var number: UInt64 = 0
+
+    static func < (a: MailPosition, b: MailPosition) -> Bool { (a.index, a.number) < (b.index, b.number) }
+}
+
+/// How far a receiver has come on a route.
+struct MailReceipt: Hashable, Sendable {
+    /// See ``MailMarks/Outbox/origin``.
+    var origin: UInt64 = 0
+    var last = MailPosition()
+    /// Rises when a letter is passed over. The letters behind it in the log may trap as well, so they are ignored. They come
+    /// again in the next round, and the leader refuses those that are held.
+    var round: UInt32 = 0
+}
+
+/// A letter in the log of its receiver.
+struct Delivery: Sendable {
+    var route: MailRoute
+    var origin: UInt64
+    var round: UInt32
+    var previous: MailPosition
+    var index: UInt64
+    /// Whether the sender has no earlier letter left.
+    var isOldest: Bool
+    /// Why it goes back instead of being applied. Only the leader decides that, because releases may differ.
+    var refusal: String?
+    var endsRound = false
+    var letter: ArraySlice<UInt8>
+
+    var position: MailPosition { MailPosition(index: index, number: previous.number &+ 1) }
+
+    /// More than all that an entry has besides the letter.
+    private static let overhead = 400
+
+    /// Leaves out the contents of a letter that would not fit into an entry.
+    mutating func fit(into limit: Int) {
+        guard letter.count + Self.overhead > limit, var short = try? Letter(decoding: letter) else { return }
+        short.body = []
+        if short.purpose != .returned {
+            short.note = []
+            refusal = "it has \(letter.count) bytes, the limit is \(limit - Self.overhead) (maximumCommandBytes)"
+        }
+        letter = short.encoded[...]
+    }
+
+    /// What is applied in place of an entry that is skipped or passed over.
+    var skipped: Delivery {
+        var own = self
+        (own.refusal, own.endsRound) = ("its entry was skipped, or the program has trapped in it", true)
+        return own
+    }
+}
+
+/// An entry for messages between actors.
+enum MailEntry: Sendable {
+    struct Confirmation: Equatable, Sendable {
+        let route: MailRoute
+        let last: MailPosition
+    }
+
+    case delivery(Delivery)
+    /// In the log of the sender, which can then forget these letters.
+    case confirmations([Confirmation])
+
+    private static let confirmationsTag: UInt8 = 0x80
+
+    func encode(into bytes: inout [UInt8]) {
+        switch self {
+        case .confirmations(let all):
+            bytes.append(Self.confirmationsTag)
+            for confirmation in all {
+                bytes.put(confirmation.route)
+                bytes.put(confirmation.last)
+            }
+        case .delivery(let own):
+            bytes.append((own.isOldest ? 1 : 0) | (own.refusal == nil ? 0 : 2) | (own.endsRound ? 4 : 0))
+            bytes.put(own.route)
+            bytes.put(MailReceipt(origin: own.origin, last: own.previous, round: own.round))
+            bytes.put(own.index)
+            if let refusal = own.refusal { bytes.put(short: refusal.cut(toBytes: 300)) }
+            bytes += own.letter
+        }
+    }
+
+    init(decoding bytes: ArraySlice<UInt8>) throws(RaftError) {
+        var rest = ByteReader(bytes, of: "entry for messages between actors")
+        let flags = try rest.take(UInt8.self)
+        guard flags != Self.confirmationsTag else {
+            var all: [Confirmation] = []
+            while !rest.rest.isEmpty {
+                all.append(Confirmation(route: try rest.takeRoute(), last: try rest.takePosition()))
+            }
+            self = .confirmations(all)
+            return
+        }
+        guard flags < 8 else {
+            throw RaftError(.corrupt, "kind \(flags) of entries for messages between actors needs a later release")
+        }
+        let (route, before, index) = (try rest.takeRoute(), try rest.takeReceipt(), try rest.take(UInt64.self))
+        let refusal = flags & 2 == 0 ? nil : try rest.takeShortText()
+        self = .delivery(
+            Delivery(
+                route: route, origin: before.origin, round: before.round, previous: before.last, index: index,
+                isOldest: flags & 1 != 0, refusal: refusal, endsRound: flags & 4 != 0, letter: rest.rest))
+    }
+
+    /// The whole command, without its time.
+    var command: [UInt8] {
+        var bytes: [UInt8] = []
+        if case .delivery(let own) = self { bytes.reserveCapacity(64 + own.letter.count) }
+        Envelope.begin(.mail, in: &bytes)
+        bytes.put(LeaderTime.unstamped.nanoseconds)
+        encode(into: &bytes)
+        return bytes
+    }
+
+    /// - Throws: unless it is such a ``command``.
+    init(command bytes: ArraySlice<UInt8>) throws {
+        guard case (.mail, var rest)? = try Envelope.open(bytes) else {
+            throw RaftError(.corrupt, "the entry holds no message between actors")
+        }
+        _ = try rest.take(Int64.self)
+        try self.init(decoding: rest.rest)
+    }
+
+    var text: String {
+        guard case .delivery(let own) = self else { return "forget messages that other actors have received" }
+        let letter = (try? Letter(decoding: own.letter))?.text ?? "a damaged message"
+        return own.refusal.map { "return \(letter): \($0)" } ?? letter
+    }
+}
+
+extension [UInt8] {
+    mutating func put(_ route: MailRoute) {
+        append(route.source)
+        append(route.destination)
+    }
+
+    mutating func put(_ position: MailPosition) {
+        put(position.index)
+        put(position.number)
+    }
+
+    mutating func put(_ receipt: MailReceipt) {
+        put(receipt.origin)
+        put(receipt.last)
+        put(receipt.round)
+    }
+}
+
+extension ByteReader {
+    mutating func takeRoute() throws(RaftError) -> MailRoute {
+        MailRoute(source: try take(UInt8.self), destination: try take(UInt8.self))
+    }
+
+    mutating func takePosition() throws(RaftError) -> MailPosition {
+        MailPosition(index: try take(UInt64.self), number: try take(UInt64.self))
+    }
+
+    mutating func takeReceipt() throws(RaftError) -> MailReceipt {
+        MailReceipt(origin: try take(UInt64.self), last: try takePosition(), round: try take(UInt32.self))
+    }
+}
