@@ -1,0 +1,195 @@
+internal import DequeModule
+internal import Raft
+
+/// The replicated part of the messages between actors: the letters that a group has sent and that are not known to have
+/// arrived, and how far each sender's letters are applied.
+struct Mail: Sendable {
+    struct Outbox {
+        var mark: MailMarks.Outbox
+        var letters = Deque<(index: UInt64, bytes: [UInt8])>()
+        var byteCount = 0
+
+        /// Of the letter at an offset; of the last confirmed one for -1.
+        func position(at offset: Int) -> MailPosition {
+            guard offset >= 0 else { return mark.confirmed }
+            return MailPosition(index: letters[offset].index, number: mark.confirmed.number &+ UInt64(offset + 1))
+        }
+
+        func count(through last: MailPosition) -> Int { firstOffset(below: letters.count) { position(at: $0) > last } }
+    }
+
+    /// A route with so much takes no new messages. Replies and returned letters answer accepted ones, and so have a bound.
+    static let maximumBacklog = (count: 100_000, bytes: 64 << 20)
+
+    /// Both in the order of their routes.
+    private(set) var outboxes: [Outbox] = []
+    private(set) var inboxes: [MailMarks.Inbox] = []
+    private(set) var waitingCount = 0
+    /// The version of the service at the first message. A group with an earlier one may have members that know no letters.
+    private var firstVersion: UInt32?
+
+    // Not replicated: they begin again with each start and each restored snapshot.
+    private(set) var returnedCount = 0
+    private(set) var lastReturn = ""
+    private(set) var gapCount = 0
+
+    var isEmpty: Bool { outboxes.isEmpty && inboxes.isEmpty }
+    var marks: MailMarks { MailMarks(outboxes: outboxes.map(\.mark), inboxes: inboxes) }
+
+    // MARK: Sending
+
+    /// Sends an actor's message, or returns it at once.
+    mutating func send(_ letter: Letter, on route: MailRoute, in entry: Stamp, version: UInt32) {
+        let (home, limit) = (MailRoute(source: route.source, destination: route.source), Self.maximumBacklog)
+        guard letter.requiredVersion <= version else {
+            let reason = "it needs version \(letter.requiredVersion), and the sender's group has version \(version)"
+            return sendBack(letter, because: reason, on: home, in: entry)
+        }
+        if let outbox = outboxes[route], outbox.letters.count >= limit.count || outbox.byteCount >= limit.bytes {
+            let reason = "\(outbox.letters.count) messages with \(outbox.byteCount) bytes wait for the receiver's group"
+            return sendBack(letter, because: reason, on: home, in: entry)
+        }
+        var letter = letter
+        firstVersion = firstVersion ?? version
+        letter.requiredVersion = max(letter.requiredVersion, firstVersion ?? 0)
+        post(letter, on: route, in: entry)
+    }
+
+    /// A letter that is on its way back already is dropped, so that none travels for ever.
+    mutating func sendBack(_ letter: Letter, because reason: String, on route: MailRoute, in entry: Stamp) {
+        returnedCount += 1
+        lastReturn = "\(letter.text): \(reason)"
+        if letter.purpose != .returned { post(letter.returned(because: reason), on: route, in: entry) }
+    }
+
+    /// The entry that is being applied.
+    struct Stamp {
+        let index: UInt64
+        let time: LeaderTime
+    }
+
+    mutating func post(_ letter: Letter, on route: MailRoute, in entry: Stamp) {
+        let at = outboxes.place(of: route)
+        if at == outboxes.count || outboxes[at].mark.route != route {
+            let origin = StableHash.mix(entry.index, UInt64(bitPattern: entry.time.nanoseconds)) | 1
+            outboxes.insert(Outbox(mark: MailMarks.Outbox(route: route, origin: origin)), at: at)
+        }
+        let bytes = letter.encoded
+        outboxes[at].letters.append((entry.index, bytes))
+        outboxes[at].byteCount += bytes.count
+        outboxes[at].mark.last = MailPosition(index: entry.index, number: outboxes[at].mark.last.number &+ 1)
+        waitingCount += 1
+    }
+
+    mutating func confirm(_ confirmation: MailEntry.Confirmation) {
+        guard let count = outboxes[confirmation.route]?.count(through: confirmation.last), count > 0 else { return }
+        let at = outboxes.place(of: confirmation.route)
+        outboxes[at].mark.confirmed = outboxes[at].position(at: count - 1)
+        for _ in 0..<count { outboxes[at].byteCount -= outboxes[at].letters.removeFirst().bytes.count }
+        // A deque never shrinks by itself.
+        if outboxes[at].letters.isEmpty { outboxes[at].letters = [] }
+        waitingCount -= count
+    }
+
+    /// The letters of one actor that are not known to have arrived.
+    func backlog(of sender: ActorAddress) -> Int {
+        outboxes.lazy.flatMap(\.letters).count { (try? Letter(decoding: $0.bytes[...]))?.sender == sender }
+    }
+
+    // MARK: Receiving
+
+    /// Returns whether it is the next letter of its route, and then notes it as received.
+    mutating func accept(_ delivery: Delivery, at time: LeaderTime) -> (isNext: Bool, receipt: MailReceipt) {
+        let at = inboxes.place(of: delivery.route)
+        if at == inboxes.count || inboxes[at].route != delivery.route {
+            inboxes.insert(MailMarks.Inbox(route: delivery.route), at: at)
+        }
+        let known = inboxes[at].receipt
+        let last = delivery.origin == known.origin ? known.last : MailPosition()
+        let isRepeated = delivery.position <= last
+        // Only the oldest letter proves that those before it will never come.
+        let isEarly = delivery.previous > last && !delivery.isOldest
+        guard delivery.round == known.round, !isRepeated, !isEarly else { return (false, known) }
+        if delivery.previous != known.last || last != known.last {
+            noteGap(at, from: last, to: delivery.previous, forgetting: last == known.last ? 0 : known.last.number, time)
+        }
+        inboxes[at].receipt = MailReceipt(
+            origin: delivery.origin, last: delivery.position, round: known.round &+ (delivery.endsRound ? 1 : 0))
+        return (true, inboxes[at].receipt)
+    }
+
+    /// - Parameter count: the letters of a group that was created again since.
+    private mutating func noteGap(
+        _ at: Int, from last: MailPosition, to previous: MailPosition, forgetting count: UInt64, _ time: LeaderTime
+    ) {
+        let distance = max(max(last.number, previous.number) - min(last.number, previous.number), 1)
+        inboxes[at].gap.lostCount &+= previous > last ? distance : 0
+        inboxes[at].gap.unsentCount &+= count &+ (previous < last ? distance : 0)
+        inboxes[at].gap.time = time
+        gapCount += 1
+    }
+
+    // MARK: Snapshots
+
+    /// All but the ``marks``.
+    var encodedLetters: [UInt8] {
+        var bytes: [UInt8] = []
+        bytes.reserveCapacity(8 + outboxes.reduce(12 * waitingCount) { $0 + $1.byteCount })
+        bytes.put(firstVersion.map(Int64.init) ?? -1)
+        for (index, letter) in outboxes.lazy.flatMap(\.letters) {
+            bytes.put(index)
+            bytes.put(counted: letter)
+        }
+        return bytes
+    }
+
+    /// For comparing replicas and releases.
+    var digest: UInt64 {
+        outboxes.lazy.flatMap(\.letters).reduce(StableHash.fnv(marks.encoded)) {
+            StableHash.mix($0, StableHash.fnv($1.bytes))
+        }
+    }
+}
+
+extension Mail {
+    init(_ marks: MailMarks, letters: ArraySlice<UInt8>) throws(RaftError) {
+        var rest = ByteReader(letters, of: "saved messages between actors")
+        firstVersion = UInt32(exactly: try rest.take(Int64.self))
+        inboxes = marks.inboxes
+        gapCount = inboxes.count { $0.gap != MailMarks.Gap() }
+        for mark in marks.outboxes {
+            var outbox = Outbox(mark: mark)
+            for _ in 0..<(mark.last.number &- mark.confirmed.number) {
+                let (index, bytes) = (try rest.take(UInt64.self), try rest.takeCounted())
+                outbox.letters.append((index, bytes))
+                outbox.byteCount += bytes.count
+            }
+            waitingCount += outbox.letters.count
+            outboxes.append(outbox)
+        }
+        try rest.end()
+    }
+}
+
+extension [Mail.Outbox] {
+    subscript(route: MailRoute) -> Mail.Outbox? {
+        let at = place(of: route)
+        return at < count && self[at].mark.route == route ? self[at] : nil
+    }
+
+    fileprivate func place(of route: MailRoute) -> Int { firstOffset(below: count) { self[$0].mark.route >= route } }
+}
+
+extension [MailMarks.Inbox] {
+    fileprivate func place(of route: MailRoute) -> Int { firstOffset(below: count) { self[$0].route >= route } }
+}
+
+/// A binary search. Returns `count` if the condition never holds.
+private func firstOffset(below count: Int, where holds: (Int) -> Bool) -> Int {
+    var (low, high) = (0, count)
+    while low < high {
+        let middle = (low + high) / 2
+        if holds(middle) { high = middle } else { low = middle + 1 }
+    }
+    return low
+}
