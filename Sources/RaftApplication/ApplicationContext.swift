@@ -36,6 +36,10 @@ public struct ApplicationContext<Machine: Application>: Sendable {
     var misuse: ContextMisuse?
     var timers = TimerTable<Machine.Timer>()
     var effects = PendingEffects<Machine.Effect>()
+    // Only actors use these three.
+    var mail = Mail()
+    var sender: ActorAddress?
+    var keys = MessageKeys()
     private var requestCount: UInt32 = 0
 
     /// Sets a timer, or moves it if it is set. It never fires early, and fires late while there is no leader.

@@ -38,7 +38,7 @@ public final class ApplicationNode<Machine: Application>: Sendable {
         configuration.environment.forwardCheck = ForwardCheck<HostedCommand<Machine.Command>> { command, _, _ in
             switch command.content {
             case .bare, .command: nil
-            case .upkeep, .repair: "only the leader fires timers, finishes effects and repairs them"
+            case .upkeep, .repair, .mail: "only the leader fires timers, finishes effects and delivers messages"
             }
         }
         // Commands that travel in a group would get no time.
@@ -183,6 +183,11 @@ public final class ApplicationNode<Machine: Application>: Sendable {
     /// - Returns: false if another one is set already.
     @discardableResult
     package func setPerformer(_ performer: EffectPerformer<Machine.Effect>?) -> Bool { duties.setPerformer(performer) }
+
+    /// Without one, only a node that holds all actors delivers their messages.
+    package func setCarrier(_ carrier: @escaping MailCarrier) { duties.courier.setCarrier(carrier) }
+
+    package var mailReceiver: (any MailReceiver)? { Machine.self is any HasMail.Type ? duties.courier.desk : nil }
 
     /// Nil unless this node leads.
     package var agendaStatus: AgendaStatus? { duties.status }

@@ -1,6 +1,7 @@
+internal import DequeModule
 public import Raft
 
-/// The id, time, timers and effects of a ``ReplicatedActor``, while it applies a message or fires a timer.
+/// The id, time, timers, effects and messages of a ``ReplicatedActor``, while it applies a message or fires a timer.
 public struct ActorContext<Target: ReplicatedActor> {
     /// The id of the actor.
     public internal(set) var id = ""
@@ -10,8 +11,12 @@ public struct ActorContext<Target: ReplicatedActor> {
     public internal(set) var now = LeaderTime(sinceEpoch: .zero)
     /// The ``ActorService/version`` that the group had when the entry was written: see ``ApplicationContext/version``.
     public internal(set) var version: UInt32 = 0
-    /// The identity of the client, such as `raft://prod/client/ann`. Nil for a timer, and for a host's own message.
+    /// The identity of the client, such as `raft://prod/client/ann`. Nil unless a client has sent the message.
     public internal(set) var caller: String?
+    /// The actor that has sent the message or reply; nil if none has.
+    public internal(set) var sender: ActorAddress?
+    /// Whether this message has created the actor. If you refuse it, ``remove()`` leaves nothing behind.
+    public internal(set) var isNew = false
     /// Random numbers that are the same on every replica: see ``ApplicationContext/random``.
     public var random = RandomSource(seed: 0)
     /// The number of unfinished effects of all actors in this group. Refuse new work while there are too many.
@@ -21,8 +26,11 @@ public struct ActorContext<Target: ReplicatedActor> {
     var earlierDueTime: ((Target.Timer) -> LeaderTime?)?
     private(set) var timers: [(timer: Target.Timer, due: LeaderTime?)] = []
     private(set) var effects: [Target.Effect] = []
+    /// Each with the reason why it cannot be sent, if there is one.
+    private(set) var letters: [(letter: Letter, fault: String?)] = []
+    var earlierMail: (outboxes: [Mail.Outbox], groupCount: Int)?
     private(set) var isRemoved = false
-    /// Whether there are timers or effects. Asking the arrays would look up their types.
+    /// Whether there are timers, effects or letters. Asking the arrays would look up their types.
     private(set) var hasRequests = false
 
     /// Sets a timer, or moves it if it is set. It never fires early, and fires late while there is no leader.
@@ -52,8 +60,43 @@ public struct ActorContext<Target: ReplicatedActor> {
         hasRequests = true
     }
 
+    /// Sends a message to another actor, or to this one. It is applied exactly once, after this actor's earlier messages to
+    /// the same receiver. If it cannot be, it comes back to ``ReplicatedActor/undelivered(_:in:)``.
+    public mutating func send(_ message: some ActorMessage, to id: String) { add(letter(message, to: id), fault: nil) }
+
+    /// Like ``send(_:to:)``, and this actor gets the reply as a message.
+    public mutating func send<Answer: ActorReply<Target>>(_ message: Answer.Request, to id: String, reply: Answer.Type)
+    {
+        var letter = letter(message, to: id)
+        letter.note = Array(Answer.name.utf8)[...]
+        let isListed = Target.messages.contains { $0 == Answer.self }
+        add(letter, fault: isListed ? nil : "its reply \(Answer.name) is not listed in the messages of \(Target.kind)")
+    }
+
+    /// The number of messages that this actor's group has sent to the group of another actor, and that are not known to have
+    /// arrived. Those of the current message are not counted. Refuse new work while there are too many.
+    public func backlog(to type: any ReplicatedActor.Type, _ id: String) -> Int {
+        guard let (outboxes, groupCount) = earlierMail else { return 0 }
+        let route = MailRoute(from: address, to: ActorAddress(kind: type.kind, id: id), groupCount: groupCount)
+        return outboxes[route]?.letters.count ?? 0
+    }
+
+    private var address: ActorAddress { ActorAddress(kind: Target.kind, id: id) }
+
+    private func letter<Message: ActorMessage>(_ message: Message, to id: String) -> Letter {
+        Letter(
+            purpose: .message, requiredVersion: message.requiredVersion, sender: address,
+            receiver: ActorAddress(kind: Message.Target.kind, id: id), name: type(of: message).name,
+            body: message.stableBytes[...])
+    }
+
+    private mutating func add(_ letter: Letter, fault: String?) {
+        letters.append((letter, fault))
+        hasRequests = true
+    }
+
     /// Removes the actor after this message or timer. The next message creates it anew.
     ///
-    /// Its effects still run. Its timers never fire, but take memory until they are due: cancel distant ones.
+    /// Its effects still run, and its messages arrive. Its timers never fire, but take memory until they are due: cancel distant ones.
     public mutating func remove() { isRemoved = true }
 }

@@ -2,7 +2,8 @@ public import Raft
 internal import RaftCodable
 
 extension ActorGroup {
-    /// A message and the actor that it is for, written as the CBOR list `[kind, id, name, message]`.
+    /// A message and the actor that it is for, written as the CBOR list `[kind, id, name, message]`, or
+    /// `[kind, id, name, key, seconds, message]`.
     public struct Command: ReplicatedCommand, CustomStringConvertible {
         let kind: ActorCatalog.Kind
         let handler: ActorHandler
@@ -10,6 +11,7 @@ extension ActorGroup {
         public let id: String
         /// The message.
         public let message: any ActorMessage
+        private(set) var key: MessageKey?
 
         /// - Throws: `RaftError.Code.invalidConfiguration` for an unlisted type, or an id without 1 to 255 bytes.
         public init<Message: ActorMessage>(_ message: Message, to id: String) throws(RaftError) {
@@ -24,11 +26,21 @@ extension ActorGroup {
             (self.id, self.message) = (id, message)
         }
 
+        /// The same with an idempotency key: see ``ActorService/keyLifetime``.
+        public init<Message: ActorMessage>(_ message: Message, to id: String, key: String) throws(RaftError) {
+            try self.init(message, to: id)
+            guard (1...255).contains(key.utf8.count) else {
+                throw RaftError(.invalidConfiguration, "the key has \(key.utf8.count) bytes; it must have 1 to 255")
+            }
+            self.key = MessageKey(text: key, seconds: Service.keySeconds)
+        }
+
         public var requiredVersion: UInt32 { message.requiredVersion }
         public var description: String { "\(message) to \(kind.name) \(id.debugDescription)" }
 
         package func isAllowed(for caller: String) -> Bool {
-            Service.allows(
+            guard handler.type.isOpenToClients else { return false }
+            return Service.allows(
                 ActorCall(kind: kind.name, id: id, name: handler.name, message: message, isQuery: false, caller: caller)
             )
         }
@@ -36,14 +48,21 @@ extension ActorGroup {
         /// Why a group must not take it; nil if it is the actor's group.
         package func misrouting(to index: Int) -> String? { Service.misrouting(of: kind.name, id, to: index) }
 
+        /// Why a client's key is refused; nil if it is not.
+        package var keyFault: String? {
+            guard let key, key.seconds > Service.keySeconds else { return nil }
+            return
+                "the client wants its key kept for \(key.seconds) s, and keyLifetime is \(Service.keySeconds) s; update it"
+        }
+
         public func encode(into bytes: inout [UInt8]) {
-            Head.put(kind: kind.nameBytes, id: id, name: handler.nameBytes, into: &bytes)
+            Head.put(kind: kind.nameBytes, id: id, name: handler.nameBytes, key: key, into: &bytes)
             CodedValue.command(message, into: &bytes)
         }
 
         public init(decoding bytes: ArraySlice<UInt8>) throws {
             var rest = bytes
-            (kind, id, handler) = try Head.take(from: &rest, ActorCatalog.of(Service.self))
+            (kind, id, handler, key) = try Head.take(from: &rest, ActorCatalog.of(Service.self))
             message = try CodedValue.command(handler.type, from: rest)
         }
     }
@@ -53,13 +72,27 @@ extension ActorGroup {
         fileprivate let content: ActorHandler.Reply
 
         init(_ content: ActorHandler.Reply) { self.content = content }
+        init(refusing reason: String) { content = .unread((Self.refusalMark + reason.utf8)[...]) }
         public init(decoding bytes: ArraySlice<UInt8>) { content = .unread(bytes) }
         public func encode(into bytes: inout [UInt8]) { content.encode(into: &bytes) }
 
+        /// Neither CBOR nor an error's text begins like this.
+        private static var refusalMark: [UInt8] { [0xFF, 0xFF] }
+
+        /// Why the message was not applied; nil if it was.
+        package var refusal: String? {
+            guard case .unread(let bytes) = content, bytes.first == 0xFF, bytes.starts(with: Self.refusalMark) else {
+                return nil
+            }
+            return String(decoding: bytes.dropFirst(2), as: UTF8.self)
+        }
+
         /// Returns it as the reply to a type of message.
         ///
-        /// - Throws: `RaftError.Code.corrupt` if it has another form. The message was applied all the same.
+        /// - Throws: `RaftError.Code.invalidConfiguration` if its key was used for another message. `RaftError.Code.corrupt`
+        ///   if it has another form; that message was applied all the same.
         public func reply<Message: ActorMessage>(to _: Message.Type) throws(RaftError) -> Message.Reply {
+            if let refusal { throw RaftError(.invalidConfiguration, refusal) }
             do { return try content.read() } catch {
                 throw RaftError(
                     .corrupt, "\(Message.name) was applied, but its reply cannot be read: \(error)", outcome: .unknown)
@@ -102,41 +135,56 @@ extension ApplicationNode {
 /// The CBOR before a message. A coder would take longer for it than for most messages.
 private enum Head {
     private static let listOfFour: UInt8 = 0x84
+    private static let listOfSix: UInt8 = 0x86
+    private static let fourByteNumber: UInt8 = 0x1A
     private static let shortText: UInt8 = 0x60
     private static let countedText: UInt8 = 0x78
 
     private static var malformed: RaftError { RaftError(.corrupt, "the command is no message to an actor") }
 
     /// Each has 1 to 255 bytes.
-    static func put(kind: [UInt8], id: String, name: [UInt8], into bytes: inout [UInt8]) {
+    static func put(kind: [UInt8], id: String, name: [UInt8], key: MessageKey?, into bytes: inout [UInt8]) {
         func put(count: Int) {
             if count >= 24 { bytes.append(countedText) }
             bytes.append(count >= 24 ? UInt8(count) : shortText + UInt8(count))
         }
         // Only for a new array: exact sizes would make repeated appending quadratic.
         if bytes.count < 64 { bytes.reserveCapacity(bytes.count + kind.count + id.utf8.count + name.count + 32) }
-        bytes.append(listOfFour)
+        bytes.append(key == nil ? listOfFour : listOfSix)
         put(count: kind.count)
         bytes += kind
         put(count: id.utf8.count)
         bytes += id.utf8
         put(count: name.count)
         bytes += name
+        guard let key else { return }
+        put(count: key.text.utf8.count)
+        bytes += key.text.utf8
+        bytes.append(fourByteNumber)
+        bytes.put(key.seconds.byteSwapped)
     }
 
     /// Names are first searched as bytes, which saves making strings of them.
     static func take(
         from bytes: inout ArraySlice<UInt8>, _ catalog: ActorCatalog
-    ) throws -> (ActorCatalog.Kind, id: String, ActorHandler) {
-        guard bytes.first == listOfFour else { throw malformed }
+    ) throws -> (ActorCatalog.Kind, id: String, ActorHandler, MessageKey?) {
+        let hasKey = bytes.first == listOfSix
+        guard hasKey || bytes.first == listOfFour else { throw malformed }
         var reader = ByteReader(bytes.dropFirst(), of: "message to an actor")
         let kindName = try self.bytes(from: &reader)
         let kind = try catalog.kinds.first { $0.nameBytes[...] == kindName } ?? catalog.kind(named: text(kindName))
         let id = try text(from: &reader)
         let name = try self.bytes(from: &reader)
         let handler = try kind.handlers.first { $0.nameBytes[...] == name } ?? kind.handler(named: text(name))
+        let key = hasKey ? try key(from: &reader) : nil
         bytes = reader.rest
-        return (kind, id, handler)
+        return (kind, id, handler, key)
+    }
+
+    private static func key(from reader: inout ByteReader) throws -> MessageKey {
+        let text = try text(from: &reader)
+        guard try reader.take(UInt8.self) == fourByteNumber else { throw malformed }
+        return MessageKey(text: text, seconds: try reader.take(UInt32.self).byteSwapped)
     }
 
     static func text(from reader: inout ByteReader) throws -> String { try text(bytes(from: &reader)) }

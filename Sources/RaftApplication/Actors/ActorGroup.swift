@@ -6,8 +6,8 @@ internal import RaftCodable
 public struct ActorGroup<Service: ActorService>: Application, Sendable {
     /// Which of the service's groups this is; nil if it holds all actors.
     let index: Int?
-    private let catalog = ActorCatalog.of(Service.self)
-    private var tables: [ActorTable]
+    let catalog = ActorCatalog.of(Service.self)
+    var tables: [ActorTable]
     /// The version of the last migration of any kind; 0 before the first.
     private var migratedVersion: UInt32 = 0
 
@@ -38,7 +38,9 @@ public struct ActorGroup<Service: ActorService>: Application, Sendable {
     public func open(logEnd: LogID) throws { try Service.validate() }
 
     public mutating func apply(_ command: Command, in context: inout ApplicationContext<Self>) throws -> Output {
-        Output(
+        if !context.keys.isEmpty { context.keys.forget(through: context.stamp.time) }
+        if let key = command.key { return try apply(command, once: key, in: &context) }
+        return Output(
             try tables[command.kind.position].apply(
                 command.message, by: command.handler, to: ActorID(command.id), in: &context))
     }

@@ -13,17 +13,21 @@ public protocol ActorMessage<Target>: Codable, Sendable {
     /// The stored name of this message: 1 to 64 ASCII letters, digits, `-` and `_`. It must never change; the type's name may.
     static var name: String { get }
 
+    /// Whether clients may send it, if ``ActorService/allows(_:)`` agrees; true by default. Actors and hosts always may.
+    static var isOpenToClients: Bool { get }
+
     /// The first ``ActorService/version`` that can apply this value; 0 by default. It is refused until all replicas have that.
     var requiredVersion: UInt32 { get }
 
     /// Changes the actor, and returns the reply.
     func apply(to actor: inout PlainTarget) -> Reply
 
-    /// The same with the actor's id, the time, timers and effects.
+    /// The same with the actor's id, the time, timers, effects and messages to other actors.
     func apply(to actor: inout Target, in context: inout ActorContext<Target>) -> Reply
 }
 
 extension ActorMessage {
+    public static var isOpenToClients: Bool { true }
     public var requiredVersion: UInt32 { 0 }
 }
 
@@ -31,7 +35,7 @@ extension ActorMessage where PlainTarget == Never {
     /// Stands in for the form without a context, and cannot be called.
     public func apply(to actor: inout Never) -> Reply {}
 
-    /// For unit tests: applies the message at time zero, and discards its timers and effects.
+    /// For unit tests: applies the message at time zero, and discards its timers, effects and messages.
     public func apply(to actor: inout Target, id: String = "") -> Reply {
         var context = ActorContext<Target>()
         context.id = id

@@ -17,6 +17,8 @@ public protocol ActorService: SendableMetatype {
     static var replicaCount: Int { get }
     /// The `Configuration.applicationVersion` of this release; 0 by default.
     static var version: UInt32 { get }
+    /// How long a group remembers a caller's idempotency key and the reply to its message; 24 hours by default.
+    static var keyLifetime: Duration { get }
 
     /// Decides whether a client may make a call, before it enters the log. Runs on any thread, and must not block.
     ///
@@ -29,19 +31,16 @@ extension ActorService {
     public static var groupCount: Int { 32 }
     public static var replicaCount: Int { 3 }
     public static var version: UInt32 { 0 }
+    public static var keyLifetime: Duration { .seconds(24 * 3600) }
+
+    static var keySeconds: UInt32 { max(UInt32(clamping: keyLifetime.components.seconds), 1) }
 
     /// - Throws: what is wrong with the declarations.
     package static func validate() throws(RaftError) {
         if let fault = ActorCatalog.of(Self.self).fault { throw fault }
     }
 
-    /// The group of an actor. Stored data depends on this function; another one needs other names for the groups.
-    package static func groupIndex(of kind: String, _ id: String) -> Int {
-        func fnv1a(_ text: String) -> UInt64 {
-            text.utf8.reduce(0xCBF2_9CE4_8422_2325) { ($0 ^ UInt64($1)) &* 0x100_0000_01B3 }
-        }
-        return Int(StableHash.mix(fnv1a(kind), fnv1a(id)) % UInt64(groupCount))
-    }
+    package static func groupIndex(of kind: String, _ id: String) -> Int { groupOfActor(kind, id, among: groupCount) }
 
     /// Why a group must not serve an actor; nil if it is the right one.
     static func misrouting(of kind: String, _ id: String, to index: Int) -> String? {
@@ -50,4 +49,12 @@ extension ActorService {
         return
             "this actor belongs to group \(right) of \(groupCount), not to group \(index); call it through ActorClient"
     }
+}
+
+/// Stored data depends on this function; another one needs other names for the groups.
+func groupOfActor(_ kind: String, _ id: String, among groupCount: Int) -> Int {
+    func fnv1a(_ text: String) -> UInt64 {
+        text.utf8.reduce(0xCBF2_9CE4_8422_2325) { ($0 ^ UInt64($1)) &* 0x100_0000_01B3 }
+    }
+    return Int(StableHash.mix(fnv1a(kind), fnv1a(id)) % UInt64(groupCount))
 }

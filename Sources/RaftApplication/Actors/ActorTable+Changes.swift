@@ -31,6 +31,15 @@ extension ActorTable {
         try giveUp(target)
     }
 
+    mutating func undelivered<Service>(
+        _ message: UndeliveredMessage, to id: ActorID, in context: inout Context<Service>
+    ) throws {
+        func tell<Target: ReplicatedActor>(_ type: Target.Type) throws {
+            try change(type, id, in: &context) { $0.undelivered(message, in: &$1) }
+        }
+        if birth(of: id) != nil { try tell(target) }
+    }
+
     // The rare steps are functions that are not inlined, because this would else look up their types for every message.
     @inline(__always)
     private mutating func change<Service, Target: ReplicatedActor, Reply>(
@@ -42,9 +51,11 @@ extension ActorTable {
         (context.id, context.entry, context.now, context.version) = (id.text, outer.entry, outer.now, outer.version)
         (context.caller, context.random, context.pendingEffectCount) = (outer.caller, outer.random, outer.effects.count)
         if outer.timers.count > 0 { Self.showTimers(of: outer, to: &context, birth: cell.birth) }
+        (context.sender, context.isNew) = (outer.sender, cell.birth == outer.entry.index.rawValue)
+        if outer.mail.waitingCount > 0 { context.earlierMail = (outer.mail.outboxes, Service.groupCount) }
         let reply = body(&cell.state, &context)
-        // With a second reference, the next change would copy all timers.
-        context.earlierDueTime = nil
+        // With a second reference, the next change would copy all timers or letters.
+        (context.earlierDueTime, context.earlierMail) = (nil, nil)
         outer.random = context.random
         if context.hasRequests { Self.passRequests(of: context, to: &outer, id, birth: cell.birth) }
         if context.isRemoved { remove(id) }
@@ -69,5 +80,15 @@ extension ActorTable {
             if let due, !context.isRemoved { outer.setTimer(key, at: due) } else { outer.cancelTimer(key) }
         }
         for effect in context.effects { outer.request(.init(kind: Target.kind, id: id.text, value: effect)) }
+        let (stamp, version) = (outer.stamp, outer.version)
+        for (letter, fault) in context.letters {
+            let receiver = fault == nil ? letter.receiver : letter.sender
+            let route = MailRoute(from: letter.sender, to: receiver, groupCount: Service.groupCount)
+            if let fault {
+                outer.mail.sendBack(letter, because: fault, on: route, in: stamp)
+            } else {
+                outer.mail.send(letter, on: route, in: stamp, version: version)
+            }
+        }
     }
 }

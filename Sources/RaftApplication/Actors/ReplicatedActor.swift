@@ -19,7 +19,7 @@
 public protocol ReplicatedActor: Codable, Sendable {
     /// What a timer is for. Equal values are the same timer of one actor.
     associatedtype Timer: Codable & Hashable & Sendable = Never
-    /// Work outside the cluster, or a message to another actor.
+    /// Work outside the cluster.
     associatedtype Effect: Codable & Sendable = Never
     /// What a message or a timer can use.
     typealias Context = ActorContext<Self>
@@ -46,6 +46,10 @@ public protocol ReplicatedActor: Codable, Sendable {
     /// Called once for an effect that has failed ``EffectLimits/maximumAttempts`` times, unless the actor was removed since
     /// it asked. No further attempt begins. An earlier one may have done its work all the same, as after a timeout.
     mutating func gaveUp(on effect: Effect, reason: String, in context: inout ActorContext<Self>)
+
+    /// Called once for each of its messages that cannot be delivered, unless the actor does not exist any more. By default it
+    /// does nothing.
+    mutating func undelivered(_ message: UndeliveredMessage, in context: inout ActorContext<Self>)
 }
 
 extension ReplicatedActor {
@@ -56,6 +60,8 @@ extension ReplicatedActor {
     public static func limits(of effect: Effect) -> EffectLimits { EffectLimits() }
 
     public mutating func gaveUp(on effect: Effect, reason: String, in context: inout ActorContext<Self>) {}
+
+    public mutating func undelivered(_ message: UndeliveredMessage, in context: inout ActorContext<Self>) {}
 }
 
 extension ReplicatedActor where Timer == Never {

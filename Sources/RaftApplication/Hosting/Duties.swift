@@ -40,6 +40,7 @@ final class Duties<Machine: Application>: Sendable {
         var checksTimeAt = Instant.zero
     }
 
+    let courier: Courier<Machine>
     private weak let node: Node?
     private let loop: any Loop
     private let clock: NodeTime
@@ -57,9 +58,12 @@ final class Duties<Machine: Application>: Sendable {
         isOnHost = settings.environment.share != nil
         version = settings.applicationVersion
         maximumReportCount = min(max((settings.maximumCommandBytes - 16) / 24, 1), 1000)
+        courier = Courier(node, settings, logger: logger)
+        courier.onNews.set { [weak self] in self?.lookSoon() }
         node.onLeadershipChange { [self] change in
             let term: Term? = if case .gained(let term) = change { term } else { nil }
             state.withLock { ($0.term, $0.rules, $0.counts) = (term, nil, (0, 0, 0)) }
+            courier.lead(nil)
             if let term { catchUp(term) }
         }
     }
@@ -84,6 +88,7 @@ final class Duties<Machine: Application>: Sendable {
         guard var status = known else { return nil }
         let reading = clock.read()
         (status.offset, status.skews) = (reading.offset, reading.agreed.map(clock.skews) ?? [])
+        courier.addStatus(to: &status, time: reading.time)
         return status
     }
 
@@ -105,7 +110,12 @@ final class Duties<Machine: Application>: Sendable {
         guard state.withLock({ $0.term == term }) else { return }
         node?.lookWithIndex(.linearizable, timeout: nil) { [self] machine, index in
             let rules = DutyRules(maximumReportCount: maximumReportCount, isOnHost: isOnHost)
-            state.withLock { if $0.term == term { $0.rules = rules } }
+            let mail = machine.context.mail
+            state.withLock { state in
+                guard state.term == term else { return }
+                state.rules = rules
+                courier.lead((term, mail))
+            }
             follow(term, machine, index)
         } failure: { [self] _ in
             loop.after(DutyRules.pauses.lowerBound, Block { [self] in catchUp(term) })
@@ -114,7 +124,7 @@ final class Duties<Machine: Application>: Sendable {
 
     private func follow(_ term: Term, _ machine: borrowing HostedApplication<Machine>, _ index: LogIndex) {
         guard state.withLock({ $0.term == term }) else { return }
-        act(on: machine.context)
+        act(on: machine)
         node?.look(after: index) { [self] in
             follow(term, $0, $1)
         } failure: { _ in
@@ -130,7 +140,7 @@ final class Duties<Machine: Application>: Sendable {
         guard isNeeded else { return }
         look { [self] machine in
             state.withLock { $0.isLooking = false }
-            act(on: machine.context)
+            act(on: machine)
         } failure: { [self] _ in
             state.withLock { $0.isLooking = false }
             loop.after(DutyRules.pauses.lowerBound, Block { [self] in lookSoon() })
@@ -147,6 +157,11 @@ final class Duties<Machine: Application>: Sendable {
         if clock.needsReadings { node.look(.linearizable, timeout: nil, { _ in }, failure: { _ in }) }
         // The node does not notice this, so the group goes on resting.
         node.look(after: .zero, { machine, _ in body(machine) }, failure: failure)
+    }
+
+    private func act(on machine: borrowing HostedApplication<Machine>) {
+        act(on: machine.context)
+        courier.act(on: machine)
     }
 
     private func act(on context: ApplicationContext<Machine>) {

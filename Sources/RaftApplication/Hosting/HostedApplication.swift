@@ -6,14 +6,22 @@ public struct HostedApplication<Machine: Application>: StateMachine {
     /// The application's own state.
     public private(set) var application: Machine
     var context = ApplicationContext<Machine>()
+    /// Nil unless it holds actors.
+    let office: PostOffice<Machine>?
 
     /// So that one entry does not hold up the commands behind it.
     static var maximumTimersPerEntry: Int { 1000 }
 
-    package init(_ application: Machine) { self.application = application }
+    package init(_ application: Machine) {
+        self.application = application
+        office = (application as? any HasMail)?.postOffice as? PostOffice<Machine>
+    }
 
     package var timerCount: Int { context.timers.count }
     package var pendingEffectCount: Int { context.effects.count }
+
+    /// The messages of an actor to others that are not known to have arrived.
+    package func backlog(kind: String, id: String) -> Int { context.mail.backlog(of: ActorAddress(kind: kind, id: id)) }
 
     public static var execution: StateMachineExecution { Machine.execution }
     public static var makesSnapshots: Bool { Machine.makesSnapshots }
@@ -88,6 +96,10 @@ public struct HostedApplication<Machine: Application>: StateMachine {
             context.begin(id, at: time, for: nil)
             try context.apply(repair)
             return HostedOutput(content: .upkeep)
+        case .mail(let time, let entry):
+            context.begin(id, at: time, for: nil)
+            let receipt = try context.apply(entry, to: &application, office)
+            return HostedOutput(content: receipt.map { .receipt($0) } ?? .upkeep)
         case .upkeep(let time, let done):
             context.begin(id, at: time, for: nil)
             context.effects.finish(done)
@@ -119,7 +131,14 @@ public struct HostedApplication<Machine: Application>: StateMachine {
     public mutating func snapshot(for applicationVersion: UInt32) throws -> StateSnapshot {
         let own = try application.snapshot(for: applicationVersion)
         if applicationVersion < Machine.firstVersion, timerCount + pendingEffectCount == 0 { return own }
+        defer { office?.onSnapshot(()) }
         return StateSnapshot { [context] sink in
+            if !context.mail.isEmpty || !context.keys.isEmpty {
+                try sink(MailSections.header[...])
+                try MailSections.put(context.mail.marks.encoded, into: sink)
+                try MailSections.put(context.mail.encodedLetters, into: sink)
+                try MailSections.put(context.keys.encoded, into: sink)
+            }
             let agenda = Agenda(
                 time: context.now.nanoseconds, timers: context.timers.records, effects: context.effects.records)
             let bytes = try CodedValue.state(agenda)
@@ -132,6 +151,11 @@ public struct HostedApplication<Machine: Application>: StateMachine {
 
     public mutating func restore(_ contents: inout SnapshotContents, through last: LogID) throws {
         context = ApplicationContext()
+        if office != nil, try MailSections.begins(&contents) {
+            let marks = try MailMarks(decoding: MailSections.take(from: &contents)[...])
+            context.mail = try Mail(marks, letters: MailSections.take(from: &contents)[...])
+            context.keys = try MessageKeys(decoding: MailSections.take(from: &contents)[...])
+        }
         if try contents.take(Self.header.count, keeping: true) == Self.header {
             var front = ByteReader(
                 try contents.take(Self.header.count + 8).dropFirst(Self.header.count), of: "snapshot")
@@ -147,7 +171,7 @@ public struct HostedApplication<Machine: Application>: StateMachine {
 extension HostedApplication: CodedStateWrapper {
     /// The timers are sorted only when it is encoded, which may be on another thread.
     private struct Whole: Encodable {
-        enum CodingKeys: CodingKey { case state, time, timers, effects }
+        enum CodingKeys: CodingKey { case state, time, timers, effects, messages, keys }
         let state: any Encodable
         let context: ApplicationContext<Machine>
 
@@ -157,6 +181,8 @@ extension HostedApplication: CodedStateWrapper {
             try container.encode(context.now.nanoseconds, forKey: .time)
             try container.encode(context.timers.records, forKey: .timers)
             try container.encode(context.effects.records, forKey: .effects)
+            if !context.mail.isEmpty { try container.encode(context.mail.digest, forKey: .messages) }
+            if !context.keys.isEmpty { try container.encode(context.keys.digest, forKey: .keys) }
         }
     }
 
@@ -178,6 +204,7 @@ extension HostedCommand: ProgramValue {
     package var programValue: any Sendable {
         switch content {
         case .bare(let command), .command(let command, _, _): command
+        case .mail(_, let entry): entry.text
         default: "timers fire and effects end"
         }
     }

@@ -8,6 +8,7 @@ enum Envelope {
         case command = 1
         case upkeep = 2
         case repair = 16
+        case mail = 17
     }
 
     /// Returns the kind and a reader of what follows it; nil for bytes without the mark.
@@ -71,6 +72,7 @@ public struct HostedCommand<Command: ReplicatedCommand>: ReplicatedCommand {
         /// Fires the timers that are due, and forgets effects.
         case upkeep(LeaderTime, done: [EffectID])
         case repair(LeaderTime, AgendaRepair)
+        case mail(LeaderTime, MailEntry)
     }
 
     let content: Content
@@ -84,7 +86,7 @@ public struct HostedCommand<Command: ReplicatedCommand>: ReplicatedCommand {
     public var isCertainlyDecodable: Bool {
         switch content {
         case .bare(let command), .command(let command, _, _): command.isCertainlyDecodable
-        case .upkeep, .repair: true
+        case .upkeep, .repair, .mail: true
         }
     }
 
@@ -98,6 +100,10 @@ public struct HostedCommand<Command: ReplicatedCommand>: ReplicatedCommand {
             Envelope.begin(.repair, in: &bytes)
             bytes.put(time.nanoseconds)
             repair.encode(into: &bytes)
+        case .mail(let time, let entry):
+            Envelope.begin(.mail, in: &bytes)
+            bytes.put(time.nanoseconds)
+            entry.encode(into: &bytes)
         case .upkeep(let time, let done):
             Envelope.begin(.upkeep, in: &bytes)
             bytes.put(time.nanoseconds)
@@ -120,6 +126,7 @@ public struct HostedCommand<Command: ReplicatedCommand>: ReplicatedCommand {
             let caller = try Envelope.caller(from: &rest)
             content = .command(try Command(decoding: rest.rest), time, caller: caller)
         case .repair: content = .repair(time, try AgendaRepair(decoding: rest.rest))
+        case .mail: content = .mail(time, try MailEntry(decoding: rest.rest))
         case .upkeep:
             var done: [EffectID] = []
             while !rest.rest.isEmpty {
@@ -137,6 +144,8 @@ public struct HostedOutput<Output: ReplicatedOutput>: ReplicatedOutput {
         /// With its caller, because a session returns a stored reply to whoever knows its numbers.
         case output(Output, caller: String?)
         case upkeep
+        /// Never stored or forwarded.
+        case receipt(MailReceipt)
     }
 
     let content: Content
@@ -146,7 +155,7 @@ public struct HostedOutput<Output: ReplicatedOutput>: ReplicatedOutput {
     func output(for caller: String?) throws(RaftError) -> Output {
         switch content {
         case .bare(let output), .output(let output, caller): return output
-        case .output, .upkeep: throw Envelope.foreignSession
+        case .output, .upkeep, .receipt: throw Envelope.foreignSession
         }
     }
 
@@ -156,14 +165,14 @@ public struct HostedOutput<Output: ReplicatedOutput>: ReplicatedOutput {
         case .output(let output, let caller):
             Envelope.beginOutput(for: caller, in: &bytes)
             output.encode(into: &bytes)
-        case .upkeep: Envelope.begin(.upkeep, in: &bytes)
+        case .upkeep, .receipt: Envelope.begin(.upkeep, in: &bytes)
         }
     }
 
     public init(decoding bytes: ArraySlice<UInt8>) throws {
         switch try Envelope.open(bytes) {
         case nil: content = .bare(try Output(decoding: bytes))
-        case (.upkeep, _)?, (.repair, _)?: content = .upkeep
+        case (.upkeep, _)?, (.repair, _)?, (.mail, _)?: content = .upkeep
         case (.command, var rest)?:
             let caller = try Envelope.caller(from: &rest)
             content = .output(try Output(decoding: rest.rest), caller: caller)

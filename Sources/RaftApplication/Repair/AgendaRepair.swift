@@ -36,6 +36,11 @@ extension HostedCommand: ReplacedWhenSkipped {
             HostedCommand(.repair(time, .giveUp(id, reason: nil)), requiredVersion: 0).encode(into: &bytes)
             return bytes
         }
+        if case .mail(let time, .delivery(let delivery))? = entry?.content {
+            var bytes: [UInt8] = []
+            HostedCommand(.mail(time, .delivery(delivery.skipped)), requiredVersion: 0).encode(into: &bytes)
+            return bytes
+        }
         guard case .upkeep(let time, let done)? = entry?.content else { return nil }
         var (ids, bytes) = ([UInt8](), [UInt8]())
         for id in done {

@@ -8,6 +8,9 @@ package struct AgendaStatus: Sendable {
     var failures: [EffectID: DutyRules.Failure] = [:]
     var skews: [(member: NodeID, skew: Duration)] = []
     var hasPerformer = true
+    /// Of the messages between actors: those that are not known to have arrived, and those that could not be delivered.
+    package var messageCount = 0, returnedMessageCount = 0
+    var mailProblems: [String] = []
 
     /// Well above the tolerance, because a late answer makes a clock seem behind.
     static let notableSkew = Duration.seconds(5)
@@ -31,7 +34,7 @@ package struct AgendaStatus: Sendable {
     }
 
     package var problems: [String] {
-        var lines = timeProblems
+        var lines = mailProblems + timeProblems
         if let (id, failure) = failures.min(by: { $0.key < $1.key }) {
             lines.append(
                 "failing effects: \(failures.count); see `raft effect list`. The oldest is \(id), after attempt \(failure.count): \(failure.reason)"
@@ -49,6 +52,7 @@ package struct AgendaStatus: Sendable {
         [
             "timers": Double(timerCount), "held_timers": Double(heldTimerCount),
             "pending_effects": Double(effectCount), "failing_effects": Double(failures.count),
+            "pending_messages": Double(messageCount), "undelivered_messages": Double(returnedMessageCount),
             "time_offset_seconds": offset / .seconds(1),
             "clock_skew_seconds": (skews.map(\.skew.magnitude).max() ?? .zero) / .seconds(1),
         ]

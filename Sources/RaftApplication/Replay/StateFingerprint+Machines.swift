@@ -29,6 +29,7 @@ extension HostedApplication: HasAgenda {
             fingerprinter.add(context.timers.records, as: "(timers)")
             fingerprinter.add(context.effects.records, as: "(effects)")
         }
+        if office != nil { fingerprinter.add(context.mail.isEmpty ? 0 : context.mail.digest, as: "(messages)") }
         return application
     }
 }

@@ -42,6 +42,8 @@ enum MetricHelp {
         "raft_peer_round_trip_seconds": "On the leader: the shortest recent round trip to a member that it reaches.",
         "raft_timers": "On the leader: the timers that an application has set.",
         "raft_pending_effects": "On the leader: the effects of an application that are not known to be done.",
+        "raft_pending_messages": "On the leader: the messages between actors that are not known to have arrived.",
+        "raft_undelivered_messages": "On the leader: the messages of actors that it has returned since its start.",
         "raft_held_timers": "On the leader: the timers of skipped entries, which wait for an operator.",
         "raft_failing_effects": "On the leader: the pending effects of which an attempt has failed.",
         "raft_time_offset_seconds": "On the leader: how far an application's time is ahead of the clocks of a quorum.",

@@ -1,0 +1,29 @@
+internal import RaftCodable
+
+/// A message that brings an actor the reply to one of its own: see ``ActorContext/send(_:to:reply:)``.
+///
+/// ```swift
+/// struct Reserved: ActorReply {
+///     static let name = "reserved"
+///     var isDone: Bool
+///     init(_ request: Reserve, reply: Bool) { isDone = reply }
+///     func apply(to order: inout Order) { order.isReserved = isDone }
+/// }
+/// ```
+///
+/// List it in ``ReplicatedActor/messages``. Clients cannot send it.
+public protocol ActorReply<Target>: ActorMessage {
+    /// The message that it answers.
+    associatedtype Request: ActorMessage
+
+    /// Runs on every replica of the actor that has asked, so it must be deterministic.
+    init(_ request: Request, reply: Request.Reply)
+}
+
+extension ActorReply {
+    public static var isOpenToClients: Bool { false }
+
+    init(in letter: Letter) throws {
+        self.init(try CodedValue.command(Request.self, from: letter.body), reply: try decodedOutput(from: letter.note))
+    }
+}

@@ -1,0 +1,162 @@
+package import Raft
+internal import Synchronization
+
+/// What a host needs of a node whose actors get letters.
+package protocol MailReceiver: AnyObject, Sendable {
+    /// Applies a parcel, if this node leads.
+    ///
+    /// - Parameters:
+    ///   - loop: where the program's decoders run after a pause. Otherwise they run on the calling thread.
+    ///   - done: gets the receipt.
+    func receive(
+        _ entries: [[UInt8]], on loop: any Loop, _ done: @escaping @Sendable (Result<[UInt8], RaftError>) -> Void)
+
+    /// The first step of a backup: takes and forgets no letters until ``saveAndResume(_:)``, or for a few seconds.
+    ///
+    /// If all groups pause before any is saved, then all that a snapshot has received was sent before the other snapshots.
+    func pause(_ done: @escaping @Sendable (Result<MailMarks, RaftError>) -> Void)
+
+    /// Makes a snapshot, and ends the pause as soon as that has its view of the state.
+    func saveAndResume(_ done: @escaping @Sendable (Result<SnapshotManifest, RaftError>) -> Void)
+}
+
+/// Checks the letters that arrive at a leader, and proposes them.
+final class MailDesk<Machine: Application>: MailReceiver {
+    private struct Pause {
+        var number = 0
+        /// Nil unless it is paused.
+        var waiting: [(loop: any Loop, work: Block)]?
+    }
+
+    private static var longestPause: Duration { .seconds(5) }
+
+    let maximumBytes: Int
+    let onResume = LockedFunction<Void>()
+    private weak let node: RaftNode<HostedApplication<Machine>>?
+    private let program = Machine.self as? any HasMail.Type
+    private let pauses = Locked(Pause())
+
+    init(_ node: RaftNode<HostedApplication<Machine>>, maximumBytes: Int) {
+        (self.node, self.maximumBytes) = (node, maximumBytes)
+    }
+
+    private static var stopped: RaftError { RaftError(.stopped, "the node has stopped") }
+
+    func receive(
+        _ entries: [[UInt8]], on loop: any Loop, _ done: @escaping @Sendable (Result<[UInt8], RaftError>) -> Void
+    ) {
+        guard let node else { return done(.failure(Self.stopped)) }
+        let waits = pauses.withLock { pause in
+            pause.waiting?.append((loop, Block { [self] in receive(entries, on: loop, done) })) != nil
+        }
+        guard !waits else { return }
+        let commands: [EncodedCommand]
+        do { commands = try admit(entries, node) } catch { return done(.failure(RaftError(error, or: .corrupt))) }
+        node.propose(commands, options: ProposalOptions(timeout: .seconds(30))) { output in
+            var bytes: [UInt8] = []
+            if case .receipt(let receipt) = output.content { bytes.put(receipt) }
+            return .success(bytes)
+        } completion: { replies in
+            for case .unencoded(let encode) in replies.reversed() { return done(encode()) }
+            guard case .failure(let error)? = replies.first else { return done(.failure(Self.stopped)) }
+            done(.failure(error))
+        }
+    }
+
+    /// Returns the entries up to the first that must wait. Each can be applied by every member.
+    private func admit(_ entries: [[UInt8]], _ node: RaftNode<HostedApplication<Machine>>) throws -> [EncodedCommand] {
+        guard let program else { throw RaftError(.invalidConfiguration, "\(Machine.self) has no actors") }
+        let (id, leader, version) = node.withStatus { ($0.id, $0.leader, $0.applicationVersion) }
+        guard leader?.id == id else { throw RaftError(.notLeader, "node \(id) does not lead", leader: leader) }
+        let (traps, current) = (node.traps, CurrentEntry())
+        let subject: @Sendable () -> TrapSubject = {
+            TrapSubject(entries[current.position][...], of: HostedCommand<OpaqueCommand>.self)
+        }
+        return try traps.run(subject) {
+            var commands: [EncodedCommand] = []
+            commands.reserveCapacity(entries.count)
+            for (position, entry) in entries.enumerated() {
+                current.enter(position)
+                guard case .delivery(var delivery) = try MailEntry(command: entry[...]) else {
+                    throw RaftError(.corrupt, "a parcel holds an entry that is no message")
+                }
+                let letter = try Letter(decoding: delivery.letter)
+                guard letter.requiredVersion <= version else {
+                    guard commands.isEmpty else { break }
+                    throw RaftError(
+                        .unsupportedByMembers,
+                        "it has version \(version) of the service, and a message needs \(letter.requiredVersion); update its hosts, and raise the version"
+                    )
+                }
+                var bytes = entry
+                let refusal =
+                    delivery.refusal ?? traps?.refusal(of: letter.subject)?.message ?? program.obstacle(to: letter)
+                if refusal != nil || entry.count > maximumBytes {
+                    delivery.refusal = refusal
+                    delivery.fit(into: maximumBytes)
+                    bytes = MailEntry.delivery(delivery).command
+                }
+                commands.append(EncodedCommand(bytes, requiredVersion: 0, session: nil))
+            }
+            return commands
+        }
+    }
+
+    // MARK: Backups
+
+    var isPaused: Bool { pauses.withLock { $0.waiting != nil } }
+
+    func pause(_ done: @escaping @Sendable (Result<MailMarks, RaftError>) -> Void) {
+        look(failing: done) { [self] machine, node in
+            let marks = machine.context.mail.marks
+            // A service without such messages is saved group by group, and would not end the pause.
+            if !marks.isEmpty {
+                let number = pauses.withLock { pause in
+                    pause = Pause(number: pause.number + 1, waiting: pause.waiting ?? [])
+                    return pause.number
+                }
+                node.loop.after(Self.longestPause, Block { [self] in resume(number) })
+            }
+            done(.success(marks))
+        }
+    }
+
+    func saveAndResume(_ done: @escaping @Sendable (Result<SnapshotManifest, RaftError>) -> Void) {
+        let number = pauses.withLock { $0.number }
+        look(failing: done) { [self] machine, node in
+            machine.office?.onSnapshot.set { [weak self] in self?.resume(number) }
+            node.triggerSnapshot { [self] result in
+                resume(number)
+                done(result)
+            }
+        }
+    }
+
+    private func resume(_ number: Int) {
+        guard let waiting = pauses.withLock({ $0.number == number ? $0.waiting.take() : nil }) else { return }
+        for (loop, work) in waiting { loop.post(work) }
+        onResume(())
+    }
+
+    private func look<Value>(
+        failing done: @escaping @Sendable (Result<Value, RaftError>) -> Void,
+        _ body: @escaping @Sendable (borrowing HostedApplication<Machine>, RaftNode<HostedApplication<Machine>>) -> Void
+    ) {
+        guard let node else { return done(.failure(Self.stopped)) }
+        node.look(.linearizable, timeout: Self.longestPause, forClient: true) {
+            body($0, node)
+        } failure: {
+            done(.failure($0))
+        }
+    }
+}
+
+private final class CurrentEntry: Sendable {
+    private let current = Atomic(0)
+
+    var position: Int { current.load(ordering: .relaxed) }
+
+    /// Not inlined: the optimizer may drop a store that only a trap would leave visible.
+    @inline(never)
+    func enter(_ position: Int) { current.store(position, ordering: .relaxed) }
+}
