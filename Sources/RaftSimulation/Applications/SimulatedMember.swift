@@ -8,6 +8,8 @@ struct SimulatedMember<Machine: StateMachine> {
     let node: any RunningNode
     let state: ReplicatedState<Machine>
     let propose: (Machine.Command, _ caller: String?, @escaping Completion) -> Void
+    /// The messages between actors that are under way; nil unless it leads.
+    var messageCount: () -> Int? = { nil }
 
     /// The wall clock when a simulation begins: 2030-01-01 UTC.
     static var epoch: LeaderTime { LeaderTime(sinceEpoch: .seconds(1_893_456_000)) }
@@ -23,6 +25,7 @@ struct SimulatedMember<Machine: StateMachine> {
         node = application.raft
         state = application.state
         propose = { application.propose($0, for: $1, options: ProposalOptions(), completion: $2) }
+        messageCount = { application.agendaStatus?.messageCount }
     }
 }
 

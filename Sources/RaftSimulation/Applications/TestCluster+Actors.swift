@@ -2,7 +2,10 @@ public import Raft
 public import RaftApplication
 
 extension TestCluster {
-    /// Creates a cluster that holds all actors of a service in one group. The other parameters are as for a state machine.
+    /// Creates a cluster that holds all actors of a service. The other parameters are as for a state machine.
+    ///
+    /// The service's groups share one log. Messages between two groups take up to half a second, so they overtake others
+    /// as they can on hosts.
     public convenience init<Service>(
         _: Service.Type, seed: UInt64 = 1, nodeCount: Int = 3, configure: (inout Configuration) -> Void = { _ in }
     ) throws where Machine == ActorGroup<Service> {
@@ -26,11 +29,38 @@ extension TestCluster {
     public func send<Service, Message: ActorMessage>(
         _ message: Message, to id: String, as caller: String? = nil
     ) throws -> Message.Reply where Machine == ActorGroup<Service> {
-        let command = try Machine.Command(message, to: id)
+        try send(Message.self, as: caller, in: Machine.Command(message, to: id))
+    }
+
+    /// Like ``send(_:to:as:)``, with an idempotency key.
+    @discardableResult
+    public func send<Service, Message: ActorMessage>(
+        _ message: Message, to id: String, key: String, as caller: String? = nil
+    ) throws -> Message.Reply where Machine == ActorGroup<Service> {
+        try send(Message.self, as: caller, in: Machine.Command(message, to: id, key: key))
+    }
+
+    private func send<Service, Message: ActorMessage>(
+        _: Message.Type, as caller: String?, in command: Machine.Command
+    ) throws -> Message.Reply where Machine == ActorGroup<Service> {
         if let caller, !command.isAllowed(for: caller) {
             throw RaftError(.notAuthorized, "\(caller) may not send this \(Message.name)")
         }
         return try propose(command, as: caller).reply(to: Message.self)
+    }
+
+    /// Runs until all messages between actors have arrived, including those that they cause.
+    ///
+    /// - Throws: `RaftError.Code.deadlineExceeded` if some are still under way after a minute.
+    public func deliverMessages<Service>() throws where Machine == ActorGroup<Service> {
+        let deadline = now + .seconds(60)
+        while now < deadline {
+            try advance(by: .milliseconds(50))
+            if try guest.members[leader()]?.messageCount() == 0 { return }
+        }
+        throw RaftError(
+            .deadlineExceeded,
+            "messages between actors are still under way after a minute; do the actors send them in a loop?")
     }
 
     /// Returns an actor's answer to a query. `caller` is as for ``send(_:to:as:)``.

@@ -57,6 +57,12 @@ extension SimulatedMember where Machine: Application {
                 // Meanwhile the leader may fail, and the next one repeats the effect.
                 loop.after(.milliseconds(20), Block { ended(error) })
             })
+        let delays = Locked(RandomSource(seed: parts.seed))
+        node.setCarrier { [loop = parts.loops.loop, receiver = node.mailReceiver] _, entries, done in
+            // Half of the parcels are slow, so that one route often overtakes several others.
+            let delay = delays.withLock { $0.next() % ($0.next() % 2 == 0 ? 5 : 500) }
+            loop.after(.milliseconds(delay), Block { receiver?.receive(entries, on: loop, done) })
+        }
         self.init(node)
     }
 }

@@ -54,7 +54,7 @@ extension SimulatedMember {
     fileprivate init<Old>(_ old: SimulatedMember<Old>, version: UInt32, seenAs release: TestRelease<Machine>) {
         // The simulation has one thread.
         nonisolated(unsafe) let release = release
-        node = old.node
+        (node, messageCount) = (old.node, old.messageCount)
         state = ReplicatedState { [state = old.state] wait, condition in
             state.add(wait) { machine, index in
                 do { return condition(try Self.state(of: copy machine, version, at: index, as: release), index) } catch
