@@ -5,7 +5,7 @@ import Testing
 
 private struct Purse: ReplicatedActor {
     static let kind = "purse"
-    static let messages: [any ActorMessage<Self>.Type] = [Pay.self, Promise.self]
+    static let messages: [any ActorMessage<Self>.Type] = [Pay.self, Promise.self, Give.self]
     static let queries: [any ActorQuery<Self>.Type] = [Coins.self]
     typealias Effect = String
     var keys: [String] = []
@@ -30,6 +30,15 @@ private struct Promise: ActorMessage {
     func apply(to purse: inout Purse, in context: inout Purse.Context) -> String? {
         context.setTimer(receiver, after: .milliseconds(1))
         return context.caller
+    }
+}
+
+private struct Give: ActorMessage {
+    static let name = "give"
+    var receivers: [String]
+
+    func apply(to purse: inout Purse, in context: inout Purse.Context) {
+        for id in receivers { context.send(Pay(), to: id) }
     }
 }
 
@@ -233,6 +242,33 @@ struct ActorHostTests {
         try await host(town) { _ in }
     }
 
+    @Test("Actors send each other messages while their groups move, and a key applies a message once")
+    func messagesBetweenActors() async throws {
+        let ids = (1...8).map { "p\($0)" }
+        try await host(town) { first in
+            try await host(town, 2) { second in
+                try await client(town) { client in
+                    var count = 0
+                    repeat {
+                        for id in ids + ids {
+                            try await client.actor(Purse.self, id).send(Give(receivers: ids), key: "\(count)")
+                        }
+                        count += ids.count
+                        try await Task.sleep(for: .milliseconds(300))
+                    } while first.status.groupCount != 1 || second.status.leaderCount != 1
+                    try await client.actor(Purse.self, "p1").send(Give(receivers: ids))
+                    for id in ids {
+                        let coins = try await client.actor(Purse.self, id).until(Coins()) { $0 > count }
+                        #expect(coins.value == count + 1)
+                    }
+                    await expect(.refused, "used for another message") {
+                        try await client.actor(Purse.self, "p1").send(Pay(), key: "0")
+                    }
+                }
+            }
+        }
+    }
+
     @Test("An empty host begins no new service beside the backups of a lost one")
     func bootstrapBesideBackups() async throws {
         var options = HostOptions()
@@ -258,6 +294,9 @@ struct ActorHostTests {
             members: [1: address(1)], options: options, logger: lab.logger
         ) { node in
             try await withClusterClient(ActorGroup<City>.self, endpoints: [address(1)], tls: ann) { client in
+                try await node.untilLeader()
+                try await node.send(Give(receivers: ["c"]), to: "d")
+                try await client.actor(Purse.self, "c").until(Coins()) { $0 == 1 }
                 let purse = client.actor(Purse.self, "a")
                 #expect(try await purse.send(Promise(receiver: "b"), timeout: patience) != nil)
                 var seen: [Int] = []

@@ -23,6 +23,7 @@ typedef struct Raft__Host__V1__Question Raft__Host__V1__Question;
 typedef struct Raft__Host__V1__Answer Raft__Host__V1__Answer;
 typedef struct Raft__Host__V1__Memory Raft__Host__V1__Memory;
 typedef struct Raft__Host__V1__BackupRequest Raft__Host__V1__BackupRequest;
+typedef struct Raft__Host__V1__Parcel Raft__Host__V1__Parcel;
 typedef struct Raft__Host__V1__KnownGroups Raft__Host__V1__KnownGroups;
 
 
@@ -320,6 +321,10 @@ struct  Raft__Host__V1__BackupRequest
    * 2 asks for the KnownGroups after `group`.
    * 3 makes a snapshot of all that `group` has committed. The answer is a ReadSnapshotResponse with its first piece.
    * 4 reads on in the caller's last snapshot: body is a ReadSnapshotRequest.
+   * Actors that send each other messages refuse 3, and need these steps, which are unknown before 0.5.0:
+   * 5 pauses the messages to `group`. The answer is its marks, as in a snapshot.
+   * 6 makes a snapshot, ends the pause, and keeps the snapshot for the caller. The answer is its marks.
+   * 7 begins to read that snapshot. The answer is as for 3.
    */
   uint32_t kind;
   /*
@@ -332,6 +337,23 @@ struct  Raft__Host__V1__BackupRequest
 #define RAFT__HOST__V1__BACKUP_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__host__v1__backup_request__descriptor) \
     , 0, 0, (char *)protobuf_c_empty_string, {0,NULL} }
+
+
+/*
+ * The request of method 100 in InGroup, raft.host.v1.Group/Deliver. The answer is the receipt: see docs/reference/formats.md.
+ */
+struct  Raft__Host__V1__Parcel
+{
+  ProtobufCMessage base;
+  /*
+   * Messages from the actors of one group to those of another, as entries of the receiver's log.
+   */
+  size_t n_entries;
+  ProtobufCBinaryData *entries;
+};
+#define RAFT__HOST__V1__PARCEL__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&raft__host__v1__parcel__descriptor) \
+    , 0,NULL }
 
 
 struct  Raft__Host__V1__KnownGroups
@@ -505,6 +527,25 @@ Raft__Host__V1__BackupRequest *
 void   raft__host__v1__backup_request__free_unpacked
                      (Raft__Host__V1__BackupRequest *message,
                       ProtobufCAllocator *allocator);
+/* Raft__Host__V1__Parcel methods */
+void   raft__host__v1__parcel__init
+                     (Raft__Host__V1__Parcel         *message);
+size_t raft__host__v1__parcel__get_packed_size
+                     (const Raft__Host__V1__Parcel   *message);
+size_t raft__host__v1__parcel__pack
+                     (const Raft__Host__V1__Parcel   *message,
+                      uint8_t             *out);
+size_t raft__host__v1__parcel__pack_to_buffer
+                     (const Raft__Host__V1__Parcel   *message,
+                      ProtobufCBuffer     *buffer);
+Raft__Host__V1__Parcel *
+       raft__host__v1__parcel__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   raft__host__v1__parcel__free_unpacked
+                     (Raft__Host__V1__Parcel *message,
+                      ProtobufCAllocator *allocator);
 /* Raft__Host__V1__KnownGroups methods */
 void   raft__host__v1__known_groups__init
                      (Raft__Host__V1__KnownGroups         *message);
@@ -550,6 +591,9 @@ typedef void (*Raft__Host__V1__Memory_Closure)
 typedef void (*Raft__Host__V1__BackupRequest_Closure)
                  (const Raft__Host__V1__BackupRequest *message,
                   void *closure_data);
+typedef void (*Raft__Host__V1__Parcel_Closure)
+                 (const Raft__Host__V1__Parcel *message,
+                  void *closure_data);
 typedef void (*Raft__Host__V1__KnownGroups_Closure)
                  (const Raft__Host__V1__KnownGroups *message,
                   void *closure_data);
@@ -568,6 +612,7 @@ extern const ProtobufCMessageDescriptor raft__host__v1__question__descriptor;
 extern const ProtobufCMessageDescriptor raft__host__v1__answer__descriptor;
 extern const ProtobufCMessageDescriptor raft__host__v1__memory__descriptor;
 extern const ProtobufCMessageDescriptor raft__host__v1__backup_request__descriptor;
+extern const ProtobufCMessageDescriptor raft__host__v1__parcel__descriptor;
 extern const ProtobufCMessageDescriptor raft__host__v1__known_groups__descriptor;
 
 PROTOBUF_C__END_DECLS

@@ -69,6 +69,18 @@ public final class ActorHost<Service: ActorService>: Sendable {
         withoutHandlers.continuation.finish()
     }
 
+    /// Takes the messages of the groups that this host leads to their receivers. Returns when the task is cancelled.
+    func carryMessages() async {
+        typealias Job = (group: Int, parcel: Parcel, done: @Sendable (Result<[UInt8], RaftError>) -> Void)
+        let (jobs, queue) = AsyncStream.makeStream(of: Job.self)
+        application.setCarrier { queue.yield(($0, Parcel(entries: $1), $2)) }
+        await withDiscardingTaskGroup { tasks in
+            for await (group, parcel, done) in jobs where groups.indices.contains(group) {
+                tasks.addTask { [client = groups[group]] in done(await parcel.send(through: client.router)) }
+            }
+        }
+    }
+
     /// Returns when the task is cancelled.
     func performEffects(maximumConcurrent: Int, timeout: Duration) async throws {
         // They usually refer to this host.

@@ -15,12 +15,36 @@ public struct ActorReference<Service: ActorService, Target: ReplicatedActor>: Se
     public func send<Message: ActorMessage<Target>>(
         _ message: Message, timeout: Duration? = nil
     ) async throws(RaftClientError) -> Message.Reply {
+        try await send(message, optionalKey: nil, timeout)
+    }
+
+    /// Sends a message with an idempotency key of 1 to 255 bytes. For ``ActorService/keyLifetime``, this caller's further
+    /// messages with that key to this actor are not applied, and get the first one's reply. So it is safe to call this again
+    /// after any error, and after a restart.
+    ///
+    /// - Throws: `RaftClientError.Code.refused` if the key was used for another message.
+    @discardableResult
+    public func send<Message: ActorMessage<Target>>(
+        _ message: Message, key: String, timeout: Duration? = nil
+    ) async throws(RaftClientError) -> Message.Reply {
+        try await send(message, optionalKey: key, timeout)
+    }
+
+    private func send<Message: ActorMessage<Target>>(
+        _ message: Message, optionalKey key: String?, _ timeout: Duration?
+    ) async throws(RaftClientError) -> Message.Reply {
         do throws(RaftClientError) {
             let command: ActorGroup<Service>.Command
-            do { command = try .init(message, to: id) } catch { throw RaftClientError(.refused, error.message) }
+            do throws(RaftError) {
+                if let key {
+                    command = try .init(message, to: id, key: key)
+                } else {
+                    command = try .init(message, to: id)
+                }
+            } catch { throw RaftClientError(.refused, error.message) }
             let output = try await group.propose(command, timeout: timeout)
             do { return try output.reply(to: Message.self) } catch {
-                throw RaftClientError(.outcomeUnknown, error.message)
+                throw RaftClientError(output.refusal == nil ? .outcomeUnknown : .refused, error.message)
             }
         } catch {
             throw error.about(ActorNames.message(Message.name, to: Target.kind, id))

@@ -44,7 +44,7 @@ package func withActorHost<Service: ActorService, Value: Sendable>(
     configuration.layout = layout
     clients.allowActors()
     clients.refusalOfGroup = { layout.refusal(of: $0) }
-    clients.check = { group, command in layout.index(of: group).flatMap(command.misrouting) }
+    clients.check = { group, command in layout.index(of: group).flatMap(command.misrouting) ?? command.keyFault }
     return try await withApplicationHost(
         settings, configuration, clients, logger,
         application: { name in
@@ -61,6 +61,10 @@ package func withActorHost<Service: ActorService, Value: Sendable>(
                 group.addTask {
                     try await host.performEffects(
                         maximumConcurrent: settings.maximumEffectCount, timeout: settings.effectTimeout)
+                    return .none
+                }
+                group.addTask {
+                    await host.carryMessages()
                     return .none
                 }
                 defer { group.cancelAll() }

@@ -19,6 +19,7 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
     private let waits: WaitConnections
     private let groupName: String?
     private var timeout: Duration { client.options.timeout }
+    var router: CallRouter { client.router(of: groupName) }
 
     /// Connects with the first call. Call ``close()`` in the end, or use ``withClusterClient(_:endpoints:tls:options:_:)``.
     ///

@@ -17,6 +17,8 @@ package protocol ServingNode<Served>: AnyObject, Sendable {
     var gauges: [String: Double] { get }
     /// What waits for an operator.
     var problem: String? { get }
+    /// Nil unless it holds actors.
+    var mailReceiver: (any MailReceiver)? { get }
 
     /// - Parameter encode: for outputs that are not stored.
     func propose(
@@ -37,6 +39,7 @@ extension RaftNode: ServingNode {
     package var raft: RaftNode<Machine> { self }
     package var gauges: [String: Double] { [:] }
     package var problem: String? { nil }
+    package var mailReceiver: (any MailReceiver)? { nil }
 
     package func propose(
         _ commands: [EncodedCommand], for caller: String?, options: ProposalOptions,

@@ -11,11 +11,21 @@ public final class ApplicationHost<Machine: Application>: Sendable {
     private let replicas: LocalReplicas<ApplicationNode<Machine>>
     /// Performers are set under this lock, so that a replica that begins meanwhile gets the current one.
     private let effects = Locked<Effects?>(nil)
+    private struct Carrier { let carry: MailCarrier }
+    private let carrier = Locked<Carrier?>(nil)
 
     /// Call it before the host starts.
     init(_ server: GroupServer<ApplicationNode<Machine>>) {
         (raft, replicas) = (RaftHost(server), server.replicas)
-        replicas.onNew.set { [effects] name, node in effects.withLock { Self.give($0, to: node, of: name) } }
+        replicas.onNew.set { [effects, carrier] name, node in
+            effects.withLock { Self.give($0, to: node, of: name) }
+            if let carrier = carrier.withLock({ $0 }) { node.setCarrier(carrier.carry) }
+        }
+    }
+
+    func setCarrier(_ carry: @escaping MailCarrier) {
+        carrier.withLock { $0 = Carrier(carry: carry) }
+        for node in replicas.all.values { node.setCarrier(carry) }
     }
 
     /// The id of this host, which is that of its node in every group.

@@ -8,7 +8,9 @@ final class GroupCollector<Machine: StateMachine>: BackupSource {
     private static var buildTimeout: Duration { .seconds(600) }
 
     private(set) var manifest: SnapshotManifest
-    var summary: String { "with \(saved.count) groups" }
+    var summary: String {
+        "with \(saved.count) groups" + (gaps.first.map { " (since a recovery, \($0))" } ?? "")
+    }
 
     private let service: HostBackupService<Machine>
     private let folder: BackupFolder
@@ -19,6 +21,9 @@ final class GroupCollector<Machine: StateMachine>: BackupSource {
     private var remaining: ArraySlice<String>?
     private var hasLayout = false
     private var roll: [NodeID]?
+    /// The hosts that keep each group's snapshot of one moment; empty if the groups do not depend on each other.
+    private var cut: [String: NodeID] = [:]
+    private var gaps: [String] = []
     private var saved: [String] = []
     private var deleted: [String] = []
     /// The last piece of an incomplete snapshot, and the checksum up to its end.
@@ -55,7 +60,11 @@ final class GroupCollector<Machine: StateMachine>: BackupSource {
     }
 
     private func nextPart() throws -> [UInt8]? {
-        guard remaining != nil else { return try repeating("the groups cannot be listed") { _ in try list() } }
+        guard remaining != nil else {
+            let record = try repeating("the groups cannot be listed") { _ in try list() }
+            if hasLayout { try repeating("the groups of the actors are not ready") { _ in try makeCut() } }
+            return record
+        }
         if let (source, last, checksum) = reading {
             let request = HostBackupRequest(
                 .read, body: ReadSnapshotRequest(id: last.manifest.id, offset: last.end).encoded())
@@ -67,6 +76,7 @@ final class GroupCollector<Machine: StateMachine>: BackupSource {
             }
         }
         guard let name = remaining?.popFirst() else { return nil }
+        if let source = cut[name] { return try begin(name, at: source, call(source, .init(.open, group: name))) }
         return try repeating("group \(name) cannot be saved") { try begin(name, attempt: $0) }
     }
 
@@ -96,6 +106,56 @@ final class GroupCollector<Machine: StateMachine>: BackupSource {
         return HostBackup.record(lineage: survey.lineage)
     }
 
+    /// If actors send each other messages, has all their groups make snapshots that fit together.
+    private func makeCut() throws {
+        var leaders: [(group: String, host: NodeID)] = []
+        for name in remaining ?? [] {
+            let found: BackupRules.Source = try onHostLoop { [host] in host.findSource(of: name, $0) }
+            if case .missing(let reason) = found {
+                throw RaftError(.unavailable, "group \(name) cannot be saved: \(reason)")
+            }
+            guard case .hosts(let hosts) = found, let leader = hosts.last else {
+                throw RaftError(.unavailable, "group \(name) cannot be saved: it is being created")
+            }
+            leaders.append((name, leader))
+        }
+        guard let earlier = try marks(of: leaders, after: .pause, within: Self.callTimeout),
+            !earlier.allSatisfy(\.isEmpty), let marks = try marks(of: leaders, after: .cut, within: Self.buildTimeout)
+        else { return }
+        guard let gaps = MailMarks.gaps(in: marks, after: earlier) else {
+            throw RaftError(.unavailable, "messages between actors have arrived meanwhile, as after an election")
+        }
+        (cut, self.gaps) = (Dictionary(uniqueKeysWithValues: leaders.map { ($0.group, $0.host) }), gaps)
+    }
+
+    /// Has all leaders take a step at once. Nil if one of them is too old for it.
+    private func marks(
+        of leaders: [(group: String, host: NodeID)], after step: HostBackupRequest.Kind, within timeout: Duration
+    ) throws -> [MailMarks]? {
+        typealias Answers = [Int: Result<[UInt8], RPCStatus>]
+        let answers: Answers = try onHostLoop(within: timeout) { [service] done in
+            let all = Locked<Answers>([:])
+            for (place, (name, leader)) in leaders.enumerated() {
+                service.call(leader, .init(step, group: name), within: timeout) { answer in
+                    let known = all.withLock { all in
+                        all[place] = answer
+                        return all
+                    }
+                    if known.count == leaders.count { done(known) }
+                }
+            }
+        }
+        guard !answers.values.contains(where: { $0.failure?.code == .unimplemented }) else { return nil }
+        return try answers.map { place, answer in
+            let (name, leader) = leaders[place]
+            let bytes = try answer.mapError {
+                RaftError(.unavailable, "group \(name) on host \(leader): \($0.message)")
+            }
+            .get()
+            return try MailMarks(decoding: bytes[...])
+        }
+    }
+
     private func begin(_ name: String, attempt: Int) throws -> [UInt8] {
         let found: BackupRules.Source = try onHostLoop { [host] in host.findSource(of: name, $0) }
         switch found {
@@ -103,17 +163,23 @@ final class GroupCollector<Machine: StateMachine>: BackupSource {
         case .unborn:
             guard hasLayout else { return [] }
             throw RaftError(.unavailable, "it is being created")
-        case .deleted: break
+        case .deleted: return noteDeleted(name)
         case .hosts(let hosts):
             let source = hosts[attempt % hosts.count]
-            let piece = try SnapshotPiece(
-                decoding: call(source, .init(.build, group: name), within: Self.buildTimeout), at: 0)
-            guard !piece.manifest.configuration.contains(ClusterConfiguration.endMark) else { break }
-            try folder.checkSpace(for: piece.manifest.byteCount)
-            let bytes = try take(piece, from: source, after: 0)
-            saved.append(name)
-            return HostBackup.record(of: name, piece.manifest) + bytes
+            return try begin(name, at: source, call(source, .init(.build, group: name), within: Self.buildTimeout))
         }
+    }
+
+    private func begin(_ name: String, at source: NodeID, _ firstPiece: [UInt8]) throws -> [UInt8] {
+        let piece = try SnapshotPiece(decoding: firstPiece, at: 0)
+        guard !piece.manifest.configuration.contains(ClusterConfiguration.endMark) else { return noteDeleted(name) }
+        try folder.checkSpace(for: piece.manifest.byteCount)
+        let bytes = try take(piece, from: source, after: 0)
+        saved.append(name)
+        return HostBackup.record(of: name, piece.manifest) + bytes
+    }
+
+    private func noteDeleted(_ name: String) -> [UInt8] {
         deleted.append(name)
         return HostBackup.record(of: name, nil)
     }
@@ -130,7 +196,7 @@ final class GroupCollector<Machine: StateMachine>: BackupSource {
     // MARK: Waiting
 
     /// Makes at least two attempts, so that the leader is asked even if the local replica has used up the time.
-    private func repeating(_ failure: String, _ step: (_ attempt: Int) throws -> [UInt8]) throws -> [UInt8] {
+    private func repeating<Value>(_ failure: String, _ step: (_ attempt: Int) throws -> Value) throws -> Value {
         let end = host.loop.now + patience
         var attempt = 0
         while true {

@@ -154,7 +154,7 @@ final class GroupServer<Node: ServingNode>: Sendable {
         shared.server.announce { [weak host] in host?.clusterGeneration }
         shared.server.serve(.client, clients.table)
         wire.serve(HostWire.inGroup, clients.serveHost)
-        let backupService = HostBackupService(host, wire)
+        let backupService = HostBackupService(host, wire) { [replicas] in replicas[$0]?.mailReceiver }
         wire.serve(HostWire.backup, backupService.serve)
         shared.every(.seconds(20)) { [replays, log = host.log, thread = shared.preparation] in
             thread.post(Block { replays.flush(for: log) })

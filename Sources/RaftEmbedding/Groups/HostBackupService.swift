@@ -11,8 +11,18 @@ final class HostBackupService<Machine: StateMachine>: BackupOrigin {
     private let turns = Locked((rules: BackupTurnRules(), term: Term(1), askedAt: Instant.zero))
     /// The snapshot that each host is reading.
     private let readings = Locked<[NodeID: SnapshotReads]>([:])
+    /// The snapshots of one moment that wait until the host reads them.
+    private let cuts = Locked<[Cut: (reader: any SnapshotReader, loop: any Loop)]>([:])
+    private struct Cut: Hashable {
+        let caller: NodeID
+        let group: String
+    }
+    private let mail: @Sendable (_ group: String) -> (any MailReceiver)?
 
-    init(_ host: GroupHost<Machine>, _ wire: HostWire) { (self.host, self.wire) = (host, wire) }
+    init(_ host: GroupHost<Machine>, _ wire: HostWire, mail: @escaping @Sendable (String) -> (any MailReceiver)?) {
+        (self.host, self.wire) = (host, wire)
+        self.mail = mail
+    }
 
     var generation: UInt64? { host.generation.id }
 
@@ -93,6 +103,10 @@ final class HostBackupService<Machine: StateMachine>: BackupOrigin {
                     })
             case .build: build(request.group, for: caller, reply)
             case .read: read(try ReadSnapshotRequest(decoding: request.body), for: caller, reply)
+            case .pause:
+                try receiver(of: request.group).pause { reply($0.map(\.encoded).mapError { RPCStatus($0) }) }
+            case .cut: try cut(request.group, for: caller, reply)
+            case .open: try openCut(of: request.group, for: caller, reply)
             case nil: throw RPCStatus(.unimplemented, "an unknown step of a backup")
             }
         } catch {
@@ -115,15 +129,22 @@ final class HostBackupService<Machine: StateMachine>: BackupOrigin {
 
     private func build(_ name: String, for caller: NodeID, _ reply: @escaping Reply) {
         guard let group = host.group(name) else { return reply(.failure(RPCStatus(.notFound, "it has no replica"))) }
+        let hasActors = mail(name) != nil
         @Sendable func begin(_ built: Result<SnapshotManifest, RaftError>) {
-            do throws(RaftError) {
+            do {
                 let id = try built.get().id
+                guard try !hasActors || MailMarks(in: group.snapshots.reader(of: id)).isEmpty else {
+                    throw RaftError(
+                        .invalidConfiguration,
+                        "its actors have begun to send each other messages, so the next backup saves all groups at once; every host needs 0.5.0 for that"
+                    )
+                }
                 readings.withLock { $0[caller] = SnapshotReads(group.snapshots, on: group.reads) }
                 // Otherwise only a purge removes old snapshots, and a short log is not purged.
                 if host.group(name)?.node === group.node { try? group.snapshots.prune(endingBefore: 0) }
                 read(ReadSnapshotRequest(id: id, offset: 0), for: caller, reply)
             } catch {
-                reply(.failure(RPCStatus(error)))
+                reply(.failure(RPCStatus(RaftError(error, or: .storage))))
             }
         }
         group.node.look(.linearizable, timeout: host.template.electionTimeout.upperBound * 5, forClient: true) { _ in
@@ -131,6 +152,42 @@ final class HostBackupService<Machine: StateMachine>: BackupOrigin {
         } failure: {
             reply(.failure(RPCStatus($0)))
         }
+    }
+
+    private func receiver(of name: String) throws(RPCStatus) -> any MailReceiver {
+        guard let receiver = mail(name) else { throw RPCStatus(.notFound, "it has no replica") }
+        return receiver
+    }
+
+    private func cut(_ name: String, for caller: NodeID, _ reply: @escaping Reply) throws(RPCStatus) {
+        guard let group = host.group(name) else { throw RPCStatus(.notFound, "it has no replica") }
+        let key = Cut(caller: caller, group: name)
+        @Sendable func keep(_ built: Result<SnapshotManifest, RaftError>) {
+            do {
+                let reader = try group.snapshots.reader(of: built.get().id)
+                let marks = try MailMarks(in: reader)
+                cuts.withLock { $0[key] = (reader, group.reads) }
+                // The caller may never come back.
+                host.loop.after(
+                    .seconds(6 * 3600),
+                    Block { [cuts, id = reader.manifest.id] in
+                        cuts.withLock { if $0[key]?.reader.manifest.id == id { $0[key] = nil } }
+                    })
+                if host.group(name)?.node === group.node { try? group.snapshots.prune(endingBefore: 0) }
+                reply(.success(marks.encoded))
+            } catch {
+                reply(.failure(RPCStatus(RaftError(error, or: .storage))))
+            }
+        }
+        try receiver(of: name).saveAndResume { built in group.reads.post(Block { keep(built) }) }
+    }
+
+    private func openCut(of name: String, for caller: NodeID, _ reply: @escaping Reply) throws(RPCStatus) {
+        guard let (reader, loop) = cuts.withLock({ $0.removeValue(forKey: Cut(caller: caller, group: name)) }) else {
+            throw RPCStatus(.notFound, "its snapshot is gone")
+        }
+        readings.withLock { $0[caller] = SnapshotReads(reader, on: loop) }
+        read(ReadSnapshotRequest(id: reader.manifest.id, offset: 0), for: caller, reply)
     }
 
     private func read(_ request: ReadSnapshotRequest, for caller: NodeID, _ reply: @escaping Reply) {

@@ -20,7 +20,8 @@ package final class SnapshotReads: Sendable {
         var readerCount = 0
     }
 
-    private let store: any SnapshotStore
+    /// Nil if it serves only the snapshot that it was given.
+    private let store: (any SnapshotStore)?
     private let loop: any Loop
     private let readings = Locked<[SnapshotID: Reading]>([:])
 
@@ -28,6 +29,14 @@ package final class SnapshotReads: Sendable {
     package init(_ store: any SnapshotStore, on loop: any Loop) {
         self.store = store
         self.loop = loop
+    }
+
+    /// Serves a snapshot that is open already, and that its store may have removed since.
+    package init(_ reader: any SnapshotReader, on loop: any Loop) {
+        store = nil
+        self.loop = loop
+        readings.withLock { $0[reader.manifest.id] = Reading(reader: reader, lastAsked: loop.now) }
+        watch(reader.manifest.id)
     }
 
     /// The number of open snapshot files.
@@ -94,7 +103,7 @@ package final class SnapshotReads: Sendable {
     /// Opens a snapshot. Returns nil if it does not exist.
     private func opened(_ id: SnapshotID) throws(RaftError) -> (any SnapshotReader)? {
         do {
-            return try store.reader(of: id)
+            return try store?.reader(of: id)
         } catch {
             if let error = error as? RaftError, error.code == .corrupt { throw error }
             return nil

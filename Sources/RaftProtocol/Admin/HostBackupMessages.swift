@@ -6,7 +6,7 @@ package import Raft
 package struct HostBackupRequest: Hashable, MappedMessage {
     package enum Kind: UInt32, Sendable {
         case turn = 1
-        case list, build, read
+        case list, build, read, pause, cut, open
     }
 
     /// Nil for one of a later release.
@@ -40,5 +40,18 @@ package struct KnownGroups: Hashable, MappedMessage {
     package mutating func map(_ message: inout Raft__Host__V1__KnownGroups, _ field: FieldMapper) {
         field.list(&names, &message.names, &message.n_names)
         field.list(&hosts, &message.hosts, &message.n_hosts)
+    }
+}
+
+/// `raft.host.v1.Parcel`: messages between actors, on their way to the leader of a group.
+package struct Parcel: Hashable, MappedMessage {
+    package var entries: [[UInt8]]
+
+    package init(entries: [[UInt8]]) { self.entries = entries }
+
+    package static let format = MessageFormat(
+        raft__host__v1__parcel__init, Self(entries: []), budget: ClientMethods.unpackBudget)
+    package mutating func map(_ message: inout Raft__Host__V1__Parcel, _ field: FieldMapper) {
+        field.list(&entries, &message.entries, &message.n_entries)
     }
 }
