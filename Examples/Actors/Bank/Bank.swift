@@ -11,14 +11,7 @@ enum Bank: ActorProgram {
     static let actors: [any ReplicatedActor.Type] = [Account.self]
     static let commands: [any ParsableCommand.Type] = [Deposit.self, Transfer.self, Balance.self]
 
-    /// Only the hosts complete transfers. Their calls need no permission.
-    static func allows(_ call: ActorCall) -> Bool { call.name != Account.Credit.name }
-
-    static func run(on host: ActorHost<Bank>) async {
-        host.onEffect(of: Account.self) { money, _, key, _ in
-            try await host.actor(Account.self, money.receiver).send(Account.Credit(amount: money.amount, key: key))
-        }
-    }
+    static func allows(_ call: ActorCall) -> Bool { true }
 
     struct Deposit: AsyncParsableCommand {
         @Argument var account: String
