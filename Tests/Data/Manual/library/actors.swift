@@ -10,6 +10,8 @@ func callByName(shop: ActorClient<Shop>, last: String?) async throws {
     // block: let ids
 }
 
+// block: struct Order
+
 // block: struct Reminder
 
 struct Mailer {
