@@ -13,11 +13,13 @@ final class KeptResults: Sendable {
         init(of call: ServerCall) { (principal, memory) = (call.principal, call.answerMemory) }
         deinit { memory?.change(by: -byteCount) }
 
-        func append(_ result: Responder.CallResult) {
+        /// Returns what it has kept: a failure if there is no memory.
+        func append(_ result: Responder.CallResult) -> Responder.CallResult {
             let result = memory?.overrun.map { .failure($0) } ?? result
             results.append(result)
             byteCount += result.byteCount
             memory?.change(by: result.byteCount)
+            return result
         }
     }
 

@@ -33,8 +33,9 @@ struct Responder: Sendable {
         var (response, byteCount) = (BatchResponse(results: []), 0)
         response.results.reserveCapacity(count)
         var rest: KeptResults.Rest?
+        var failures: [RPCStatus.Code] = []
         for position in 0..<count {
-            let result = result(position).mapError { status in
+            var result = result(position).mapError { status in
                 RPCStatus(status.code, status.message.cut(toBytes: 1024), details: status.details)
             }
             byteCount += result.byteCount
@@ -42,9 +43,12 @@ struct Responder: Sendable {
                 response.results.append(result)
             } else {
                 if rest == nil { rest = KeptResults.Rest(of: call) }
-                rest?.append(result)
+                result = rest?.append(result) ?? result
             }
+            if case .failure(let status) = result { failures.append(status.code) }
         }
+        // Kept results were counted with their batch.
+        if call.method.id != ClientMethods.readRest.id { call.count(failures: failures) }
         if let rest { response.rest = kept.keep(rest, for: call.timeout) }
         return response
     }

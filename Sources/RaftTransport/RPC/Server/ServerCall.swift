@@ -21,6 +21,7 @@ public final class ServerCall: Sendable {
     private let share: CallQuota?
     private let hasReleasedSlot = Atomic<Bool>(false)
     private let batchCount = Atomic(1)
+    private let batchFailures = AtomicLazyReference<Failures>()
     /// The call that arrived, if this one was made from it. Answering this call answers that one.
     private let original: ServerCall?
     /// The span of this call, if it is traced. It ends with the answer.
@@ -111,6 +112,20 @@ public final class ServerCall: Sendable {
         guard count > 1 else { return }
         if let share, !share.take(count - 1) { throw share.refusal }
         batchCount.store(count, ordering: .relaxed)
+    }
+
+    private final class Failures: Sendable {
+        let codes: [RPCStatus.Code]
+        init(_ codes: [RPCStatus.Code]) { self.codes = codes }
+    }
+
+    /// Of the calls that have failed in a batch that was answered.
+    var failureCodes: [RPCStatus.Code]? { batchFailures.load()?.codes }
+
+    /// Makes some calls of a batch count as failed in the metrics. Call it before ``respond(_:)``.
+    package func count(failures codes: [RPCStatus.Code]) {
+        if let original { return original.count(failures: codes) }
+        if !codes.isEmpty { _ = batchFailures.storeIfNil(Failures(codes)) }
     }
 
     /// Whether no one waits for the answer any more: the caller cancelled, its deadline passed, or its connection is

@@ -66,7 +66,7 @@ final class ServerSide: ConnectionSide {
             switch open.remove(stream) {
             case .call(let call):
                 call.cancel()
-                metrics?.ended(call.method, .cancelled)
+                metrics?.ended(call.method, .cancelled, count: call.callCount)
                 abandoned.insert(stream)
                 call.answerMemory?.cancel(stream)
             case .stream(let rpc):
@@ -177,12 +177,17 @@ final class ServerSide: ConnectionSide {
             guard case .call(let current)? = open[call.stream], current === call else { return }
             open[call.stream] = nil
             let code: RPCStatus.Code = if case .failure(let status) = result { status.code } else { .ok }
-            metrics?.ended(call.method, code, count: call.callCount)
+            var count = call.callCount
+            if code == .ok, let failures = call.failureCodes {
+                for failure in failures { metrics?.ended(call.method, failure) }
+                count -= failures.count
+            }
+            if count > 0 { metrics?.ended(call.method, code, count: count) }
             answerCount &+= 1
             // The last use is only needed while nothing is open.
             if open.isEmpty || answerCount % TransportMetrics.callsPerTiming == 0 {
                 lastUse = .now()
-                if code == .ok, let arrival = call.arrival {
+                if code == .ok, count > 0, let arrival = call.arrival {
                     metrics?.took(call.method, .nanoseconds((lastUse - arrival).nanoseconds))
                 }
             }
@@ -245,7 +250,7 @@ final class ServerSide: ConnectionSide {
             switch item {
             case .call(let call):
                 call.cancel()
-                metrics?.ended(call.method, code)
+                metrics?.ended(call.method, code, count: call.callCount)
             case .stream(let stream):
                 metrics?.ended(stream.method, code)
                 stream.markEnded()?.streamEnded(RPCStatus(.unavailable, reason), on: stream)
