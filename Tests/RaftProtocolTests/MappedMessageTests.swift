@@ -15,7 +15,6 @@ struct MappedMessageTests {
     func fields() throws {
         try expect(
             KeepSessionRequest(session: SessionID(7), lowestUnanswered: 3, forwards: true), is: [8, 7, 16, 3, 88, 1])
-        try expect(InGroupRequest(group: "g", method: 300, request: [0]), is: [10, 1, 103, 16, 172, 2, 26, 1, 0])
         var (list, replica) = (GroupList(host: 2), GroupList.Replica(of: "g"))
         (replica.role, replica.voters, replica.learners) = ("", [1, 2], [3])
         (list.replicas, list.addresses) = ([replica], ["a"])

@@ -5,7 +5,7 @@ package import RaftTransport
 
 // The messages for hosts of many groups in Protos/admin.proto.
 
-package struct InGroupRequest: Hashable, MappedMessage {
+package struct InGroupRequest: Hashable, Sendable {
     package var group: String
     package var method: UInt32
     package var request: [UInt8]
@@ -15,20 +15,34 @@ package struct InGroupRequest: Hashable, MappedMessage {
         (self.group, self.method, self.request) = (group, method, request)
     }
 
-    package static let format = MessageFormat(
-        raft__admin__v1__in_group_request__init, Self(group: "", method: 0, request: []),
-        budget: ClientMethods.unpackBudget)
-    package mutating func map(_ message: inout Raft__Admin__V1__InGroupRequest, _ field: FieldMapper) {
-        field(&group, &message.group)
-        field(&method, &message.method)
-        field(&request, &message.request)
-        field(&generation, &message.generation)
+    package func encoded() -> [UInt8] {
+        var message = Raft__Admin__V1__InGroupRequest()
+        raft__admin__v1__in_group_request__init(&message)
+        (message.method, message.generation) = (method, generation)
+        return group.withCString { group in
+            ProtobufCodec.lending(request) { request in
+                (message.group, message.request) = (UnsafeMutablePointer(mutating: group), request)
+                return ProtobufCodec.encode(message)
+            }
+        }
+    }
+
+    package init(decoding bytes: [UInt8]) throws(RPCStatus) {
+        self = try ProtobufCodec.decode(
+            bytes, budget: ClientMethods.unpackBudget, unpack: raft__admin__v1__in_group_request__unpack
+        ) { message in
+            var decoded = InGroupRequest(
+                group: ProtobufCodec.string(message.pointee.group), method: message.pointee.method,
+                request: ProtobufCodec.bytes(message.pointee.request))
+            decoded.generation = message.pointee.generation
+            return decoded
+        }
     }
 
     /// Sets ``generation`` in an encoded request. Protobuf merges messages that follow each other.
     package static func adding(generation: UInt64, to request: [UInt8]) -> [UInt8] {
         guard generation != 0 else { return request }
-        var addition = format.blank
+        var addition = InGroupRequest(group: "", method: 0, request: [])
         addition.generation = generation
         return request + addition.encoded()
     }

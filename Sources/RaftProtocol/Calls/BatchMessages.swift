@@ -5,19 +5,19 @@ package import RaftTransport
 
 // The messages for batches of commands and queries in Protos/calls.proto.
 
-package struct ProposeBatchRequest: Hashable, MappedMessage {
-    package var commands: [[UInt8]]
+package struct ProposeBatchRequest: Hashable, Sendable {
+    /// Decoded ones share a buffer, and none begins at index 0.
+    package var commands: [ArraySlice<UInt8>]
     /// One for each command.
     package var sessions: [SessionRequest]
 
-    package init(commands: [[UInt8]], sessions: [SessionRequest]) {
+    package init(commands: [ArraySlice<UInt8>], sessions: [SessionRequest]) {
         (self.commands, self.sessions) = (commands, sessions)
     }
 
-    package static let format = MessageFormat(
-        raft__client__v1__propose_batch_request__init, Self(commands: [], sessions: []),
-        budget: ClientMethods.unpackBudget)
-    package mutating func map(_ message: inout Raft__Client__V1__ProposeBatchRequest, _ field: FieldMapper) {
+    package func encoded() -> [UInt8] {
+        var message = Raft__Client__V1__ProposeBatchRequest()
+        raft__client__v1__propose_batch_request__init(&message)
         var numbers: [UInt64] = []
         numbers.reserveCapacity(3 * sessions.count)
         for request in sessions {
@@ -25,21 +25,46 @@ package struct ProposeBatchRequest: Hashable, MappedMessage {
             numbers.append(request.sequence)
             numbers.append(request.lowestUnanswered)
         }
-        guard field.admits(batchOf: message.n_commands) else { return }
-        field.list(&commands, &message.commands, &message.n_commands)
-        field.list(&numbers, &message.sessions, &message.n_sessions)
-        guard numbers.count == 3 * commands.count else {
-            return field.refuse(
-                "\(commands.count) commands have \(numbers.count) session numbers instead of three each")
+        return numbers.withUnsafeMutableBufferPointer { numbers in
+            (message.sessions, message.n_sessions) = (numbers.baseAddress, numbers.count)
+            return lending(commands) { fields in
+                (message.commands, message.n_commands) = (fields.baseAddress, fields.count)
+                return ProtobufCodec.encode(message)
+            }
         }
-        sessions = stride(from: 0, to: numbers.count, by: 3).map {
-            SessionRequest(
-                session: SessionID(numbers[$0]), sequence: numbers[$0 + 1], lowestUnanswered: numbers[$0 + 2])
+    }
+
+    package init(decoding bytes: [UInt8]) throws(RPCStatus) {
+        self = try ProtobufCodec.decode(
+            bytes, budget: ClientMethods.unpackBudget, unpack: raft__client__v1__propose_batch_request__unpack
+        ) { message throws(RPCStatus) in
+            let fields = try batch(message.pointee.commands, count: message.pointee.n_commands)
+            let numbers = UnsafeBufferPointer(start: message.pointee.sessions, count: message.pointee.n_sessions)
+            guard numbers.count == 3 * fields.count else {
+                throw RPCStatus(
+                    .invalidArgument,
+                    "\(fields.count) commands have \(numbers.count) session numbers instead of three each")
+            }
+            var joined: [UInt8] = []
+            joined.reserveCapacity(fields.reduce(1) { $0 + $1.len })
+            joined.append(0)
+            for field in fields { joined += UnsafeBufferPointer(start: field.data, count: field.len) }
+            var end = 1
+            let commands = fields.map { field in
+                end += field.len
+                return joined[end - field.len..<end]
+            }
+            let sessions = fields.indices.map {
+                SessionRequest(
+                    session: SessionID(numbers[3 * $0]), sequence: numbers[3 * $0 + 1],
+                    lowestUnanswered: numbers[3 * $0 + 2])
+            }
+            return ProposeBatchRequest(commands: commands, sessions: sessions)
         }
     }
 }
 
-package struct AskBatchRequest: Hashable, MappedMessage {
+package struct AskBatchRequest: Hashable, Sendable {
     package var names: [String]
     /// One for each name.
     package var queries: [[UInt8]]
@@ -49,27 +74,37 @@ package struct AskBatchRequest: Hashable, MappedMessage {
         (self.names, self.queries, self.consistency) = (names, queries, consistency)
     }
 
-    package static let format = MessageFormat(
-        raft__client__v1__ask_batch_request__init, Self(names: [], queries: [], consistency: .linearizable),
-        budget: ClientMethods.unpackBudget)
-    package mutating func map(_ message: inout Raft__Client__V1__AskBatchRequest, _ field: FieldMapper) {
-        guard field.admits(batchOf: max(message.n_names, message.n_queries)) else { return }
-        field.list(&names, &message.names, &message.n_names)
-        field.list(&queries, &message.queries, &message.n_queries)
-        guard names.count == queries.count else {
-            return field.refuse("\(queries.count) queries have \(names.count) names")
+    package func encoded() -> [UInt8] {
+        let consistency = Consistency(consistency)
+        var message = Raft__Client__V1__AskBatchRequest()
+        raft__client__v1__ask_batch_request__init(&message)
+        (message.consistency, message.bound) = (consistency.wire, consistency.bound)
+        return lending(names: names) { names in
+            (message.names, message.n_names) = (names.baseAddress, names.count)
+            return lending(queries.lazy.map { $0[...] }) { fields in
+                (message.queries, message.n_queries) = (fields.baseAddress, fields.count)
+                return ProtobufCodec.encode(message)
+            }
         }
-        guard field.isDecoding else {
-            (message.consistency, message.bound) = (Consistency(consistency).wire, Consistency(consistency).bound)
-            return
-        }
-        do { consistency = try Consistency(message.consistency, bound: message.bound).atNode() } catch {
-            field.refusal = error
+    }
+
+    package init(decoding bytes: [UInt8]) throws(RPCStatus) {
+        self = try ProtobufCodec.decode(
+            bytes, budget: ClientMethods.unpackBudget, unpack: raft__client__v1__ask_batch_request__unpack
+        ) { message throws(RPCStatus) in
+            let names = try batch(message.pointee.names, count: message.pointee.n_names)
+            let queries = try batch(message.pointee.queries, count: message.pointee.n_queries)
+            guard names.count == queries.count else {
+                throw RPCStatus(.invalidArgument, "\(queries.count) queries have \(names.count) names")
+            }
+            return AskBatchRequest(
+                names: names.map { ProtobufCodec.string($0) }, queries: queries.map(ProtobufCodec.bytes),
+                consistency: try Consistency(message.pointee.consistency, bound: message.pointee.bound).atNode())
         }
     }
 }
 
-package struct BatchResponse: Hashable, MappedMessage {
+package struct BatchResponse: Hashable, Sendable {
     package var results: [Result<[UInt8], RPCStatus>]
     /// Names the results that follow; 0 if there are none.
     package var rest: UInt64
@@ -78,30 +113,41 @@ package struct BatchResponse: Hashable, MappedMessage {
         (self.results, self.rest) = (results, rest)
     }
 
-    package static let format = MessageFormat(
-        raft__client__v1__batch_response__init, Self(results: []), budget: ClientMethods.unpackBudget)
-    package mutating func map(_ message: inout Raft__Client__V1__BatchResponse, _ field: FieldMapper) {
-        var (values, failures): ([[UInt8]], [Failure]) = ([], [])
-        values.reserveCapacity(results.count)
-        for result in results {
-            switch result {
-            case .success(let bytes): values.append(bytes)
-            case .failure(let status):
-                failures.append(Failure(position: UInt32(values.count), status: status))
-                values.append([])
-            }
+    package func encoded() -> [UInt8] {
+        var message = Raft__Client__V1__BatchResponse()
+        raft__client__v1__batch_response__init(&message)
+        message.rest = rest
+        var failures: [Failure] = []
+        for case (let position, .failure(let status)) in results.enumerated() {
+            failures.append(Failure(position: UInt32(position), status: status))
         }
-        guard field.admits(batchOf: max(message.n_values, message.n_failures)) else { return }
-        field.list(&values, &message.values, &message.n_values)
-        field.messages(&failures, &message.failures, &message.n_failures)
-        field(&rest, &message.rest)
-        guard field.isDecoding else { return }
-        results = values.map { .success($0) }
-        for failure in failures {
-            guard failure.position < values.count else {
-                return field.refuse("call \(failure.position) of \(values.count) has failed")
+        let mapper = failures.isEmpty ? nil : FieldMapper(isDecoding: false)
+        defer { withExtendedLifetime(mapper) {} }
+        mapper?.messages(&failures, &message.failures, &message.n_failures)
+        let values = results.lazy.map { result -> ArraySlice<UInt8> in
+            if case .success(let bytes) = result { bytes[...] } else { [] }
+        }
+        return lending(values) { fields in
+            (message.values, message.n_values) = (fields.baseAddress, fields.count)
+            return ProtobufCodec.encode(message)
+        }
+    }
+
+    package init(decoding bytes: [UInt8]) throws(RPCStatus) {
+        self = try ProtobufCodec.decode(
+            bytes, budget: ClientMethods.unpackBudget, unpack: raft__client__v1__batch_response__unpack
+        ) { message throws(RPCStatus) in
+            let values = try batch(message.pointee.values, count: message.pointee.n_values)
+            var response = BatchResponse(
+                results: values.map { .success(ProtobufCodec.bytes($0)) }, rest: message.pointee.rest)
+            for case let fields? in try batch(message.pointee.failures, count: message.pointee.n_failures) {
+                let failure = Failure(fields: fields.pointee, FieldMapper(isDecoding: true))
+                guard failure.position < values.count else {
+                    throw RPCStatus(.invalidArgument, "call \(failure.position) of \(values.count) has failed")
+                }
+                response.results[Int(failure.position)] = .failure(failure.status)
             }
-            results[Int(failure.position)] = .failure(failure.status)
+            return response
         }
     }
 
@@ -130,12 +176,50 @@ package struct ReadRestRequest: Hashable, MappedMessage {
     }
 }
 
-extension FieldMapper {
-    fileprivate func refuse(_ reason: String) { refusal = RPCStatus(.invalidArgument, reason) }
+/// Reads a repeated field that has at most one element for each call.
+private func batch<Field>(_ first: UnsafeMutablePointer<Field>?, count: Int) throws(RPCStatus)
+    -> UnsafeBufferPointer<Field>
+{
+    guard count <= ClientMethods.maximumBatchCount else {
+        throw RPCStatus(
+            .invalidArgument, "a batch has \(count) calls, the limit is \(ClientMethods.maximumBatchCount); split it")
+    }
+    return UnsafeBufferPointer(start: first, count: count)
+}
 
-    fileprivate func admits(batchOf count: Int) -> Bool {
-        guard count > ClientMethods.maximumBatchCount else { return true }
-        refuse("a batch has \(count) calls, the limit is \(ClientMethods.maximumBatchCount); split it")
-        return false
+/// Lends a repeated field of bytes, which is valid only during the call.
+private func lending(
+    _ values: some Collection<ArraySlice<UInt8>>, _ body: (UnsafeMutableBufferPointer<ProtobufCBinaryData>) -> [UInt8]
+) -> [UInt8] {
+    var fields = values.map { ProtobufCBinaryData(len: $0.count, data: nil) }
+    var joined: [UInt8] = []
+    joined.reserveCapacity(fields.reduce(0) { $0 + $1.len })
+    for value in values { joined += value }
+    return joined.withUnsafeMutableBufferPointer { joined in
+        var next = joined.baseAddress
+        for position in fields.indices {
+            fields[position].data = next
+            next? += fields[position].len
+        }
+        return fields.withUnsafeMutableBufferPointer { body($0) }
+    }
+}
+
+/// Lends a repeated field of strings, which is valid only during the call.
+private func lending(
+    names: [String], _ body: (UnsafeMutableBufferPointer<UnsafeMutablePointer<CChar>?>) -> [UInt8]
+) -> [UInt8] {
+    var joined: [CChar] = []
+    joined.reserveCapacity(names.reduce(0) { $0 + $1.utf8.count + 1 })
+    for name in names {
+        name.withCString { joined += UnsafeBufferPointer(start: $0, count: name.utf8.count + 1) }
+    }
+    return joined.withUnsafeMutableBufferPointer { joined in
+        var next = joined.baseAddress
+        var fields = names.map { name -> UnsafeMutablePointer<CChar>? in
+            defer { next? += name.utf8.count + 1 }
+            return next
+        }
+        return fields.withUnsafeMutableBufferPointer { body($0) }
     }
 }

@@ -4,7 +4,7 @@ internal import RaftTransport
 /// The first attempt of the calls in a batch, at the node that usually serves them.
 ///
 /// A batch is never repeated. Each call that fails continues in its own task, with its own deadline and session number.
-struct BatchAttempt: Sendable {
+final class BatchAttempt: Sendable {
     private let router: CallRouter
     private let lane: Lane
     private let batch: Lane.Rules.Batch
@@ -52,7 +52,7 @@ struct BatchAttempt: Sendable {
                 )
                 : (
                     ClientMethods.proposeBatch,
-                    ProposeBatchRequest(commands: calls.map(\.bytes), sessions: numbers).encoded()
+                    ProposeBatchRequest(commands: calls.map { $0.bytes[...] }, sessions: numbers).encoded()
                 )
         }
         guard calls.count > 1 else {
@@ -74,7 +74,8 @@ struct BatchAttempt: Sendable {
     /// - Parameter first: the first call that has no result yet.
     private func call(_ method: Method, _ request: [UInt8], from first: Int, now: Duration) {
         let timeout = max(batch.deadline - now, .milliseconds(1))
-        channel.call(method, request, timeout: timeout, endsInDoubt: router.endpoints.count > 1) { answer in
+        channel.call(method, request, timeout: timeout, endsInDoubt: router.endpoints.count > 1) {
+            [self] answer in
             do throws(RPCStatus) {
                 try take(CallRouter.read(answer.get(), response), from: first)
             } catch {
@@ -130,7 +131,7 @@ struct BatchAttempt: Sendable {
             let finished = outcomes.indices.lazy.filter {
                 if case .failed = outcomes[$0] { tasks[$0] == nil } else { true }
             }
-            router.sessions?.answered(finished.map { numbers[first + $0] })
+            router.sessions?.answered(finished.map { [numbers] in numbers[first + $0] })
         }
         if let end {
             let (now, roundTrip) = (router.clock.now, place.channel.roundTrip ?? .zero)

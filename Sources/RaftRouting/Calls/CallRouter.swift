@@ -74,7 +74,7 @@ package final class CallRouter: Sendable {
                 }
             }
         }
-        sessions = options.usesSessions ? ClientSessions(maximumOpen: 64, random: random) : nil
+        sessions = options.usesSessions ? ClientSessions(maximumOpen: ClientSession.capacity, random: random) : nil
     }
 
     package static func check(endpoints: [String]) throws(RaftError) {

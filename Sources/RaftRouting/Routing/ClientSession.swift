@@ -6,28 +6,44 @@ internal import Raft
 /// With equal numbers, one would get the other's reply and lose its command. With distant numbers, the higher ones acknowledge
 /// all lower ones, and the cluster refuses those.
 struct ClientSession {
-    private var numbers: SessionNumbers
-    private let offset: UInt64
-    private var lastNumber: UInt64 = 0
+    /// The most commands that can be open.
+    static let capacity = UInt128.bitWidth / 2
+
+    let id: SessionID
+    private(set) var lowestUnanswered: UInt64
+    private var nextNumber: UInt64
+    /// A bit for each open number, from ``lowestUnanswered`` on.
+    private var open: UInt128 = 0
 
     /// - Parameter random: in `0..<1`. The numbers stay below 2^53, up to which JSON readers are exact.
-    init(_ id: SessionID, random: Double) { (numbers, offset) = (SessionNumbers(id), UInt64(random * 0x1p52)) }
+    init(_ id: SessionID, random: Double) {
+        let first = UInt64(random * 0x1p52) + 1
+        (self.id, lowestUnanswered, nextNumber) = (id, first, first)
+    }
 
-    var id: SessionID { numbers.session }
-    var openCount: Int { numbers.openCount }
-    var lowestUnanswered: UInt64 { offset + numbers.lowestUnanswered }
+    var openCount: Int { open.nonzeroBitCount }
 
     /// The cluster keeps every reply from the lowest unanswered one on. So one slow command would let later ones fill the
     /// session, and would then itself be refused for good.
+    ///
+    /// - Parameter maximumOpen: at most ``capacity``.
     func hasRoom(maximumOpen: Int) -> Bool {
-        openCount < maximumOpen && lastNumber + 1 < numbers.lowestUnanswered + 2 * UInt64(maximumOpen)
+        openCount < maximumOpen && nextNumber - lowestUnanswered < 2 * maximumOpen
     }
 
+    /// Call it only if there is room.
     mutating func next() -> SessionRequest {
-        lastNumber = numbers.next().sequence
-        return SessionRequest(session: id, sequence: offset + lastNumber, lowestUnanswered: lowestUnanswered)
+        open |= 1 << (nextNumber - lowestUnanswered)
+        defer { nextNumber += 1 }
+        return SessionRequest(session: id, sequence: nextNumber, lowestUnanswered: lowestUnanswered)
     }
 
     /// Ignores a number from an earlier session with this id.
-    mutating func answered(_ sequence: UInt64) { numbers.answered(sequence &- offset) }
+    mutating func answered(_ sequence: UInt64) {
+        guard sequence >= lowestUnanswered, sequence < nextNumber else { return }
+        open &= ~(1 << (sequence - lowestUnanswered))
+        let step = min(UInt64(open.trailingZeroBitCount), nextNumber - lowestUnanswered)
+        open >>= step
+        lowestUnanswered += step
+    }
 }

@@ -11,18 +11,20 @@ public struct Principal: Hashable, Sendable, CustomStringConvertible {
     public var name: String { details.name }
     package internal(set) var origin: CallerOrigin {
         get { details.origin }
-        set { details = Details(cluster: cluster, name: name, origin: newValue) }
+        set { details = Details(cluster: cluster, name: name, uri: uri, origin: newValue) }
     }
     private var details: Details
 
     /// One reference, because every call copies its principal several times.
     private final class Details: Hashable, Sendable {
         let cluster, name: String
+        /// Kept, because a service of actors gets it with every call.
+        let uri: String
         /// No part of the identity.
         let origin: CallerOrigin
 
-        init(cluster: String, name: String, origin: CallerOrigin) {
-            (self.cluster, self.name, self.origin) = (cluster, name, origin)
+        init(cluster: String, name: String, uri: String, origin: CallerOrigin) {
+            (self.cluster, self.name, self.uri, self.origin) = (cluster, name, uri, origin)
         }
 
         static func == (a: Details, b: Details) -> Bool { a === b || (a.name == b.name && a.cluster == b.cluster) }
@@ -63,7 +65,8 @@ public struct Principal: Hashable, Sendable, CustomStringConvertible {
                 throw refuse("has a peer name that is not a node id: decimal, above zero, no leading zeros")
             }
         }
-        details = Details(cluster: String(decoding: parts[0], as: UTF8.self), name: name, origin: CallerOrigin())
+        let cluster = String(decoding: parts[0], as: UTF8.self)
+        details = Details(cluster: cluster, name: name, uri: uri, origin: CallerOrigin())
         certificateRole = role
     }
 
@@ -95,6 +98,6 @@ public struct Principal: Hashable, Sendable, CustomStringConvertible {
 
     /// The id of a peer; nil for other roles.
     public var node: NodeID? { role == .peer ? UInt64(name).map { NodeID($0) } : nil }
-    public var uri: String { "raft://\(cluster)/\(certificateRole.rawValue)/\(name)" }
+    public var uri: String { details.uri }
     public var description: String { uri }
 }
