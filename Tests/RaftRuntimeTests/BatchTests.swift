@@ -9,7 +9,7 @@ import Testing
 
 private struct Tally: ReplicatedActor {
     static let kind = "tally"
-    static let messages: [any ActorMessage<Self>.Type] = [Mark.self]
+    static let messages: [any ActorMessage<Self>.Type] = [Mark.self, Weigh.self]
     static let queries: [any ActorQuery<Self>.Type] = [Marks.self]
     var count = 0
 }
@@ -33,6 +33,22 @@ private struct Mark: ActorMessage {
     }
 }
 
+/// Its decoder draws the ticket of a client that sends none.
+private struct Weigh: ActorMessage {
+    static let name = "weigh"
+    static let allowedTickets = Locked<[UInt64]>([])
+    var weight: Double
+    var ticket: UInt64
+
+    init(from decoder: any Decoder) throws {
+        let fields = try decoder.container(keyedBy: CodingKeys.self)
+        weight = try fields.decode(Double.self, forKey: .weight)
+        ticket = try fields.decodeIfPresent(UInt64.self, forKey: .ticket) ?? .random(in: 0 ... .max)
+    }
+
+    func apply(to tally: inout Tally) -> UInt64 { ticket }
+}
+
 private struct Marks: ActorQuery {
     static let name = "marks"
     /// Holds the thread after its trap, as the signal handler does.
@@ -51,6 +67,7 @@ private enum Tallies: ActorService {
 
     static func allows(_ call: ActorCall) -> Bool {
         if call.id == "trap" { TrapScope.noteTrap() }
+        if let message = call.message as? Weigh { Weigh.allowedTickets.withLock { $0.append(message.ticket) } }
         return !["secret", "trap"].contains(call.id)
     }
 }
@@ -173,7 +190,7 @@ struct BatchTests {
 
     private func batch(_ commands: [[UInt8]], _ node: ApplicationNode<Group>) async throws -> ProposeBatchRequest {
         var numbers = SessionNumbers(try await node.raft.sessions.register())
-        return ProposeBatchRequest(commands: commands, sessions: commands.map { _ in numbers.next() })
+        return ProposeBatchRequest(commands: commands.map { $0[...] }, sessions: commands.map { _ in numbers.next() })
     }
 
     private func send(_ batch: ProposeBatchRequest, _ connection: RPCConnection) async throws -> BatchResponse {
@@ -278,16 +295,43 @@ struct BatchTests {
                 let request = try await batch(Array(repeating: command, count: count), node)
                 #expect(await #expect(throws: RPCStatus.self) { try await send(request, ann) }?.code == code)
             }
-            await #expect(throws: RPCStatus.self) { try await send(.init(commands: [command], sessions: []), ann) }
+            let numberless = ProposeBatchRequest(commands: [command[...]], sessions: [])
+            await #expect(throws: RPCStatus.self) { try await send(numberless, ann) }
             #expect(try await send(.init(commands: [], sessions: []), ann).results.isEmpty)
             for total in [10, 20] {
                 let response = try await send(batch(Array(repeating: command, count: 10), node), ann)
                 #expect(try receipt(response.results[9]).count == total)
             }
+        }
+    }
+
+    @Test("Each call of a batch is counted by its own end")
+    func counts() async throws {
+        try await node { node in
+            let ann = try await connect()
+            _ = try await send(batch(["a", "secret", "b"].map { try bytes(to: $0) }, node), ann)
+            // The first trap also fails the two calls beside it.
+            _ = try await send(batch(["a", "trap", "b"].map { try bytes(to: $0) }, node), ann)
+            _ = try await ask(["a", "secret", "secret", "b", "c"].map { (Marks(), $0) }, ann)
             try await withAdminClient(endpoints: [address(1)], tls: lab.files(7)) { admin in
-                let activity = try await admin.status(of: address(1), timeout: patience).activity
-                #expect(activity?.writeCount ?? 0 >= 20)
+                let activity = try #require(await admin.status(of: address(1), timeout: patience).activity)
+                #expect([activity.writeCount, activity.readCount, activity.failureCount] == [2, 3, 2])
             }
+        }
+    }
+
+    @Test("The log gets the message that was allowed, as the node encodes it")
+    func ownEncoding() async throws {
+        func weigh(_ weight: Double) throws -> [UInt8] {
+            try CodedValue.message(["tally", "a", "weigh", nil]).dropLast() + CodedValue.message(["weight": weight])
+        }
+        let commands = [try weigh(.nan), try weigh(1)]
+        try await node { node in
+            let response = try await send(batch(commands, node), connect())
+            #expect(ends(response) == ["refused", "done"])
+            #expect(#expect(throws: RPCStatus.self) { try response.results[0].get() }?.message.contains("NaN") == true)
+            let ticket = try CodedValue.message(UInt64.self, from: response.results[1].get(), isStrict: true)
+            #expect(Weigh.allowedTickets.withLock { $0.count == 2 && $0[1] == ticket })
         }
     }
 

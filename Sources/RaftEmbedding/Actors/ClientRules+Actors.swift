@@ -10,7 +10,6 @@ extension ClientRules {
         for kind in Service.actors { add(kind: kind) }
         allowCommands { $0.isAllowed(for: $1.uri) }
         check = { $1.keyFault }
-        decodesStrictly = true
         remedyForUnknownQuery = "run a release that lists it in the actor's `queries`"
     }
 }

@@ -18,16 +18,25 @@ struct AllowedQuery<Machine: StateMachine>: Sendable {
             guard call.service.isForHosts || isAllowed(call.group, query, call.call.principal) else {
                 throw call.denial("ask this \(request.name)")
             }
-            let known: Asked.Answer? = try call.reading("known answer") {
-                request.known.isEmpty
-                    ? nil : .some(try CodedValue.message(Asked.Answer.self, from: request.known, isStrict: false))
-            }
-            return { [knownBytes = request.known] machine in
+            guard request.known.isEmpty else { return try Self.answering(query, unless: request.known, call) }
+            return { machine in
                 let answer = try query.answer(from: machine)
-                // An answer with NaN, or with a property that is not coded, differs from its own decoded form.
-                if let known, answer == known || (try? CodedValue.message(answer)) == knownBytes { return nil }
                 return { try CodedValue.message(answer) }
             }
+        }
+    }
+
+    private static func answering<Asked: Query>(
+        _ query: Asked, unless knownBytes: [UInt8], _ call: MachineCall<Machine>
+    ) throws -> Answering where Asked.Machine == Machine {
+        let known = try call.reading("known answer") {
+            try CodedValue.message(Asked.Answer.self, from: knownBytes, isStrict: false)
+        }
+        return { machine in
+            let answer = try query.answer(from: machine)
+            // An answer with NaN, or with a property that is not coded, differs from its own decoded form.
+            if answer == known || (try? CodedValue.message(answer)) == knownBytes { return nil }
+            return { try CodedValue.message(answer) }
         }
     }
 }

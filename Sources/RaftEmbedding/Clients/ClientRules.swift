@@ -13,8 +13,6 @@ public struct ClientRules<Machine: StateMachine>: Sendable {
     package var check: (@Sendable (_ group: String, Machine.Command) -> String?)?
     /// Returns why a host refuses every call for a group of this name.
     package var refusalOfGroup: (@Sendable (_ name: String) -> String?)?
-    /// Whether decoding a command refuses all that the command cannot hold, so that a client's bytes can enter the log.
-    var decodesStrictly = false
     /// For rules that the library has made, where the program lists its queries elsewhere.
     var remedyForUnknownQuery: String?
 

@@ -1,11 +1,11 @@
 extension MachineCall {
     func propose() throws(RPCStatus) {
         guard acceptsCommands, let outputs = service.outputs else { throw denial("send commands") }
-        let requests = try commands()
+        let (requests, forwards) = try commands()
         try call.count(as: requests.count)
         let (traps, responder) = (node.traps, responder)
         let scope = BatchScope(count: requests.count, traps) { [caller] in
-            TrapSubject(requests[$0].command[...], of: Machine.Command.self).from(caller)
+            TrapSubject(requests[$0].command, of: Machine.Command.self).from(caller)
         }
         var (commands, refusals): ([EncodedCommand], [RPCStatus?]) = ([], [])
         commands.reserveCapacity(requests.count)
@@ -15,7 +15,7 @@ extension MachineCall {
                 for (position, request) in requests.enumerated() {
                     scope.enter(position)
                     do throws(RPCStatus) {
-                        if let held = traps?.refusal(of: request.command[...], Machine.Command.self) {
+                        if let held = traps?.refusal(of: request.command, Machine.Command.self) {
                             throw RPCStatus(held)
                         }
                         commands.append(try admit(request))
@@ -26,7 +26,7 @@ extension MachineCall {
                 }
             }
         }
-        let options = ProposalOptions(call, forwards: requests.first?.forwards ?? false)
+        let options = ProposalOptions(call, forwards: forwards)
         node.propose(commands, for: caller, options: options, encode: outputs.encode) {
             [refusals, loop] replies in
             // Stored replies need none of the program's code, and so no other thread.
@@ -44,41 +44,47 @@ extension MachineCall {
         }
     }
 
-    private func commands() throws(RPCStatus) -> [ProposeRequest] {
+    private func commands() throws(RPCStatus) -> ([ReceivedCommand], forwards: Bool) {
         guard call.method.id == ClientMethods.proposeBatch.id else {
-            return [try ProposeRequest(decoding: call.request)]
+            let request = try ProposeRequest(decoding: call.request)
+            let command = ReceivedCommand(command: ([0] + request.command).dropFirst(), session: request.session)
+            return ([command], request.forwards)
         }
         let batch = try ProposeBatchRequest(decoding: call.request)
-        return zip(batch.commands, batch.sessions).map { ProposeRequest(command: $0, session: $1, forwards: false) }
+        return (zip(batch.commands, batch.sessions).map { ReceivedCommand(command: $0, session: $1) }, false)
     }
 
     /// Decodes a command, asks whether the caller may send it, and returns it as it enters the log.
-    private func admit(_ request: ProposeRequest) throws(RPCStatus) -> EncodedCommand {
-        let command = try reading("command") { try decode(request.command) }
+    private func admit(_ request: ReceivedCommand) throws(RPCStatus) -> EncodedCommand {
+        let command = try reading("command") { try Machine.Command(decoding: request.command) }
         if let reason = service.rules.check?(group, command) { throw RPCStatus(refusing: reason) }
         guard service.isForHosts || service.rules.allowsCommand?(group, command, call.principal) == true else {
             throw denial("send this command")
         }
-        let isFit = service.rules.decodesStrictly && node.readsClientsForm
-        let bytes = isFit ? request.command : try encode(command, decodedFrom: request.command)
-        return EncodedCommand(bytes, requiredVersion: command.requiredVersion, session: request.session)
+        return EncodedCommand(
+            try encode(command, decodedFrom: request.command), requiredVersion: command.requiredVersion,
+            session: request.session)
     }
 
-    /// As in the log, a program's decoder gets a slice that does not begin at index 0.
-    private func decode(_ bytes: [UInt8]) throws -> Machine.Command {
-        try Machine.Command(decoding: service.rules.decodesStrictly ? bytes[...] : ([0] + bytes).dropFirst())
-    }
-
-    /// A program's decoder may ignore a part of a client's bytes that a member with another release would read.
-    private func encode(_ command: Machine.Command, decodedFrom given: [UInt8]) throws(RPCStatus) -> [UInt8] {
+    /// A client's own bytes must not enter the log. A decoder may accept what the encoder refuses, ignore a part that
+    /// another release would read, or fill in a missing part differently on each member.
+    private func encode(_ command: Machine.Command, decodedFrom given: ArraySlice<UInt8>) throws(RPCStatus) -> [UInt8] {
         var bytes: [UInt8] = []
+        bytes.reserveCapacity(given.count + 32)
         command.encode(into: &bytes)
-        guard bytes != given, !command.isCertainlyDecodable else { return bytes }
-        do { _ = try decode(bytes) } catch {
-            throw RPCStatus(RaftError(undecodable: Machine.Command.self, error, byteCount: bytes.count))
+        guard bytes[...] != given, !command.isCertainlyDecodable else { return bytes }
+        do { _ = try Machine.Command(decoding: ([0] + bytes).dropFirst()) } catch {
+            throw RPCStatus(
+                refusing: RaftError(undecodable: Machine.Command.self, error, byteCount: bytes.count).message)
         }
         return bytes
     }
+}
+
+private struct ReceivedCommand {
+    /// As in the log, a program's decoder gets a slice that does not begin at index 0.
+    let command: ArraySlice<UInt8>
+    let session: SessionRequest?
 }
 
 extension Responder {

@@ -6,22 +6,12 @@ extension MachineCall {
         try call.count(as: requests.count)
         // A waiting query must not keep its node alive.
         let (call, responder, loop) = (call, responder, loop)
-        let types = requests.map { service.rules.queries[$0.name] }
+        let types = service.rules.queries
         let scope = BatchScope(count: requests.count, node.traps) { [caller] position in
-            let subject = types[position]?.subject(requests[position].query)
+            let subject = types[requests[position].name]?.subject(requests[position].query)
             return (subject ?? TrapSubject(.query, key: "", text: "an unknown query")).from(caller)
         }
-        let admitted = scope.run(refusingThrough: responder) {
-            requests.indices.map { position -> Admission in
-                scope.enter(position)
-                guard let type = types[position] else { return .refused(unknown(requests[position].name)) }
-                if let held = scope.refusal(at: position) { return .refused(RPCStatus(held)) }
-                do { return .admitted(try type.admit(requests[position], self)) } catch {
-                    return .refused(RPCStatus(ending: error))
-                }
-            }
-        }
-        let refusals = admitted.compactMap { if case .refused(let status) = $0 { status } else { nil } }
+        let (admitted, refusals) = scope.run(refusingThrough: responder) { admit(requests, scope) }
         guard refusals.count < requests.count else {
             return responder.respond(count: refusals.count) { .failure(refusals[$0]) }
         }
@@ -39,9 +29,9 @@ extension MachineCall {
             var answers: [Answer] = []
             answers.reserveCapacity(admitted.count)
             scope.run(refusingThrough: responder, isWatched: !requests[0].known.isEmpty) {
-                for (position, admission) in admitted.enumerated() {
+                for position in 0..<admitted.count {
                     scope.enter(position)
-                    if let answer = admission.answer(from: machine, unless: scope.refusal(at: position)) {
+                    if let answer = admitted[position].answer(from: machine, unless: scope.refusal(at: position)) {
                         answers.append(answer)
                     }
                 }
@@ -69,6 +59,29 @@ extension MachineCall {
         guard call.method.id == ClientMethods.askBatch.id else { return [try AskRequest(decoding: call.request)] }
         let batch = try AskBatchRequest(decoding: call.request)
         return zip(batch.names, batch.queries).map { AskRequest(name: $0, query: $1, consistency: batch.consistency) }
+    }
+
+    /// A loop, because each call of a closure would look up the generic types again.
+    private func admit(_ requests: [AskRequest], _ scope: BatchScope) -> ([Admission], refusals: [RPCStatus]) {
+        var (admitted, refusals): ([Admission], [RPCStatus]) = ([], [])
+        admitted.reserveCapacity(requests.count)
+        var type: Allowed?
+        for (position, request) in requests.enumerated() {
+            scope.enter(position)
+            if position == 0 || request.name != requests[position - 1].name {
+                type = service.rules.queries[request.name]
+            }
+            do {
+                guard let type else { throw unknown(request.name) }
+                if let held = scope.refusal(at: position) { throw RPCStatus(held) }
+                admitted.append(.admitted(try type.admit(request, self)))
+            } catch {
+                let status = RPCStatus(ending: error)
+                admitted.append(.refused(status))
+                refusals.append(status)
+            }
+        }
+        return (admitted, refusals)
     }
 
     private func unknown(_ name: String) -> RPCStatus {

@@ -1,11 +1,16 @@
 /// One call of a ``MachineService``, with the node that serves it. A single command or query is served as a batch of
 /// one.
-struct MachineCall<Machine: StateMachine>: Sendable {
+final class MachineCall<Machine: StateMachine>: Sendable {
     let call: ServerCall
     let node: any ServingNode<Machine>
     let group: String
     let service: MachineService<Machine>
     let loop: any Loop
+
+    init(
+        call: ServerCall, node: any ServingNode<Machine>, group: String, service: MachineService<Machine>,
+        loop: any Loop
+    ) { (self.call, self.node, self.group, self.service, self.loop) = (call, node, group, service, loop) }
 
     /// Runs `body`, and fails the call with its error.
     func failing(_ body: () throws -> Void) {
@@ -42,7 +47,6 @@ extension RPCStatus {
 
 extension ServingNode {
     var traps: ReplicaTraps? { raft.traps }
-    var readsClientsForm: Bool { raft.readsClientsForm }
     func codingCommands(_ body: () -> Void) { raft.codingCommands(body) }
     /// Nil if outputs cannot be stored.
     fileprivate var sessionServer: (any ServesSessions)? { raft as? any ServesSessions }
