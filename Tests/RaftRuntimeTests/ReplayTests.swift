@@ -23,6 +23,29 @@ private struct Labelled: StateMachine, Codable {
     }
 }
 
+/// Has a large state, and adds `factor` times the amount.
+private struct Bulky: StateMachine, Codable {
+    static let factor = Locked(1)
+    var total = 0
+    var ballast = [UInt8](repeating: 0, count: 100_000)
+    mutating func apply(_ command: Counter.Add, at id: LogID) -> Int {
+        total += Self.factor.withLock { $0 } * command.amount
+        return total
+    }
+}
+
+/// Replies with 1 if it was restored from a snapshot of this program.
+private struct Origin: StateMachine {
+    static var makesSnapshots: Bool { true }
+    var isOfThisProgram = false
+    func apply(_ command: Counter.Add, at id: LogID) -> Int { isOfThisProgram ? 1 : 0 }
+    func snapshot() -> StateSnapshot { StateSnapshot { try $0([1]) } }
+    mutating func restore(_ contents: inout SnapshotContents, through last: LogID) throws {
+        _ = try contents.all()
+        isOfThisProgram = contents.isOfThisProgram
+    }
+}
+
 private struct Announcing: Application, Codable {
     typealias Effect = Int
     mutating func apply(_ command: Counter.Add, in context: inout Context) -> Int {
@@ -43,7 +66,7 @@ struct ReplayTests {
     @discardableResult
     private func add<Machine: StateMachine>(
         _ machine: sending Machine, version: UInt32 = 0, accepts: Bool = false, policy: SnapshotPolicy = .manual,
-        snapshots: Bool = false, holds: Bool = false
+        snapshots: Bool = false, holds: Bool = false, awaits warning: String? = nil
     ) async throws -> Int where Machine.Command == Counter.Add, Machine.Output == Int {
         let configure: (inout Configuration) -> Void = {
             RuntimeLab.quick(&$0)
@@ -57,6 +80,7 @@ struct ReplayTests {
         ) { node in
             let total = try await RuntimeLab.propose(.init(amount: 1), node)
             if snapshots { try await node.triggerSnapshot() }
+            while let warning, !hasWarned(warning) { try await Task.sleep(for: .milliseconds(10)) }
             return total
         }
     }
@@ -122,6 +146,26 @@ struct ReplayTests {
     func sameProgram() async throws {
         try await add(Counter())
         #expect(try await add(Doubling()) == 4 && hasWarned("is not deterministic"))
+    }
+
+    @Test("The same program with a large state gets that warning after its start, and another is still refused")
+    func largeState() async throws {
+        try await add(Bulky(), snapshots: true)
+        try await add(Bulky())
+        #expect(try await add(Bulky()) == 3 && !hasWarned("another state"))
+        Bulky.factor.withLock { $0 = 2 }
+        let error = await #expect(throws: RaftError.self) { try await add(Bulky(), version: 2) }
+        #expect(error?.message.contains("differs in: total") == true)
+        #expect(try await add(Bulky(), awaits: "differs in: total. The program is the same") == 7)
+    }
+
+    @Test("A program recognizes its own snapshots, and not those of another version that it has started from")
+    func ownSnapshots() async throws {
+        try await add(Origin(), snapshots: true)
+        #expect(try await add(Origin()) == 1)
+        #expect(try await add(Origin(), version: 2) == 0)
+        #expect(try await add(Origin(), version: 2, snapshots: true) == 0)
+        #expect(try await add(Origin(), version: 2) == 1)
     }
 
     @Test("Neither a new field nor a damaged mark keeps a node from starting")

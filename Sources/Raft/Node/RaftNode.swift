@@ -60,6 +60,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
         var configuration = configuration
         if Machine.self is WitnessMachine.Type { configuration.environment.isWitness = true }
         let types: [Any.Type] = [Machine.self, Machine.Command.self]
+        configuration.environment.replayCheck?.noteProgram(Machine.self, version: configuration.applicationVersion)
         configuration.environment.dataForm =
             configuration.environment.codesValues || types.contains { $0 is any Encodable.Type } ? DataForm() : nil
         try configuration.validate()

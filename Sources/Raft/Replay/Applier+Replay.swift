@@ -1,11 +1,32 @@
+internal import Logging
+
 // Marks the state regularly, and checks at the next start that the log still leads to it.
 
 extension Applier {
+    /// From this size of its snapshot on, the fingerprints of a state would be much of a start.
+    private static var largeStateBytes: UInt64 { 64 << 10 }
+
+    func checkReplayAndMark(_ start: ApplierStart) throws(RaftError) {
+        // The same program is never refused, and its earlier mark still holds.
+        let needsNoWait =
+            logger != nil && isSameProgram
+            && start.snapshots.contains { $0.last == lastAppliedID && $0.byteCount >= Self.largeStateBytes }
+            && CodedState.of(machine)?.isIndependentCopy == true
+        try checkReplay(start, comparesLater: needsNoWait)
+        markRegularly(isDue: !needsNoWait)
+    }
+
+    /// Whether this build has made the earlier mark.
+    private var isSameProgram: Bool {
+        guard let check = settings.environment.replayCheck, let mark = check.earlier else { return false }
+        return !check.build.isEmpty && check.build == mark.build && settings.applicationVersion == mark.version
+    }
+
     /// Applies the log through the marked entry, which is committed because it was applied.
     ///
     /// This is part of the start. So a program that is refused has not voted, raised a version or made a snapshot, and the
     /// earlier one can take its place.
-    func checkReplay(_ start: ApplierStart) throws(RaftError) {
+    private func checkReplay(_ start: ApplierStart, comparesLater: Bool) throws(RaftError) {
         guard let check = settings.environment.replayCheck, let mark = check.earlier, machine.lastApplied == nil else {
             return
         }
@@ -17,7 +38,7 @@ extension Applier {
             !settings.skippedEntries.contains(where: { (first...last).contains($0.index) }),
             try reader.readNow(from: last, through: last, maximumBytes: 1).last == mark.entry
         else { return }
-        guard let before = fingerprint(for: check) else { return }
+        guard let before = comparesLater ? StateFingerprint(fields: [:]) : fingerprint(for: check) else { return }
         while lastAppliedID.index < last {
             let next = lastAppliedID.index.next
             let batch = try reader.readNow(
@@ -25,17 +46,13 @@ extension Applier {
             apply([batch], calls: [], mayWait: false)
             if let failure { throw failure }
         }
+        if comparesLater { return compareLater(with: mark, since: first, check) }
         guard let fields = fingerprint(for: check)?.differences(from: mark.state, start: before) else { return }
         check.state.withLock { $0.compared = mark.entry }
         guard !fields.isEmpty else { return }
-        let names = fields.prefix(8).map { $0.isEmpty ? "the state" : $0 }.joined(separator: ", ")
-        let finding =
-            "entries \(first) to \(last) lead to another state in this program (version \(settings.applicationVersion)) than they did before (version \(mark.version)); it differs in: \(names)"
+        let finding = mark.finding(fields, since: first, in: settings.applicationVersion)
         // A refusal would keep all members down after a power cut, and there is no earlier program to go back to.
-        if !check.build.isEmpty, check.build == mark.build, settings.applicationVersion == mark.version {
-            let advice = "The program is the same, so `apply` is not deterministic; TestCluster names the command"
-            return start.findings.withLock { $0.warnings.append("\(finding). \(advice)") }
-        }
+        if isSameProgram { return start.findings.withLock { $0.warnings.append("\(finding). \(sameProgramAdvice)") } }
         guard !settings.acceptsChangedReplay, settings.comparesCodableStates else {
             return start.findings.withLock { $0.warnings.append(finding) }
         }
@@ -49,6 +66,21 @@ extension Applier {
         )
     }
 
+    /// Compares a copy of the state on the snapshots' thread.
+    private func compareLater(with mark: ReplayMark, since first: LogIndex, _ check: ReplayCheck) {
+        guard let builder else { return }
+        // Only an independent copy gets here.
+        nonisolated(unsafe) let copy: Any = machine
+        builder.betweenBuilds { [traps, logger] in
+            guard !builder.hasStopped, let state = try? traps.runOnState(.savingState, { check.fingerprint(copy) })
+            else { return }
+            let fields = state.differences(from: mark.state, start: StateFingerprint(fields: [:]))
+            check.state.withLock { $0.compared = mark.entry }
+            guard !fields.isEmpty else { return }
+            logger?.warning("\(mark.finding(fields, since: first, in: mark.version)). \(sameProgramAdvice)")
+        }
+    }
+
     /// Nil if the program has trapped in that. It may call the state machine's digest.
     private func fingerprint(for check: ReplayCheck) -> StateFingerprint? {
         guard traps?.refusal(of: .digestingState) == nil else { return nil }
@@ -56,10 +88,10 @@ extension Applier {
     }
 
     /// Marks the state every second, or as often as half a percent of the time allows.
-    func markRegularly() {
+    private func markRegularly(isDue: Bool = true) {
         guard settings.environment.replayCheck != nil, failure == nil, !isClosed else { return }
         let began = loop.now
-        markState()
+        if isDue { markState() }
         // A host may have thousands of states.
         let factor = settings.environment.share == nil ? 1 : 60
         let pause = min(max(.seconds(1), (loop.now - began) * 200) * factor, .seconds(300))
@@ -76,5 +108,16 @@ extension Applier {
         check.state.withLock { $0.isSmall = state?.valueCount ?? .max <= ReplayCheck.maximumValueCount }
         guard let state, !state.fields.isEmpty, entry != .zero else { return }
         check.save(ReplayMark(entry: entry, version: settings.applicationVersion, build: check.build, state: state))
+    }
+}
+
+private let sameProgramAdvice =
+    "The program is the same, so `apply` is not deterministic; TestCluster names the command"
+
+extension ReplayMark {
+    fileprivate func finding(_ fields: [String], since first: LogIndex, in ownVersion: UInt32) -> String {
+        let names = fields.prefix(8).map { $0.isEmpty ? "the state" : $0 }.joined(separator: ", ")
+        return
+            "entries \(first) to \(entry.index) lead to another state in this program (version \(ownVersion)) than they did before (version \(version)); it differs in: \(names)"
     }
 }

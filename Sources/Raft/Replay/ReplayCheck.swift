@@ -27,6 +27,7 @@ package final class ReplayCheck: Sendable {
     let fingerprint: @Sendable (_ machine: Any) -> StateFingerprint
     let save: @Sendable (ReplayMark) -> Void
     let state = Locked((marked: LogID?.none, isSmall: false, isStopping: false, compared: LogID?.none))
+    private let program = Locked<ProgramStamp?>(nil)
 
     /// - Parameter save: called on the state machine's loop, so it must not block.
     package init(
@@ -37,6 +38,14 @@ package final class ReplayCheck: Sendable {
         self.build = build
         self.fingerprint = fingerprint
         self.save = save
+    }
+
+    /// Nil if the build is not known, and in a trial without a node.
+    var stamp: ProgramStamp? { program.withLock { $0 } }
+
+    func noteProgram(_ machine: Any.Type, version: UInt32) {
+        guard !build.isEmpty else { return }
+        program.withLock { $0 = ProgramStamp(build: build, version: version, machine: machine) }
     }
 
     /// The entry after which the start has compared the states; nil if it could not.

@@ -123,7 +123,10 @@ enum Snapshotting {
                     stateBytes: newest?.byteCount ?? 0, age: state.now - state.snapshots.since,
                     chance: (newest?.id.number ?? 0) ^ state.snapshots.builder.rawValue)
         else { return }
-        let id = SnapshotID(builder: state.snapshots.builder, number: state.random.next())
+        let number = state.random.next()
+        let id = SnapshotID(
+            builder: state.snapshots.builder,
+            number: state.settings.environment.replayCheck?.stamp?.stamping(number) ?? number)
         state.snapshots.begin(id)
         effects.add(.buildSnapshot(id))
     }

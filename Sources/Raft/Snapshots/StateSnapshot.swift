@@ -19,8 +19,11 @@ public struct SnapshotContents {
     private let pieceBytes: Int
     private var offset: UInt64 = 0
     private var checksum: UInt32 = 0
+    /// Whether this build of the program has written the snapshot, here or on another member.
+    package var isOfThisProgram = false
     /// Bytes that were read already and are returned next.
     private var held: [UInt8] = []
+    var id: SnapshotID { reader.manifest.id }
 
     /// - Parameters:
     ///   - reader: The snapshot to read.

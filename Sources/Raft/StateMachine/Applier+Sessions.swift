@@ -29,6 +29,7 @@ extension Applier {
 
     /// Restores a snapshot: the sessions from its beginning, then the state machine's state.
     func restore(_ contents: inout SnapshotContents, through last: LogID, isStart: Bool) throws {
+        contents.isOfThisProgram = settings.environment.replayCheck?.stamp?.isOn(contents.id) ?? false
         var table = try contents.takeSessions()
         try traps.runOnState(.restoringState) { try machine.restore(&contents, through: last, sessions: table.records) }
         localProperties.restore(&machine)

@@ -201,8 +201,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
             configuration = start.configurations.last { $0.id.index <= lastApplied }
             clusterGenerationID = start.clusterGenerationID
             try beginTraps(isStart: true)
-            try checkReplay(start)
-            markRegularly()
+            try checkReplayAndMark(start)
             digest()
             settings.environment.applyObserver?.began(machine, at: lastApplied, settings)
             done(.success(lastApplied == 0 ? applied : lastAppliedID))
