@@ -5,13 +5,13 @@ struct FingerprintEncoder: Encoder, SingleValueEncodingContainer {
     /// Deeper fields are left out: a recursive type has ever more of them.
     private static let maximumDepth = 16
 
-    private let owner: Fingerprinter
-    private var field: Fingerprinter.Field
+    let owner: Fingerprinter
+    private(set) var field: Fingerprinter.Field
     /// A hash of the keys and positions that lead to the value.
     private var place: UInt64 = 0
     private var sampleCount = Fingerprinter.sampleCount
     /// How many values this sample stands for.
-    private var weight = 1
+    private(set) var weight = 1
     private var shape = Fingerprinter.Shape()
     /// False for an array that is no stored property, because its type may have made it from a set.
     fileprivate var isOrdered = true
@@ -42,6 +42,12 @@ struct FingerprintEncoder: Encoder, SingleValueEncodingContainer {
     func encode<Value: Encodable>(_ value: Value) throws {
         guard field.depth <= Self.maximumDepth else { return }
         try owner.step(weight: weight)
+        // The casts below take most of the time, and a struct or enum that has failed them once always does.
+        if Value.self == Int.self { return add(UInt64(truncatingIfNeeded: exactCast(value, as: Int.self))) }
+        if Value.self == String.self { return try add(bytes: exactCast(value, as: String.self).utf8) }
+        if let shape = owner.knownShape(of: Value.self), shape.style == .struct || shape.style == .enum {
+            return try encode(value, shape)
+        }
         switch value {
         case let value as Int: add(UInt64(truncatingIfNeeded: value))
         case let value as String: try add(bytes: value.utf8)
@@ -52,11 +58,15 @@ struct FingerprintEncoder: Encoder, SingleValueEncodingContainer {
         case let value as any SampledCollection: try value.sample(into: self)
         default:
             if let bytes = FoundationData.bytes(of: value) { return try add(bytes: bytes) }
-            var same = self
-            same.shape = owner.shape(of: value)
-            if same.shape.style != .optional { same.isOrdered = false }
-            try value.encode(to: same)
+            try encode(value, owner.shape(of: value))
         }
+    }
+
+    private func encode(_ value: some Encodable, _ shape: Fingerprinter.Shape) throws {
+        var same = self
+        same.shape = shape
+        if shape.style != .optional { same.isOrdered = false }
+        try value.encode(to: same)
     }
 
     // MARK: Collections
@@ -67,7 +77,7 @@ struct FingerprintEncoder: Encoder, SingleValueEncodingContainer {
     }
 
     /// Adds the size of a collection. Returns the encoder of its elements, of which it gets one in `stride`.
-    fileprivate func elements(count: Int) -> (encoder: FingerprintEncoder, stride: Int) {
+    func elements(count: Int) -> (encoder: FingerprintEncoder, stride: Int) {
         add(UInt64(count))
         var inner = inner("[]")
         let stride = max((count + sampleCount - 1) / sampleCount, 1)
@@ -78,7 +88,14 @@ struct FingerprintEncoder: Encoder, SingleValueEncodingContainer {
 
     fileprivate func skip(count: Int) throws { try owner.step(weight: 8 * count * weight) }
 
-    fileprivate func at(_ position: UInt64) -> FingerprintEncoder {
+    /// Skips a set or dictionary that has too many keys, and returns false then.
+    func samplesKeys(count: Int) throws -> Bool {
+        if count <= sampleCount * Fingerprinter.maximumKeyCount / Fingerprinter.sampleCount { return true }
+        try skip(count: count)
+        return false
+    }
+
+    func at(_ position: UInt64) -> FingerprintEncoder {
         var moved = self
         moved.place = Fingerprinter.mix(place, position)
         return moved
@@ -89,9 +106,7 @@ struct FingerprintEncoder: Encoder, SingleValueEncodingContainer {
         _ all: Elements, key: (Elements.Element) -> Key, _ add: (Elements.Element, FingerprintEncoder) throws -> Void
     ) throws {
         let (elements, stride) = elements(count: all.count)
-        guard all.count <= sampleCount * Fingerprinter.maximumKeyCount / Fingerprinter.sampleCount else {
-            return try skip(count: all.count)
-        }
+        guard try samplesKeys(count: all.count) else { return }
         let scratch = owner.child(Fingerprinter.scratch, of: field)
         var keys = FingerprintEncoder(owner, scratch)
         let whole = Fingerprinter.Field(depth: 0)
@@ -103,7 +118,7 @@ struct FingerprintEncoder: Encoder, SingleValueEncodingContainer {
         }
     }
 
-    fileprivate func add(key: some Encodable, value: some Encodable) throws {
+    func add(key: some Encodable, value: some Encodable) throws {
         try inner("(key)").encode(key)
         try encode(value)
     }

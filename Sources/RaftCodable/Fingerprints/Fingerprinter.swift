@@ -72,8 +72,10 @@ package final class Fingerprinter {
         return child
     }
 
+    func knownShape(of type: Any.Type) -> Shape? { shapes[ObjectIdentifier(type)] }
+
     func shape<Value>(of value: Value) -> Shape {
-        if let known = shapes[ObjectIdentifier(Value.self)] { return known }
+        if let known = knownShape(of: Value.self) { return known }
         let mirror = Mirror(reflecting: value)
         var shape = Shape(style: mirror.displayStyle)
         // The properties of an object depend on its subclass.

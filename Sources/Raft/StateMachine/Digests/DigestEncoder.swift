@@ -7,12 +7,12 @@ final class DigestEncoder: Encoder {
         case position(Int)
     }
 
-    private let walk: DigestWalk
+    let walk: DigestWalk
     /// Of the type that is encoding itself.
     private let shape: TypeShape
-    private let depth: Int
+    let depth: Int
     private let ignoresOrder: Bool
-    private var sum: UInt64 = 0
+    var sum: UInt64 = 0
     private var count = 0
     private var parts: [Part] = []
     private var single: Part?

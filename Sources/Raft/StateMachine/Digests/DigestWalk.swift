@@ -3,7 +3,7 @@ final class DigestWalk {
     typealias Part = CodedDigest.Part
 
     /// Deeper values are left out, because each level takes stack.
-    private static let maximumDepth = 100
+    static let maximumDepth = 100
     static var null: Part { Part(digest: 0, text: "nil") }
 
     let keepsParts: Bool
@@ -18,7 +18,7 @@ final class DigestWalk {
         self.allows = allows
     }
 
-    private func spend(_ amount: Int) throws {
+    func spend(_ amount: Int) throws {
         cost += amount
         guard cost >= nextQuestion else { return }
         isRefused = isRefused || !allows(cost)
