@@ -44,8 +44,18 @@ package enum CodedValue {
         return bytes
     }
 
-    /// Encodes a part of a snapshot whose values have passed ``state(_:)``.
-    package static func checkedState(_ value: some Encodable) throws -> [UInt8] { try encoded(value, as: .state) }
+    /// Encodes a value that will have `depth` containers around it in a snapshot. It is not decoded.
+    package static func state(_ value: some Encodable, atDepth depth: Int) throws -> [UInt8] {
+        var bytes: [UInt8] = []
+        try withEnoughStack(for: .state) {
+            try CBOREncoder.encode(value, into: &bytes, refusesNaN: false, maximumDepth: $0 - depth)
+        }
+        return bytes
+    }
+
+    package static func state<Value: Decodable>(_: Value.Type, in bytes: ArraySlice<UInt8>) throws -> Value {
+        try read(Value.self, as: .state, from: bytes)
+    }
 
     package static func state<Value: Decodable>(_: Value.Type, from bytes: [UInt8]) throws -> Value {
         try read(Value.self, as: .state, from: bytes[...])

@@ -270,9 +270,9 @@ struct ReplicatedActorTests {
         for id in 1..<600 { try apply(Clear(), to: id) }
         var restored = ActorTable(of: Shelf.self)
         try earlier.writePages { try restored.add(page: $0) }
-        let shelves: [Shelf] = (0..<600).compactMap { restored.state(of: ActorID("\($0)")) }
+        let shelves: [Shelf] = try (0..<600).compactMap { try restored.state(of: ActorID("\($0)")) }
         #expect(shelves.map(\.stock) == Array(0..<600))
-        #expect(table.count == 1 && (table.state(of: ActorID("0")) as Shelf?)?.stock == 1)
+        #expect(try table.count == 1 && (table.state(of: ActorID("0")) as Shelf?)?.stock == 1)
     }
 
     @Test("A snapshot has the actors in the order of the bytes of their ids")

@@ -23,16 +23,19 @@ public struct ActorGroup<Service: ActorService>: Application, Sendable {
     public var actorCount: Int { tables.reduce(0) { $0 + $1.count } }
 
     /// The state of an actor; nil if it does not exist.
+    ///
+    /// Also nil if `init(from:)` throws for bytes that it has read before. A query throws then, and the group's snapshots fail
+    /// with the reason.
     public subscript<Target: ReplicatedActor>(type: Target.Type, id: String) -> Target? {
         guard let kind = try? catalog.kind(of: type) else { return nil }
-        return tables[kind.position].state(of: ActorID(id))
+        return try? tables[kind.position].state(of: ActorID(id))
     }
 
     func table(of kind: ActorCatalog.Kind) -> ActorTable { tables[kind.position] }
 
     /// The state of an actor, or the one with which it would begin.
-    func state<Target: ReplicatedActor>(of type: Target.Type, _ id: String) -> Target {
-        self[type, id] ?? Target(migratedTo: migratedVersion)
+    func state<Target: ReplicatedActor>(of type: Target.Type, _ id: String) throws -> Target {
+        try tables[catalog.kind(of: type).position].state(of: ActorID(id)) ?? Target(migratedTo: migratedVersion)
     }
 
     public func open(logEnd: LogID) throws { try Service.validate() }
@@ -124,7 +127,8 @@ public struct ActorGroup<Service: ActorService>: Application, Sendable {
                 // It comes first, so there is no actor to change yet.
                 migrate(to: try page.take(UInt32.self))
             } else {
-                try tables[try catalog.kind(named: name).position].add(page: Array(page.rest))
+                try tables[catalog.kind(named: name).position].add(
+                    page: Array(page.rest), isOfThisProgram: contents.isOfThisProgram)
             }
         }
     }

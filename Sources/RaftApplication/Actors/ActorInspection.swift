@@ -94,8 +94,10 @@ extension ActorGroup: InspectedGroup {
             if let index = group.index, let reason = Service.misrouting(of: name, id, to: index) {
                 throw RaftError(.invalidConfiguration, reason)
             }
-            func state<Target: ReplicatedActor>(of type: Target.Type) -> (any ReplicatedActor)? { group[type, id] }
-            let (own, birth) = (state(of: kind.type), group.table(of: kind).birth(of: ActorID(id)))
+            func state<Target: ReplicatedActor>(of _: Target.Type) throws -> (any ReplicatedActor)? {
+                try group.table(of: kind).state(of: ActorID(id)) as Target?
+            }
+            let (own, birth) = (try state(of: kind.type), group.table(of: kind).birth(of: ActorID(id)))
             let (context, failures) = (hosted.context, node.duties.failures)
             let first = ActorReport(host: node.status.id.rawValue, exists: birth != nil)
             return {

@@ -12,40 +12,124 @@ struct ActorTable: Sendable {
         // @unchecked: the state is changed only through the sole reference.
         /// The entry that has created the actor. It tells its timers from those of a removed one with the same id.
         final let birth: UInt64
-        /// Whether a snapshot has saved this state and read it back.
-        final let isChecked = Atomic(false)
+        /// How often the state has changed since a snapshot saved it and read it back, up to ``busyCount``.
+        final let changeCount: Atomic<UInt8>
 
-        init(birth: UInt64) { self.birth = birth }
+        /// An actor with so many changes stays a value after a snapshot.
+        static var busyCount: UInt8 { 2 }
+
+        init(birth: UInt64, changeCount: UInt8) {
+            self.birth = birth
+            self.changeCount = Atomic(changeCount)
+        }
     }
 
     final class Cell<Target: ReplicatedActor>: AnyCell, @unchecked Sendable {
         // @unchecked: as its superclass.
         var state: Target
 
-        init(_ state: Target, birth: UInt64) {
+        init(_ state: Target, birth: UInt64, changeCount: UInt8 = 0) {
             self.state = state
-            super.init(birth: birth)
+            super.init(birth: birth, changeCount: changeCount)
         }
     }
 
     let target: any ReplicatedActor.Type
-    /// Invariant: each is a ``Cell`` of ``target``. The catalog gives each table only the messages of its kind.
-    private var cells: [ActorID: AnyCell] = [:]
+    /// Invariant: each cell is a ``Cell`` of ``target``. The catalog gives each table only the messages of its kind.
+    private(set) var store = ActorStore()
     private var migratedVersion: UInt32 = 0
+    /// Why a migration has failed. It cannot throw, so each later use of a state does.
+    private var fault: String?
 
     init(of target: any ReplicatedActor.Type) { self.target = target }
 
-    var count: Int { cells.count }
+    // MARK: Reading
 
-    func state<Target: ReplicatedActor>(of id: ActorID) -> Target? { cells[id].map(Self.state) }
+    var count: Int { store.contents.withLock { $0.count } }
 
-    private static func state<Target: ReplicatedActor>(in cell: AnyCell) -> Target { (cell as! Cell<Target>).state }
+    /// - Throws: If the actor's saved state cannot be decoded.
+    func state<Target: ReplicatedActor>(of id: ActorID) throws -> Target? {
+        try cell(of: id, as: Target.self, keeps: true).map(Self.state)
+    }
 
-    func birth(of id: ActorID) -> UInt64? { cells[id]?.birth }
+    static func state<Target: ReplicatedActor>(in cell: AnyCell) -> Target { (cell as! Cell<Target>).state }
+
+    func birth(of id: ActorID) -> UInt64? {
+        let (cell, saved) = places(of: id)
+        return cell?.birth ?? saved?.find(id).map { $0.page.birth(at: $0.row) }
+    }
 
     /// Up to `limit` ids in ascending order, beginning with the first that is greater than `after`.
+    ///
+    /// Beyond these ids, it looks only at those of the actors that are values.
     func ids(after: ActorID?, limit: Int) -> [ActorID] {
-        Array(cells.keys.filter { id in after.map { $0 < id } ?? true }.sorted().prefix(max(0, limit)))
+        guard limit > 0 else { return [] }
+        let contents = store.contents.withLock { $0 }
+        let saved = contents.saved
+        var ids: [ActorID] = []
+        let start = after.map { saved.search($0).position } ?? SavedActors.Position()
+        for (page, rows) in saved.runs(from: start, upTo: saved.end) {
+            ids += rows.lazy.map(page.id).filter { $0 != after && !contents.replaces($0) }
+            if ids.count >= limit { break }
+        }
+        var last = ids.count >= limit ? ids[limit - 1] : nil
+        for id in contents.cells.keys where after.map({ $0 < id }) ?? true && last.map({ id < $0 }) ?? true {
+            ids.append(id)
+            guard ids.count / 2 > limit else { continue }
+            ids = Array(ids.sorted().prefix(limit))
+            last = ids.last
+        }
+        return Array(ids.sorted().prefix(limit))
+    }
+
+    /// Calls `body` for each actor, in no particular order.
+    func forEachActor<Target: ReplicatedActor>(_ body: (ActorID, _ birth: UInt64, Target) -> Void) throws {
+        let contents = try usableContents()
+        try naming { current in
+            for page in contents.saved.pages {
+                for row in 0..<page.count {
+                    let id = page.id(at: row)
+                    guard !contents.replaces(id) else { continue }
+                    current.withLock { $0 = id }
+                    body(id, page.birth(at: row), try contents.saved.state(in: page, at: row))
+                }
+            }
+            for (id, cell) in contents.cells {
+                current.withLock { $0 = id }
+                body(id, cell.birth, Self.state(in: cell))
+            }
+        }
+    }
+
+    func usableContents() throws -> ActorStore.Contents {
+        try checkFault()
+        return store.contents.withLock { $0 }
+    }
+
+    @inline(__always)
+    private func checkFault() throws { if let fault { throw RaftError(.corrupt, fault) } }
+
+    /// The actor's cell, or else the saved actors that may have it.
+    private func places(of id: ActorID) -> (AnyCell?, SavedActors?) {
+        store.contents.withLock { contents in
+            if let cell = contents.cells[id] { return (cell, nil) }
+            return (nil, contents.removed.contains(id) ? nil : contents.saved)
+        }
+    }
+
+    private func cell<Target: ReplicatedActor>(of id: ActorID, as type: Target.Type, keeps: Bool) throws -> AnyCell? {
+        try checkFault()
+        let (cell, saved) = places(of: id)
+        return try cell ?? saved?.cell(of: id, as: type, keeps: keeps)
+    }
+
+    /// Names the actor that `body` notes as the current one, if its code traps.
+    func naming<Value>(_ body: (_ current: Locked<ActorID?>) throws -> Value) rethrows -> Value {
+        let current = Locked<ActorID?>(nil)
+        let name: @Sendable () -> String = { [target] in
+            current.withLock { $0 }.map { target.name(of: $0) } ?? "an actor of kind \(target.kind)"
+        }
+        return try TrapScope.naming(name) { try body(current) }
     }
 
     // MARK: Changes
@@ -56,131 +140,59 @@ struct ActorTable: Sendable {
     /// - Throws: If the actor's saved state cannot be decoded.
     @inline(__always)
     mutating func cellToChange<Target: ReplicatedActor>(of id: ActorID, birth: UInt64) throws -> Cell<Target> {
-        let cell = (unsharedCell(of: id) ?? addCell(Target.self, id, birth: birth)) as! Cell<Target>
-        cell.isChecked.store(false, ordering: .relaxed)
-        return cell
+        try checkFault()
+        let cell = try unsharedCell(of: id) ?? addCell(Target.self, id, birth: birth)
+        let count = cell.changeCount.load(ordering: .relaxed)
+        cell.changeCount.store(min(count + 1, AnyCell.busyCount), ordering: .relaxed)
+        return cell as! Cell<Target>
     }
 
+    mutating func remove(_ id: ActorID) { change { $0.remove(id) } }
+
     mutating func migrate(to version: UInt32) {
-        func migrate<Target: ReplicatedActor>(_: Target.Type) {
-            let due = Target.migrations.filter { migratedVersion < $0.version && $0.version <= version }
-            guard !due.isEmpty else { return }
-            let current = Locked("")
-            let old = cells
-            let name: @Sendable () -> String = { "\(Target.kind) \(current.withLock { $0 }.debugDescription)" }
-            cells = TrapScope.naming(name) {
-                Dictionary(
-                    uniqueKeysWithValues: old.map { [migratedVersion] id, cell -> (ActorID, AnyCell) in
-                        current.withLock { $0 = id.text }
-                        var state: Target = Self.state(in: cell)
-                        due.run(on: &state, after: migratedVersion, through: version)
-                        return (id, Cell(state, birth: cell.birth))
-                    })
+        func migrate<Target: ReplicatedActor>(_: Target.Type) throws {
+            let (due, old) = (Target.migrations, migratedVersion)
+            guard due.contains(where: { old < $0.version && $0.version <= version }) else { return }
+            var contents = ActorStore.Contents()
+            contents.cells.reserveCapacity(count)
+            try forEachActor { (id, birth, state: Target) in
+                var state = state
+                due.run(on: &state, after: old, through: version)
+                contents.set(Cell(state, birth: birth, changeCount: 1), of: id, isNew: true)
             }
+            store = ActorStore(contents)
         }
-        migrate(target)
+        do { try migrate(target) } catch {
+            fault = fault ?? "the migration to version \(version) has failed: \(CodedValue.reason(error))"
+        }
         migratedVersion = version
     }
 
-    /// Nil if the actor does not exist, or a snapshot shares its cell.
+    @inline(__always)
+    mutating func change<Value>(_ body: (inout ActorStore.Contents) -> Value) -> Value {
+        if !isKnownUniquelyReferenced(&store) { store = ActorStore(copying: store) }
+        return store.contents.withLock(body)
+    }
+
+    /// Nil if the actor is no value, or a snapshot shares its cell.
     private mutating func unsharedCell(of id: ActorID) -> AnyCell? {
         func unshared(_ slot: inout AnyCell?) -> AnyCell? { isKnownUniquelyReferenced(&slot) ? slot : nil }
-        return unshared(&cells[id])
+        return change { unshared(&$0.cells[id]) }
     }
 
     @inline(never)
-    private mutating func addCell<Target: ReplicatedActor>(_: Target.Type, _ id: ActorID, birth: UInt64) -> AnyCell {
-        let shared = cells[id]
-        let cell = Cell(shared.map(Self.state) ?? Target(migratedTo: migratedVersion), birth: shared?.birth ?? birth)
-        cells[id] = cell
+    private mutating func addCell<Target: ReplicatedActor>(_ type: Target.Type, _ id: ActorID, birth: UInt64) throws
+        -> AnyCell
+    {
+        let old = try cell(of: id, as: type, keeps: false)
+        let cell = Cell(
+            old.map(Self.state) ?? Target(migratedTo: migratedVersion), birth: old?.birth ?? birth,
+            changeCount: old?.changeCount.load(ordering: .relaxed) ?? 0)
+        change { $0.set(cell, of: id, isNew: old == nil) }
         return cell
-    }
-
-    mutating func remove(_ id: ActorID) {
-        cells[id] = nil
-        // A dictionary never shrinks by itself.
-        if cells.capacity > 4 * cells.count + 64 { cells = Dictionary(uniqueKeysWithValues: cells.map { ($0, $1) }) }
     }
 }
 
-extension ActorTable: Encodable {
-    private typealias Entry = (key: ActorID, value: AnyCell)
-
-    /// A part of a snapshot. Coding takes many times the memory of its value, so it is done in pages.
-    private struct Page<Target: ReplicatedActor>: Codable {
-        var ids: [String]
-        var births: [UInt64]
-        var states: [Target]
-
-        init(_ entries: [Entry]) {
-            ids = entries.map { $0.key.text }
-            births = entries.map { $0.value.birth }
-            states = entries.map { ActorTable.state(in: $0.value) }
-        }
-    }
-
-    private static let pageCapacity = 256
-
-    func writePages(to sink: ([UInt8]) throws -> Void) throws {
-        let unsorted = Array(cells)
-        // Numbers are compared and moved without counting references.
-        var order = unsorted.indices.map { (prefix: unsorted[$0].key.prefix, place: $0) }
-        order.sort { $0.prefix == $1.prefix ? unsorted[$0.place].key < unsorted[$1.place].key : $0.prefix < $1.prefix }
-        for start in stride(from: 0, to: order.count, by: Self.pageCapacity) {
-            let entries = order[start...].prefix(Self.pageCapacity).map { unsorted[$0.place] }
-            try sink(naming { try Self.page(of: target, entries) })
-        }
-    }
-
-    /// Each state is read back once after it has changed, and not again for later snapshots.
-    private static func page<Target: ReplicatedActor>(of _: Target.Type, _ entries: [Entry]) throws -> [UInt8] {
-        let changed = entries.filter { !$0.value.isChecked.load(ordering: .relaxed) }
-        let bytes: [UInt8]
-        do {
-            if 2 * changed.count > entries.count {
-                bytes = try CodedValue.state(Page<Target>(entries))
-            } else {
-                if !changed.isEmpty { _ = try CodedValue.state(Page<Target>(changed)) }
-                bytes = try CodedValue.checkedState(Page<Target>(entries))
-            }
-        } catch {
-            let fault = entries.lazy.compactMap { Self.fault(of: state(in: $0.value) as Target, $0.key) }.first
-            throw RaftError(
-                .snapshotFailed, fault ?? "\(Target.kind) cannot be saved and read back: \(CodedValue.reason(error))")
-        }
-        for (_, cell) in changed { cell.isChecked.store(true, ordering: .relaxed) }
-        return bytes
-    }
-
-    private static func fault<Target: ReplicatedActor>(of state: Target, _ id: ActorID) -> String? {
-        guard let error = Result(catching: { try CodedValue.state(state) }).failure else { return nil }
-        return "\(Target.kind) \(id.text.debugDescription) cannot be saved and read back: \(CodedValue.reason(error))"
-    }
-
-    mutating func add(page bytes: [UInt8]) throws { try add(page: bytes, of: target) }
-
-    private mutating func add<Target: ReplicatedActor>(page bytes: [UInt8], of _: Target.Type) throws {
-        let page: Page<Target>
-        do { page = try CodedValue.state(Page<Target>.self, from: bytes) } catch {
-            throw RaftError(
-                .corrupt, "the saved actors of kind \(Target.kind) are no \(Target.self): \(CodedValue.reason(error))")
-        }
-        guard page.births.count == page.ids.count, page.states.count == page.ids.count else {
-            throw RaftError(.corrupt, "a snapshot of \(Target.kind) has different numbers of ids, births and states")
-        }
-        for (at, id) in page.ids.enumerated() { cells[ActorID(id)] = Cell(page.states[at], birth: page.births[at]) }
-    }
-
-    /// For digests and fingerprints, which know how to hash a dictionary.
-    func encode(to encoder: any Encoder) throws {
-        func encode<Target: ReplicatedActor>(_: Target.Type) throws {
-            var container = encoder.singleValueContainer()
-            try container.encode(cells.mapValues { Self.state(in: $0) as Target })
-        }
-        try naming { try encode(target) }
-    }
-
-    private func naming<Value>(_ body: () throws -> Value) rethrows -> Value {
-        try TrapScope.naming({ [target] in "an actor of kind \(target.kind)" }, body)
-    }
+extension ReplicatedActor {
+    static func name(of id: ActorID) -> String { "\(kind) \(id.text.debugDescription)" }
 }
