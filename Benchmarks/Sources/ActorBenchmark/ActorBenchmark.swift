@@ -9,6 +9,7 @@ enum ActorBenchmark {
           instructions [4096]       of a typed message and a Codable enum, through a host's client; needs valgrind and strip
           node-instructions [4096]  the same, proposed at the leader's replica, without routing and sessions
           memory [250000]           the bytes of an idle actor, on one host with N actors
+          messages [10000000]       processor time and memory for N messages between actors, at three host processes; needs Linux
           rate [3]                  messages and raw commands a second on three hosts, for N seconds each
           remote [10]               a client's calls a second at three host processes, for N seconds each; needs Linux
 
@@ -40,6 +41,7 @@ enum ActorBenchmark {
         case "node-instructions":
             try Instructions(site: site).compare(.messageAtNode, with: .enumCaseAtNode, count ?? 4096)
         case "memory": try await Memory(site: site).measure(actorCount: count ?? 250_000)
+        case "messages": try await Messages(site: site).measure(messageCount: count ?? 10_000_000)
         case "rate": try await Rate(site: site, duration: .seconds(count ?? 3)).compare()
         case "remote": try await Remote(site: site).measure(for: .seconds(count ?? 10))
         default: throw Failure(usage)
