@@ -67,6 +67,8 @@ struct JSONDecodingTests {
         ] {
             #expect(refusal(of: #"{"count":1,\#(fields)}"#, as: Parcel.self) == text)
         }
+        #expect(refusal(of: "5", as: Nothing.self) == "expected an object for Nothing, found 5")
+        #expect(refusal(of: #"[null,{"a":1}]"#, as: [Nothing?].self) == "1.a: no such field; expected no fields")
         #expect(refusal(of: #"{"count":1.5}"#, as: Parcel.self) == "count: expected an integer, found 1.5")
         #expect(refusal(of: #"{"count":1,"color":"blue"}"#, as: Parcel.self)?.hasPrefix("color: ") == true)
         #expect(

@@ -17,6 +17,8 @@ final class JSONNode {
     }
 
     let content: Content
+    /// Whether a type has asked for a container of it.
+    var isRead = false
     /// The fields that no type has known; nil until one has read the object.
     var unknownFields: Set<String>?
     /// The fields that were asked for, if there are unknown ones.

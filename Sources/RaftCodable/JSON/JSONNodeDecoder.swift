@@ -20,9 +20,14 @@ struct JSONNodeDecoder: Decoder {
         if type == Double.self { return exactCast(try number(Double.self)) }
         if type == Float.self { return exactCast(try number(Float.self)) }
         if let whole = type as? any FixedWidthInteger.Type { return try integer(whole) }
+        // A wrapper, such as an optional, has read the same node.
+        node.isRead = false
         let value = try Value(from: JSONNodeDecoder(node: node, codingPath: codingPath, target: type))
         // A type without properties never looks at the value.
-        if case .object(let fields) = node.content, node.unknownFields == nil { node.unknownFields = Set(fields.keys) }
+        if !node.isRead {
+            guard case .object(let fields) = node.content else { throw mismatch("an object for \(type)") }
+            (node.isRead, node.unknownFields) = (true, node.unknownFields ?? Set(fields.keys))
+        }
         return value
     }
 
@@ -77,6 +82,7 @@ struct JSONNodeDecoder: Decoder {
     // MARK: Containers
 
     func container<Key: CodingKey>(keyedBy _: Key.Type) throws -> KeyedDecodingContainer<Key> {
+        node.isRead = true
         guard case .object(let fields) = node.content else {
             if case .string(let name) = node.content, Key(stringValue: name) != nil,
                 !"\(target)".hasPrefix("Dictionary")
@@ -91,6 +97,7 @@ struct JSONNodeDecoder: Decoder {
     }
 
     func unkeyedContainer() throws -> any UnkeyedDecodingContainer {
+        node.isRead = true
         if case .list(let elements) = node.content { return Unkeyed(decoder: self, elements: elements) }
         guard let bytes else { throw mismatch("a list for \(target)") }
         return Unkeyed(decoder: self, elements: bytes.map { JSONNode(.number("\($0)")) })
@@ -104,7 +111,10 @@ struct JSONNodeDecoder: Decoder {
         return stride(from: 0, to: digits.count, by: 2).map { digits[$0] << 4 | digits[$0 + 1] }
     }
 
-    func singleValueContainer() -> any SingleValueDecodingContainer { Single(decoder: self) }
+    func singleValueContainer() -> any SingleValueDecodingContainer {
+        node.isRead = true
+        return Single(decoder: self)
+    }
 
     private struct Keyed<Key: CodingKey>: KeyedDecodingContainerProtocol {
         let decoder: JSONNodeDecoder
