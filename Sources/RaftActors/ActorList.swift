@@ -12,7 +12,7 @@ struct ActorList<Program: ActorProgram>: AsyncParsableCommand {
                 """)
     }
 
-    @Argument(help: "The kind. Without it, each kind is listed with its number of actors, its messages and queries.")
+    @Argument(help: "The kind. Without it, each kind is listed with its number of actors and the calls for clients.")
     var kind: String?
     @Option(help: ArgumentHelp("Begin after this id, which need not exist.", valueName: "id")) var after: String?
     @Option(help: ArgumentHelp("List at most so many ids. Default: 100.", valueName: "n")) var limit: Int?

@@ -16,6 +16,8 @@ struct ActorSend<Program: ActorProgram>: AsyncParsableCommand {
     @Argument(help: "Its id.") var id: String
     @Argument(help: "The message or query, as `actor list` names it.") var name: String
     @Argument(help: "Its fields, such as '{\"count\": 2}'; - reads them from standard input.") var json = "{}"
+    @Option(help: "An idempotency key. The command can then be repeated, and the message is applied once.")
+    var key: String?
     @Flag(help: "Never send a message, even if one has this name.") var query = false
     @OptionGroup var options: ActorOptions
 
@@ -35,12 +37,17 @@ struct ActorSend<Program: ActorProgram>: AsyncParsableCommand {
         try Program.checkArguments(kind: kind, id: id)
         let type = try Program.actorType(named: kind)
         guard query || (type.messageNames + type.queryNames).contains(name) else {
+            if type.closedMessageNames.contains(name) {
+                throw Failure(
+                    .notAuthorized, "\(ActorNames.message(name, to: kind, id)): only actors and hosts may send it")
+            }
             let names = Set(type.messageNames + type.queryNames).sorted().joined(separator: ", ")
             throw Failure(
                 .usage,
                 "\(ActorNames.actor(kind, id)) has no message or query \(ActorNames.shown(name: name)); it has \(names.isEmpty ? "none" : names)"
             )
         }
+        if key != nil, try isQuery { throw Failure(.usage, "--key is for messages, and \(name) is a query") }
         guard let fields = json == "-" ? String(validating: try Console.readAll(), as: UTF8.self) : json else {
             throw Failure(.usage, "standard input is not UTF-8, so it is no JSON")
         }
@@ -62,6 +69,6 @@ struct ActorSend<Program: ActorProgram>: AsyncParsableCommand {
             return try await actor.read(query)
         }
         let message = try usage { try actor.message(named: name, json: fields) }
-        return try await actor.send(message)
+        return try await actor.send(message, key: key)
     }
 }

@@ -152,6 +152,30 @@ struct ActorCommandTests {
         }
     }
 
+    @Test("The backlog counts an actor's messages while their receiver is down")
+    func backlog() async throws {
+        let hosts = try LibraryHosts(in: directory.path, count: 2)
+        try await hosts.run { first in
+            try await hosts.run(2) { second in
+                try await eventually("groups have moved", limit: patience) {
+                    first.status.groupCount == 2 && second.status.leaderCount == 2
+                }
+            }
+            let here = first.application.raft.groupNames
+            let ids = Dictionary(grouping: (1...99).map { "b\($0)" }) {
+                here.contains("actors-\(Library.groupIndex(of: "book", $0))-of-4")
+            }
+            let (sender, receiver) = try (#require(ids[true]?.first), #require(ids[false]?.first))
+            for _ in 1...2 {
+                try await first.actor(Book.self, sender).send(Book.Cite(book: receiver), timeout: patience)
+            }
+            #expect(try await hosts.show("book", sender).text.hasSuffix("backlog  2\n"))
+            await expect(.unavailable, "cannot list the actors of kind book in actors-") {
+                try await first.ids(of: Book.self, timeout: .seconds(1))
+            }
+        }
+    }
+
     @Test("Only an administrator sees actors, whatever the service allows, and that is audited")
     func permissions() async throws {
         let hosts = try LibraryHosts(in: directory.path)
@@ -236,6 +260,17 @@ struct ActorCommandTests {
             await expect(.refused, #"query page of book "emma": "#) {
                 for try await _ in typed.changes(of: Book.Page(number: 7)) {}
             }
+            for _ in 1...2 {
+                #expect(try await hosts.send("book", "emma", "write", #"{"text":"b"}"#, "--key", "k") == "2\n")
+            }
+            await expect(.refused, #"message write to book "emma": "#) {
+                try await hosts.send("book", "emma", "write", #"{"text":"c"}"#, "--key", "k")
+            }
+            try await hosts.client { client in
+                await expect(.notAuthorized, #"message cite to book "emma": "#) {
+                    try await client.actor(kind: "book", "emma").send("cite", json: #"{"book":"a"}"#)
+                }
+            }
             #expect(try await hosts.send("book", "emma", "burn") == "null\n")
         }
     }
@@ -251,6 +286,8 @@ struct ActorCommandTests {
         await expect(.usage, #"message write to book "a": text: expected a string, found 1"#) {
             try await hosts.send("book", "a", "write", #"{"text":1}"#)
         }
+        await expect(.usage, "--key is for messages") { try await hosts.send("book", "a", "page", "--key", "k") }
+        await expect(.notAuthorized, "only actors and hosts") { try await hosts.send("book", "a", "cite") }
         await expect(.usage, "time: no such field; expected only text, times") {
             try await hosts.send("book", "a", "write", #"{"text":"","time":2}"#)
         }

@@ -5,7 +5,7 @@ import TestSupport
 
 struct Book: ReplicatedActor {
     static let kind = "book"
-    static let messages: [any ActorMessage<Self>.Type] = [Write.self, Lend.self, Burn.self]
+    static let messages: [any ActorMessage<Self>.Type] = [Write.self, Lend.self, Burn.self, Cite.self]
     static let queries: [any ActorQuery<Self>.Type] = [Page.self, CanLend.self]
     typealias Effect = String
 
@@ -49,6 +49,14 @@ struct Book: ReplicatedActor {
     struct Burn: ActorMessage {
         static let name = "burn"
         func apply(to book: inout Book, in context: inout Book.Context) { context.remove() }
+    }
+
+    struct Cite: ActorMessage {
+        static let name = "cite"
+        static let isOpenToClients = false
+        var book: String
+
+        func apply(to _: inout Book, in context: inout Book.Context) { context.send(Write(text: "cited"), to: book) }
     }
 
     struct Page: ActorQuery {

@@ -43,7 +43,9 @@ extension ReplicatedActor {
     fileprivate static var messageTypes: [any ActorMessage.Type] { messages.map { $0 as any ActorMessage.Type } }
     fileprivate static var queryTypes: [any ActorQuery.Type] { queries.map { $0 as any ActorQuery.Type } }
 
-    package static var messageNames: [String] { messageTypes.map { $0.name }.sorted() }
+    /// Of those that clients may send.
+    package static var messageNames: [String] { messageTypes.filter { $0.isOpenToClients }.map { $0.name }.sorted() }
+    package static var closedMessageNames: [String] { messageTypes.filter { !$0.isOpenToClients }.map { $0.name } }
     package static var queryNames: [String] { queryTypes.map { $0.name }.sorted() }
 }
 

@@ -30,7 +30,7 @@ public struct ActorReference<Service: ActorService, Target: ReplicatedActor>: Se
         try await send(message, optionalKey: key, timeout)
     }
 
-    private func send<Message: ActorMessage<Target>>(
+    func send<Message: ActorMessage<Target>>(
         _ message: Message, optionalKey key: String?, _ timeout: Duration?
     ) async throws(RaftClientError) -> Message.Reply {
         do throws(RaftClientError) {

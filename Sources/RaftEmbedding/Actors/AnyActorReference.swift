@@ -14,11 +14,13 @@ public struct AnyActorReference<Service: ActorService>: Sendable {
     let group: ClusterClient<ActorGroup<Service>>
 
     /// Sends a message, and returns its reply as JSON; `null` if it has none.
+    ///
+    /// With a `key`, it is applied once however often this is called: see ``ActorReference/send(_:key:timeout:)``.
     @discardableResult
     public func send(
-        _ name: String, json: String = "{}", timeout: Duration? = nil
+        _ name: String, json: String = "{}", key: String? = nil, timeout: Duration? = nil
     ) async throws(RaftClientError) -> String {
-        try await send(message(named: name, json: json), timeout: timeout)
+        try await send(message(named: name, json: json), key: key, timeout: timeout)
     }
 
     /// Returns the answer to a query as JSON. It never sends a message, even if one has this name.
@@ -41,9 +43,9 @@ public struct AnyActorReference<Service: ActorService>: Sendable {
     }
 
     package func send<Message: ActorMessage>(
-        _ message: Message, timeout: Duration? = nil
+        _ message: Message, key: String?, timeout: Duration? = nil
     ) async throws(RaftClientError) -> String {
-        let reply = try await group.actor(Message.Target.self, id).send(message, timeout: timeout)
+        let reply = try await group.actor(Message.Target.self, id).send(message, optionalKey: key, timeout)
         do { return try Message.json(of: reply) } catch {
             throw RaftClientError(.outcomeUnknown, "it was applied, but its reply is no JSON: \(error.message)")
                 .about(ActorNames.message(Message.name, to: kind, id))
