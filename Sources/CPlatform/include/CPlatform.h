@@ -37,10 +37,12 @@ int64_t raft_clock(void);
 /// A clock that cannot be set, and may stop while the machine sleeps.
 int64_t raft_awake_clock(void);
 
-/// Initializes a `pthread_cond_t` for `raft_condition_wait`.
+/// Initializes a condition variable in the memory of a `pthread_cond_t`. Use it only with the next three functions.
 void raft_condition_init(void *condition);
-/// Like pthread_cond_wait, but for at most this time of `raft_awake_clock`.
+/// Like pthread_cond_wait, but for at most this time of `raft_awake_clock`; without a limit if it is negative.
 void raft_condition_wait(void *condition, void *mutex, int64_t nanoseconds);
+void raft_condition_signal(void *condition);
+void raft_condition_destroy(void *condition);
 
 // Threads
 

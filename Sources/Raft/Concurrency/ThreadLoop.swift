@@ -71,7 +71,7 @@ public final class ThreadLoop: Loop, @unchecked Sendable {
     deinit {
         pthread_mutex_destroy(mutex)
         mutex.deallocate()
-        pthread_cond_destroy(condition)
+        raft_condition_destroy(condition)
         condition.deallocate()
     }
 
@@ -91,7 +91,7 @@ public final class ThreadLoop: Loop, @unchecked Sendable {
         (isWaiting, isPolling) = (false, false)
         pthread_mutex_unlock(mutex)
         if tell { hasNews.store(true, ordering: .relaxed) }
-        if wake { pthread_cond_signal(condition) }
+        if wake { raft_condition_signal(condition) }
         if isLate, case .unit(let unit) = work { unit.loopEnded() }
     }
 
@@ -105,7 +105,7 @@ public final class ThreadLoop: Loop, @unchecked Sendable {
         let wake = isWaiting
         isWaiting = false
         pthread_mutex_unlock(mutex)
-        if wake { pthread_cond_signal(condition) }
+        if wake { raft_condition_signal(condition) }
         if isLate { unit.loopEnded() }
     }
 
@@ -114,7 +114,7 @@ public final class ThreadLoop: Loop, @unchecked Sendable {
         pthread_mutex_lock(mutex)
         isStopped = true
         pthread_mutex_unlock(mutex)
-        pthread_cond_signal(condition)
+        raft_condition_signal(condition)
     }
 
     public func checkIsolated() {
@@ -148,7 +148,7 @@ public final class ThreadLoop: Loop, @unchecked Sendable {
                 if let next = timers.min {
                     wait(for: next.due - Self.clock())
                 } else {
-                    pthread_cond_wait(condition, mutex)
+                    raft_condition_wait(condition, mutex, -1)
                 }
                 isWaiting = false
                 continue
