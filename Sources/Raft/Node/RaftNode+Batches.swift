@@ -27,9 +27,12 @@ extension RaftNode {
                 call.fail(error)
             }
         }
+        guard !calls.isEmpty else { return }
+        let deadline = BatchDeadline(calls)
+        batch.endWith(deadline)
         let (count, rest) = mailbox.offer(all: messages)
-        for call in calls[..<count] { setDeadline(call, options) }
         for call in calls[count...] { call.fail(error(for: rest)) }
+        setDeadline(deadline, options)
     }
 
     private func proposal(
@@ -68,6 +71,8 @@ private final class PendingBatch: Sendable {
         var replies: [EncodedReply]
         var missingCount: Int
         var completion: (@Sendable ([EncodedReply]) -> Void)?
+        /// Weak, because it holds the calls, which hold the batch.
+        weak var deadline: BatchDeadline?
     }
     private let state: Locked<State>
 
@@ -76,16 +81,31 @@ private final class PendingBatch: Sendable {
         state = Locked(State(replies: replies, missingCount: count, completion: completion))
     }
 
+    func endWith(_ deadline: BatchDeadline) { state.withLock { $0.deadline = deadline } }
+
     /// Call it once for each position.
     func set(_ reply: EncodedReply, at position: Int) {
         let complete = state.withLock { state -> State? in
             state.replies[position] = reply
             state.missingCount -= 1
-            // The deadlines keep a settled call for a while.
+            // The node may keep a settled call for a while.
             return state.missingCount > 0 ? nil : exchange(&state, with: State(replies: [], missingCount: 0))
         }
-        if let complete { complete.completion?(complete.replies) }
+        guard let complete else { return }
+        complete.deadline?.end()
+        complete.completion?(complete.replies)
     }
+}
+
+/// Stands for all calls of a batch among the node's deadlines.
+private final class BatchDeadline: PendingCall, @unchecked Sendable {
+    // @unchecked: see the superclass. Only the thread that has claimed it uses `calls`.
+    private var calls: [PendingCall]
+
+    init(_ calls: [PendingCall]) { self.calls = calls }
+
+    func end() { if claim() { calls = [] } }
+    override func failed(_ error: RaftError) { for call in exchange(&calls, with: []) { call.fail(error) } }
 }
 
 private final class PendingReply<Output: Sendable>: TypedCall<Output>, @unchecked Sendable {

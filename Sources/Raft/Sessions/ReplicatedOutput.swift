@@ -61,6 +61,7 @@ extension Optional: ReplicatedOutput where Wrapped: ReplicatedOutput {
 /// Encodes and decodes the outputs of a state machine, if they can be stored.
 package struct OutputCodec<Output: Sendable>: Sendable {
     package let encode: @Sendable (Output) -> [UInt8]
+    let append: @Sendable (Output, inout [UInt8]) -> Void
     let decode: @Sendable ([UInt8]) throws -> Output
 
     /// Nil if the outputs do not conform to ``ReplicatedOutput``. Such a state machine has no sessions, on any node.
@@ -69,18 +70,14 @@ package struct OutputCodec<Output: Sendable>: Sendable {
         return make(type)
     }
 
-    private static func make<Known: ReplicatedOutput>(_: Known.Type) -> OutputCodec {
-        OutputCodec(
+    /// `Known` is `Output`. Casting the codec saves a cast of each value.
+    private static func make<Known: ReplicatedOutput>(_: Known.Type) -> OutputCodec? {
+        let codec = OutputCodec<Known>(
             encode: { output in
                 var bytes: [UInt8] = []
-                (output as? Known)?.encode(into: &bytes)
+                output.encode(into: &bytes)
                 return bytes
-            },
-            decode: { bytes in
-                guard let output = try Known(decoding: bytes[...]) as? Output else {
-                    throw RaftError(.corrupt, "\(bytes.count) bytes are not a reply of type \(Output.self)")
-                }
-                return output
-            })
+            }, append: { $0.encode(into: &$1) }, decode: { try Known(decoding: $0[...]) })
+        return codec as? OutputCodec<Output>
     }
 }

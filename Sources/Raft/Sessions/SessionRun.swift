@@ -31,14 +31,16 @@ struct SessionRun: Sendable {
 
     /// The entries that the state machine must apply.
     var applying: [LogIndex] {
-        steps.compactMap { step in
-            if case .applied = step.outcome { step.id.index } else { nil }
-        }
+        var indexes: [LogIndex] = []
+        indexes.reserveCapacity(steps.count)
+        for step in steps { if case .applied = step.outcome { indexes.append(step.id.index) } }
+        return indexes
     }
 
     /// - Parameter isSupported: Whether the state machine supports sessions. If not, every entry is refused.
     /// - Throws: ``RaftError/Code/corrupt`` for an entry that this version does not know.
     init(_ entries: [EntryBatch], _ table: inout SessionTable, isSupported: Bool) throws(RaftError) {
+        steps.reserveCapacity(entries.reduce(0) { $0 + $1.count })
         for batch in entries {
             for position in 0..<batch.count {
                 switch batch.kind(at: position) {

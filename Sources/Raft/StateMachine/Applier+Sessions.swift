@@ -81,12 +81,17 @@ extension Applier {
         defer { failedCommand.mark(.zero) }
         var replies = [[UInt8]?](repeating: nil, count: outputs.count)
         inCommonForm {
+            // A reply is allocated once, instead of growing with each of its parts.
+            var encoded: [UInt8] = []
+            encoded.reserveCapacity(128)
             for step in steps {
                 guard let request = step.request, case .applied(let place) = step.outcome, place < replies.count else {
                     continue
                 }
                 failedCommand.mark(step.id)
-                let reply = codec.encode(outputs[place])
+                encoded.removeAll(keepingCapacity: true)
+                codec.append(outputs[place], &encoded)
+                let reply = encoded.withUnsafeBytes { [UInt8]($0) }
                 replies[place] = reply
                 let dropped = sessions.record(reply, of: request.sequence, in: request.session)
                 if dropped > 0 { settings.reached(.sessionReplyDropped) }

@@ -51,6 +51,8 @@ package final class ClockExchange: Sendable {
     private func stamp(_ message: inout Message) {
         guard case .propose(var proposal) = message, proposal.kind == .command || proposal.kind == .sessionCommand
         else { return }
+        // Leaves `proposal` as the only owner of the payload, which would otherwise be copied.
+        message = .tick
         clock?.stamp(&proposal.payload, at: proposal.kind == .command ? 0 : SessionRequest.headerSize)
         message = .propose(proposal)
     }
