@@ -92,6 +92,28 @@ extension RaftNode {
     private func post(_ command: Machine.Command, _ options: ProposalOptions, _ call: PendingCall) {
         let payload: [UInt8]
         do { payload = try encode(command, options) } catch { return call.fail(error) }
+        post(payload: payload, options, call)
+    }
+
+    /// Like ``propose(_:options:completion:)``, for the bytes of a command that every version can decode.
+    ///
+    /// - Parameter payload: begins with the session of `options`, if there is one.
+    package func propose(
+        payload: [UInt8], options: ProposalOptions,
+        completion: @escaping @Sendable (Result<Machine.Output, RaftError>) -> Void
+    ) {
+        let call = pendingCallType.init(completion)
+        do throws(RaftError) {
+            try check(options, requiredVersion: 0)
+            try check(payloadBytes: payload.count)
+        } catch {
+            return call.fail(error)
+        }
+        post(payload: payload, options, call)
+    }
+
+    @inline(__always)
+    private func post(payload: [UInt8], _ options: ProposalOptions, _ call: PendingCall) {
         let start = options.session == nil ? 0 : SessionRequest.headerSize
         if let refusal = traps?.refusal(of: payload.dropFirst(start), Machine.Command.self) {
             return call.fail(refusal)

@@ -49,12 +49,18 @@ package struct PutRequest: Hashable, Sendable {
 }
 
 extension PutRequest {
-    /// Decodes a request without a session that is encoded exactly as protobuf-c does it. Returns nil for anything
-    /// else.
-    fileprivate init?(plain bytes: UnsafeRawBufferPointer) {
+    /// Finds the fields of a request without a session that is encoded exactly as protobuf-c does it. Returns nil for
+    /// anything else.
+    package static func fields(
+        ofPlain bytes: UnsafeRawBufferPointer
+    ) -> (key: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer, forwards: Bool)? {
         var fields = PlainReader(bytes)
         let (key, value, forwards) = (fields.bytes(1), fields.bytes(2), fields.number(11) != 0)
-        guard fields.isComplete else { return nil }
+        return fields.isComplete ? (UnsafeRawBufferPointer(key), UnsafeRawBufferPointer(value), forwards) : nil
+    }
+
+    fileprivate init?(plain bytes: UnsafeRawBufferPointer) {
+        guard let (key, value, forwards) = Self.fields(ofPlain: bytes) else { return nil }
         self.init(key: Array(key), value: Array(value), forwards: forwards)
     }
 }

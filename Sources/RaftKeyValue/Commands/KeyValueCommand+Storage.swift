@@ -59,6 +59,15 @@ extension StoreCommand {
             ? likelyKey(in: Bytes(fields.bytes(3)), isInner: true) : Bytes(key)
     }
 
+    /// The bytes of ``put(key:value:)``.
+    package static func encodedPut(key: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer) -> [UInt8] {
+        var writer = WireWriter(capacity: key.count + value.count + 16)
+        writer.put(1, Kind.put.rawValue)
+        if !key.isEmpty { writer.put(element: 2, key) }
+        if !value.isEmpty { writer.put(element: 3, value) }
+        return writer.bytes
+    }
+
     /// The kinds in Protos/storage.proto.
     fileprivate enum Kind: UInt64 {
         case put = 1

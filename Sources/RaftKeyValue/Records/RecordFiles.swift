@@ -172,6 +172,13 @@ final class RecordFiles {
         file.note(isReplaced: false, at: Int(location.offset))
     }
 
+    /// The place of a record in the buffer of changes; nil if it is elsewhere.
+    func placeAmongChanges(of location: Location) -> Int? {
+        guard let file = active[Int(Kind.changes.rawValue)], file.number == location.file else { return nil }
+        let offset = Int(location.offset) - file.contents.byteCount
+        return offset >= 0 ? offset : nil
+    }
+
     /// Writes the buffer early if the location is in it.
     func makeReadable(_ location: Location) throws {
         guard let file = all[location.file], file.descriptor != nil else { return }

@@ -121,9 +121,19 @@ final class StateWriter {
     }
 
     private func keepPrevious(_ key: Bytes, _ location: Location, _ position: ChangePosition) throws -> KeyHead {
-        let stored = try transaction.source.value(at: location)
-        changes.append(position, key, replaced: stored)
-        return stored.head
+        func keep(_ stored: StoredValue) -> KeyHead {
+            changes.append(position, key, replaced: stored)
+            return stored.head
+        }
+        guard let start = files.placeAmongChanges(of: location) else {
+            return keep(try transaction.source.value(at: location))
+        }
+        // This batch has set the key before. Reading that from the file would cost a write.
+        let buffered = changes.changes.bytes
+        return try buffered.withUnsafeBytes { bytes in
+            let record = Bytes(rebasing: bytes.dropFirst(start).prefix(Int(location.count)))
+            return keep(try transaction.source.record(in: record, at: location).stored)
+        }
     }
 
     /// - Parameter old: the location that the cursor has just found; nil for a new key.

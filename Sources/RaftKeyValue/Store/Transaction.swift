@@ -45,6 +45,11 @@ struct Transaction {
         func record(at location: Location) throws -> (key: Bytes, stored: StoredValue) {
             let bytes = try bytes(at: location)
             bytes.prefetch()
+            return try record(in: bytes, at: location)
+        }
+
+        /// The same for a record whose bytes the caller has found.
+        func record(in bytes: Bytes, at location: Location) throws -> (key: Bytes, stored: StoredValue) {
             guard let record = ChangeRecord(bytes), let stored = record.stored,
                 stored.checksum == location.checksum
             else { throw alarm.raise("the value at \(location) has a wrong checksum") }

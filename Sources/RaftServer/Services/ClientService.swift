@@ -78,16 +78,44 @@ final class ClientService: Sendable {
     // MARK: Writes
 
     private func put(_ call: ServerCall) throws(RPCStatus) {
+        guard !putPlainly(call) else { return }
         let request = try PutRequest(decoding: call.request)
         try check(key: request.key, value: request.value)
         let context = WriteContext(call, request.session, request.forwards)
         guard KeyValueLimits.refusal(key: request.key) == nil else {
             return putLongKey(request.key, request.value, context)
         }
-        propose(.put(key: request.key, value: request.value), context) { output in
-            guard case .done(let revision, let previous) = output else { return nil }
-            return PutResult(revision: revision, previousRevision: previous).encoded()
+        propose(.put(key: request.key, value: request.value), context, encode: Self.encodePut)
+    }
+
+    @Sendable private static func encodePut(_ output: KeyValueOutput) -> [UInt8]? {
+        guard case .done(let revision, let previous) = output else { return nil }
+        return PutResult(revision: revision, previousRevision: previous).encoded()
+    }
+
+    /// Proposes a small, valid put that needs no session and no permission, without decoding it into a command. Returns false
+    /// for any other put.
+    private func putPlainly(_ call: ServerCall) -> Bool {
+        guard call.request.count <= LargeWrites.smallBytes, !published.isRestricted else { return false }
+        let put = call.request.withUnsafeBytes { bytes -> (payload: [UInt8], forwards: Bool)? in
+            guard let (key, value, forwards) = PutRequest.fields(ofPlain: bytes),
+                (1...KeyValueLimits.maximumKeyBytes).contains(key.count), value.count <= maximumValueBytes
+            else { return nil }
+            return (StoreCommand.encodedPut(key: key, value: value), forwards)
         }
+        guard let put else { return false }
+        var options = ProposalOptions(call, forwards: put.forwards)
+        options.trace = call.span?.context
+        node.propose(payload: put.payload, options: options) { result in
+            if case .success(let output) = result, let bytes = Self.encodePut(output) { return call.respond(bytes) }
+            self.answering(call) { call throws(RPCStatus) in
+                let request = try PutRequest(decoding: call.request)
+                self.settle(
+                    result, of: .put(key: request.key, value: request.value),
+                    WriteContext(call, nil, request.forwards), isNamed: false, Self.encodePut)
+            }
+        }
+        return true
     }
 
     private func delete(_ call: ServerCall) throws(RPCStatus) {
@@ -181,16 +209,7 @@ final class ClientService: Sendable {
         let call = context.call
         let command = isNamed ? bare.by(.user(call.principal.name)) : bare
         let settle = { @Sendable (result: Result<KeyValueOutput, RaftError>) in
-            switch result {
-            case .failure(let error): call.fail(RPCStatus(error))
-            case .success(let output):
-                let output = StoreOutput(output)
-                // A session would return the same refusal.
-                if !isNamed, context.session == nil, output.lacksCaller {
-                    return self.propose(bare, context, namesCaller: true, encode: encode)
-                }
-                self.answer(call, output, isNamed: isNamed, encode)
-            }
+            self.settle(result, of: bare, context, isNamed: isNamed, encode)
         }
         var options = ProposalOptions(
             timeout: context.timeout, session: context.session, forwarding: context.forwarding)
@@ -206,6 +225,22 @@ final class ClientService: Sendable {
                 done()
                 settle(result)
             }
+        }
+    }
+
+    private func settle(
+        _ result: Result<KeyValueOutput, RaftError>, of bare: KeyValueCommand, _ context: WriteContext, isNamed: Bool,
+        _ encode: @escaping @Sendable (KeyValueOutput) -> [UInt8]?
+    ) {
+        switch result {
+        case .failure(let error): context.call.fail(RPCStatus(error))
+        case .success(let output):
+            let output = StoreOutput(output)
+            // A session would return the same refusal.
+            if !isNamed, context.session == nil, output.lacksCaller {
+                return propose(bare, context, namesCaller: true, encode: encode)
+            }
+            answer(context.call, output, isNamed: isNamed, encode)
         }
     }
 

@@ -38,6 +38,10 @@ struct PlainPutTests {
             command.encode(into: &bytes)
             #expect(bytes.dropFirst() == packed(key, value)[...])
             #expect(try KeyValueCommand(decoding: bytes.dropFirst()) == command)
+            let direct = key.withUnsafeBytes { key in
+                value.withUnsafeBytes { StoreCommand.encodedPut(key: key, value: $0) }
+            }
+            #expect(direct == packed(key, value))
         }
     }
 
