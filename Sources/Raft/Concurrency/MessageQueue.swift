@@ -64,6 +64,11 @@ public final class MessageQueue<Message: Sendable>: Sendable {
         _ = add(message, limit: .max, keepsOrder: false, wakes: wakes)
     }
 
+    /// Wakes the actor if messages wait.
+    func wake() {
+        if let sleeper = contents.withLock({ $0.messages.isEmpty ? nil : $0.wake() }) { loop.post(sleeper) }
+    }
+
     /// Adds a message if there is room for it.
     ///
     /// - Parameter headroom: How far this message may exceed the limit, so that messages of one kind cannot keep out

@@ -1,3 +1,5 @@
+internal import Synchronization
+
 // The log writer.
 // Owns the order in which the vote, term, truncations and entries reach the disk, and the replies that wait for them.
 // Receives writes and replies from the current role. Passes them to the store on the disk loop, one group at a time.
@@ -88,6 +90,15 @@ actor LogWriter: Activated {
         job = next
         if let queue { next.join(queue, share) } else { disk.post(next) }
     }
+
+    /// Lets the write in progress succeed without waking this loop, if nothing here waits for it. Call ``awaitAgain()``
+    /// before the node's next step.
+    func stopAwaiting() {
+        guard queue == nil, newest == nil, shortage == nil, let job, job.replies.isEmpty else { return }
+        job.stopAwaiting()
+    }
+
+    func awaitAgain() { if job?.awaitAgain() == false { finish() } }
 
     /// Delays the collected writes by one pass of the loop. Writes that arrive until then join them.
     private func holdBack() {
@@ -182,6 +193,7 @@ actor LogWriter: Activated {
 
     /// Accepts no more writes and sends no more replies. `done` is called on the loop once the disk is idle.
     func close(_ done: @escaping @Sendable () -> Void) {
+        awaitAgain()
         isClosed = true
         if job == nil, !isHeldBack { done() } else { whenIdle.append(done) }
     }
@@ -190,7 +202,10 @@ actor LogWriter: Activated {
 /// A group of writes. Runs on the disk loop and then returns to the log writer's loop.
 final class LogWriteJob: Activated, @unchecked Sendable {
     // @unchecked: `replies` belongs to the node's loop. `result` and `shortage` are written on the disk loop before it
-    // calls `done`, which posts to the node's loop, and are read there afterwards.
+    // calls `done`, which posts to the node's loop, or changes `attention`. They are read there afterwards.
+    private enum Attention: UInt8, AtomicRepresentable { case awaited, unawaited, succeededUnawaited }
+
+    private let attention = Atomic(Attention.awaited)
     private let store: any LogStore
     private var operations: [LogOperation]
     /// Nil if there was nothing to write, and the job only checks whether there is room.
@@ -223,11 +238,23 @@ final class LogWriteJob: Activated, @unchecked Sendable {
         }
     }
 
+    func stopAwaiting() { change(from: .awaited, to: .unawaited) }
+
+    /// Returns false if the job has succeeded meanwhile, and so does not report.
+    func awaitAgain() -> Bool { change(from: .unawaited, to: .awaited) != .succeededUnawaited }
+
+    /// Returns the value that it has found.
+    @discardableResult
+    private func change(from old: Attention, to new: Attention) -> Attention {
+        attention.compareExchange(expected: old, desired: new, ordering: .acquiringAndReleasing).original
+    }
+
     func activate() {
         do {
             try store.write(operations)
             shortage = store.shortage
             result = .success(())
+            if shortage == nil, change(from: .unawaited, to: .succeededUnawaited) == .unawaited { return }
         } catch let error as RaftError {
             result = .failure(error)
         } catch {

@@ -38,8 +38,8 @@ package final class HostConditions: @unchecked Sendable {
     package init() {}
 }
 
-/// The messages for which a node on a host is not woken, because it would only take note of them. They stay in its mailbox,
-/// in order, until its next step.
+/// The messages for which a node is not woken, because it would only take note of them. It gets them in its next step. A single
+/// node leaves out only a leader's writes.
 struct Unawaited: Equatable {
     /// That its own writes are durable.
     var writes = false

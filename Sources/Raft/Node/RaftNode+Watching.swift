@@ -83,7 +83,11 @@ extension RaftNode {
         within timeout: Duration? = nil, _ isDue: @escaping @Sendable (NodeStatus) throws -> Bool
     ) async throws(RaftError) -> NodeStatus {
         let slot = PendingCallSlot()
-        defer { handle.watchers.noteAbandoned() }
+        applyDelay?.beginWait()
+        defer {
+            applyDelay?.endWait()
+            handle.watchers.noteAbandoned()
+        }
         return try await waiting(slot) { done in
             let call = PendingStatus(done)
             handle.watch(StatusWait(call, isDue))

@@ -15,6 +15,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
     let applier: any ApplierProtocol
     package let gate: ServingGate
     package let traps: ReplicaTraps?
+    package var applyDelay: ApplyDelay? { applier.delay }
     private let bootstrap: ClusterConfiguration?
     package let loop: any Loop
     let deadlines: Deadlines

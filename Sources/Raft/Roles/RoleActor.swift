@@ -34,6 +34,10 @@ struct RoleReport {
     /// The leader of the current term, even if it is no longer a member.
     var leader: NodeID?
     var lastLeaderContact: Instant?
+    /// The last entry that the Applier was told to apply; nil unless it may do so later.
+    var unawaitedOrder: LogIndex?
+    /// Whether the writes in progress may end without waking a single node; see ``Unawaited``.
+    var areWritesUnawaited = false
 }
 
 extension RoleActor {

@@ -120,16 +120,20 @@ final class RoleRunner<Rules: RoleRules> {
     private static func report(
         _ rules: inout Rules, _ state: inout NodeState, _ role: NodeRole, _ status: inout NodeStatus, _ withPeers: Bool
     ) -> RoleReport {
+        var areWritesUnawaited = false
         if let share = state.settings.environment.share {
             share.settle(&state, as: role, uncommitted: rules.uncommittedBytes)
             share.unawaited = rules.unawaited(state)
+        } else if role == .leader, !state.writes.isEmpty {
+            areWritesUnawaited = rules.unawaited(state).writes
         }
         status.update(state, role: role)
         rules.report(into: &status, withPeers: withPeers, state)
         return RoleReport(
             deadline: earliest(rules.deadline(state), state.handedOver.deadline),
             configurationID: state.membership.currentID, clusterGenerationID: state.membership.clusterGenerationID,
-            history: state.history, leader: state.leader, lastLeaderContact: state.lastLeaderContact)
+            history: state.history, leader: state.leader, lastLeaderContact: state.lastLeaderContact,
+            unawaitedOrder: state.mayApplyLater ? state.applyOrdered : nil, areWritesUnawaited: areWritesUnawaited)
     }
 
     func add(to set: inout WorkingSet) {

@@ -603,6 +603,13 @@ extension NodeState {
                     outcome: .unknown, leader: leader == me ? nil : leaderHint)))
     }
 
+    /// Whether this node follows a leader, and none of its rules waits for the state machine; see ``ApplyDelay``.
+    var mayApplyLater: Bool {
+        leader != me && leader != nil && indexReads.isEmpty && floor == nil && !isRebuilding && !isStopping
+            && !snapshots.isWanted && logShortage == nil && traces.isEmpty && membership.currentID.index <= lastApplied
+            && applyingBytes < min(ApplyDelay.maximumBytes, settings.maximumApplyBytes)
+    }
+
     mutating func noteApplied(through index: LogIndex) {
         lastApplied = max(lastApplied, index)
         while let run = applying.first, run.through <= lastApplied {

@@ -43,6 +43,9 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
     private(set) var isInstalling = false
     @exclusivity(unchecked) private var runs: Deque<CommittedRun> = []
     @exclusivity(unchecked) private var waitingReads: [(index: LogIndex, calls: [PendingCall])] = []
+    nonisolated let delay: ApplyDelay?
+    /// Whether `delay` has been told that reads wait.
+    private var isAwaited = false
     private var isLoading = false
     let failedCommand: FailedCommand
     nonisolated let traps: ReplicaTraps?
@@ -98,7 +101,10 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
         self.node = node
         self.reader = reader
         self.maximumBytes = maximumBytes
-        mailbox = MessageQueue(loop: loop)
+        let mailbox = MessageQueue<ApplierMessage>(loop: loop)
+        let length = settings.environment.share?.noticeDelay ?? ApplyDelay.usualLength
+        self.mailbox = mailbox
+        delay = Machine.execution == .worker ? ApplyDelay(length: length, node: node, applier: mailbox) : nil
         unownedExecutor = loop.asUnownedSerialExecutor()
         mailbox.setOwner(self)
     }
@@ -112,7 +118,9 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
     nonisolated func stopBuilding() { builder?.stop() }
     nonisolated func afterBuilds(_ body: @escaping @Sendable () -> Void) { builder?.afterBuilds(body) ?? body() }
     nonisolated func install(_ manifest: SnapshotManifest) { mailbox.post(.install(manifest)) }
-    nonisolated func apply(_ run: CommittedRun) { mailbox.post(.apply(run)) }
+    nonisolated func apply(_ run: CommittedRun) {
+        if run.calls.isEmpty, let delay { delay.order(run) } else { mailbox.post(.apply(run)) }
+    }
     nonisolated var sessionOwners: [SessionID: String] { owners.withLock { $0 } }
     nonisolated var sessionCounts: SessionCounts { counts.withLock { $0 } }
     nonisolated func listSessions(_ done: @escaping @Sendable ([SessionSummary]) -> Void) {
@@ -153,7 +161,9 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
         var taken: [ApplierMessage] = []
         swap(&taken, &incoming)
         mailbox.takeAll(into: &taken)
-        if taken.count > 1, Machine.sessions == .kept { taken.joinRuns(maximumBytes: maximumBytes) }
+        if taken.count > 1, delay != nil || Machine.sessions == .kept {
+            taken.joinRuns(maximumBytes: maximumBytes, withCallers: Machine.sessions == .kept)
+        }
         let before = lastApplied
         for message in taken {
             WakeupBatch.end()
@@ -188,7 +198,15 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
         }
         taken.empty()
         swap(&taken, &incoming)
-        WakeupBatch.end { if lastApplied > before { node.post(.applied(through: lastApplied)) } }
+        if isAwaited == (waitingReads.isEmpty && waitingLists.isEmpty) {
+            isAwaited.toggle()
+            if isAwaited { delay?.beginWait() } else { delay?.endWait() }
+        }
+        WakeupBatch.end { if lastApplied > before { reportApplied() } }
+    }
+
+    private func reportApplied() {
+        if let delay { delay.report(applied: lastApplied) } else { node.post(.applied(through: lastApplied)) }
     }
 
     private func begin(_ start: ApplierStart, _ done: (Result<LogID?, RaftError>) -> Void) {

@@ -4,6 +4,8 @@ protocol ApplierProtocol: AnyObject, Sendable {
     func open(_ start: ApplierStart, _ done: @escaping @Sendable (Result<LogID?, RaftError>) -> Void)
     func apply(_ order: CommittedRun)
     var gate: ServingGate { get }
+    /// Nil if the state machine runs on the node's loop.
+    var delay: ApplyDelay? { get }
     func add(to set: inout WorkingSet)
     /// Turns a write that another member has forwarded into a proposal. `done` is called once, on any thread, with the
     /// encoded output.
@@ -98,10 +100,13 @@ enum ApplierMessage: Sendable {
 extension [ApplierMessage] {
     /// Joins short runs that follow each other, because a state machine with files of its own pays a transaction for each.
     /// Long runs would gain little, and their first callers would wait.
-    mutating func joinRuns(maximumBytes: Int, maximumCount: Int = 512) {
+    ///
+    /// - Parameter withCallers: false joins only the runs for which no caller waits.
+    mutating func joinRuns(maximumBytes: Int, maximumCount: Int = 512, withCallers: Bool = true) {
         var last = 0
         for next in indices.dropFirst() {
             if case .apply(var run) = self[last], case .apply(let later) = self[next], later.first == run.through.next,
+                withCallers || run.calls.isEmpty && later.calls.isEmpty,
                 later.through.distance(above: run.first) < maximumCount, let more = later.entries,
                 run.entries?.reduce(more.reduce(0, { $0 + $1.byteCount }), { $0 + $1.byteCount }) ?? .max < maximumBytes
             {

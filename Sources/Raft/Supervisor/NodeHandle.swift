@@ -11,6 +11,7 @@ final class NodeHandle: PeerReceiver, KnowsMembers, Sendable {
         }
         /// How often the status has changed.
         var version: UInt64 = 0
+        /// Whether a watcher needs the status after each step.
         var isWatched = false
         var hasEnded = false
 
@@ -131,13 +132,13 @@ final class NodeHandle: PeerReceiver, KnowsMembers, Sendable {
     func watch(_ watcher: Watcher) {
         watchers.add(watcher) {
             published.withLock { published in
-                published.isWatched = true
+                if watcher.needsEachStep { published.isWatched = true }
                 return (published.status, published.hasEnded)
             }
         }
     }
 
-    /// Reports a change to the watchers. Called on the node's loop, and only if there are any.
+    /// Reports a change to the watchers. Called on the node's loop.
     private func notifyWatchers() {
         watchers.notify {
             published.withLock { ($0.status, $0.hasEnded) }
@@ -154,24 +155,21 @@ final class NodeHandle: PeerReceiver, KnowsMembers, Sendable {
     func publish(
         _ status: NodeStatus, configurationID: LogID, clusterGenerationID: UInt64?, history: ClusterHistory? = nil
     ) {
-        let isWatched = published.withLock { published in
+        published.withLock { published in
             published.status = status
             published.hello.incarnation = status.incarnation
             published.hello.configuration = configurationID
             published.hello.bootstrap = clusterGenerationID
             published.hello.history = history
             published.configuration = status.configuration
-            return published.isWatched
         }
-        if isWatched { notifyWatchers() }
+        notifyWatchers()
     }
 
-    /// Updates the status with the report of the current role. Returns when the role wants to wake up, the
-    /// configuration if it has changed, and the leader.
-    func update(
-        _ report: (inout NodeStatus) -> RoleReport
-    ) -> (deadline: Instant?, members: ClusterConfiguration?, leader: NodeID?) {
-        let (deadline, members, leader, isWatched) = published.withLock { published in
+    /// Updates the status with the report of the current role. Returns that report, and the configuration if it has
+    /// changed.
+    func update(_ report: (inout NodeStatus) -> RoleReport) -> (report: RoleReport, members: ClusterConfiguration?) {
+        let (roleReport, members, isWatched) = published.withLock { published in
             let roleReport = report(&published.status)
             let isNew = published.hello.configuration != roleReport.configurationID
             published.hello.configuration = roleReport.configurationID
@@ -180,23 +178,22 @@ final class NodeHandle: PeerReceiver, KnowsMembers, Sendable {
             published.leader = roleReport.leader
             published.lastLeaderContact = roleReport.lastLeaderContact
             if isNew { published.configuration = published.status.configuration }
-            return (roleReport.deadline, isNew ? published.configuration : nil, roleReport.leader, published.isWatched)
+            return (roleReport, isNew ? published.configuration : nil, published.isWatched)
         }
         if isWatched { notifyWatchers() }
-        return (deadline, members, leader)
+        return (roleReport, members)
     }
 
     func publishStop(_ reason: RaftError?) {
-        let isWatched = published.withLock { published in
+        published.withLock { published in
             published.hasEnded = true
             published.status.role = .stopped
             published.status.leader = nil
             published.status.isResting = false
             published.status.endLeadership()
             if published.status.stopReason == nil { published.status.stopReason = reason }
-            return published.isWatched
         }
-        if isWatched { notifyWatchers() }
+        notifyWatchers()
     }
 
     /// Decides whether a peer may connect. The transport has already checked its certificate. Here its membership

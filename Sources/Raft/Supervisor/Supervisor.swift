@@ -36,11 +36,14 @@ actor Supervisor: Activated {
     private var deadline: Instant?
     /// The earliest timer that is set.
     private var armed: Instant?
-    /// On a host: the timer that was the earliest before, and is still set.
+    /// The timer that was the earliest before, and is still set.
     private var overtaken: Instant?
     private var peersReportedAt: Instant = .zero
     /// The leader that `forwards` was last told of.
     private var followed: NodeID?
+    /// As in the last ``RoleReport``.
+    private var unawaitedOrder: LogIndex?
+    private var areWritesUnawaited = false
     private var stepCount: UInt8 = 0
     private var hasBegun = false
     /// Whether a caller is waiting for a node that has not been started.
@@ -252,6 +255,7 @@ actor Supervisor: Activated {
     /// Runs one step of the current role with all waiting messages.
     private func run() {
         guard let role = currentRole else { return handleWithoutRole() }
+        if areWritesUnawaited { writer.onLoop(()) { writer, _ in writer.awaitAgain() } }
         handle.mailbox.takeAll(into: &messages)
         // Read the clock only after taking the messages. A lease that was valid when a message was sent may have
         // expired by now.
@@ -331,7 +335,7 @@ actor Supervisor: Activated {
 
     private func arm() {
         guard let deadline, armed.map({ deadline < $0 }) ?? true else { return }
-        if settings.environment.share != nil { overtaken = armed }
+        overtaken = armed
         armed = deadline
         loops.loop.after(max(deadline - loops.loop.now, .zero), StepTimer(self, due: deadline))
     }
@@ -340,19 +344,25 @@ actor Supervisor: Activated {
         if overtaken == due { overtaken = nil }
         if armed == due { armed = overtaken.take() }
         notePause(since: due)
-        guard settings.environment.share != nil else { return run() }
-        // Under load most deadlines move before they are reached. A step costs much more among many groups than alone.
-        if let deadline, loops.loop.now < deadline { arm() } else { loops.loop.post(self) }
+        // Under load most deadlines move before they are reached.
+        if let deadline, loops.loop.now < deadline { return arm() }
+        if settings.environment.share == nil { run() } else { loops.loop.post(self) }
     }
 
     private func publish(_ role: any RoleActor, _ now: Instant) {
         let withPeers =
             now - peersReportedAt >= settings.heartbeatInterval || settings.shouldInject(.freshStatus)
         if withPeers { peersReportedAt = now }
-        let published = handle.update { status in role.report(into: &status, withPeers: withPeers) }
-        deadline = published.deadline
-        if let members = published.members { transport.remember([members]) }
-        guard let leader = published.leader, leader != followed else { return }
+        let (report, members) = handle.update { status in role.report(into: &status, withPeers: withPeers) }
+        deadline = report.deadline
+        areWritesUnawaited = report.areWritesUnawaited
+        if areWritesUnawaited { writer.onLoop(()) { writer, _ in writer.stopAwaiting() } }
+        if report.unawaitedOrder != unawaitedOrder {
+            unawaitedOrder = report.unawaitedOrder
+            if unawaitedOrder == nil { applier.delay?.stopCollecting() } else { applier.delay?.noteRun(now: now) }
+        }
+        if let members { transport.remember([members]) }
+        guard let leader = report.leader, leader != followed else { return }
         followed = leader
         forwards.onLoop(leader) { $0.follow($1) }
     }

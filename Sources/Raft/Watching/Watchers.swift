@@ -1,7 +1,7 @@
 /// The observers of a node's status and events.
 ///
 /// They are notified one after another, in the order of the changes, under a lock. A watcher must therefore not call
-/// the node from its callback. Without watchers, a step only reads a flag.
+/// the node from its callback. Unless a watcher needs each step, a step only reads a flag.
 final class Watchers: Sendable {
     private let state = Locked<[Watcher]>([])
     private let abandonedCount = Locked(0)
@@ -25,19 +25,21 @@ final class Watchers: Sendable {
         state.withLock { watchers in
             let (status, hasEnded) = look()
             watcher.notify(status, hasEnded: hasEnded)
+            // The next change of role, which would remove the cancelled ones, may never come.
+            if !watcher.needsEachStep { watchers.removeAll(where: \.isOver) }
             if !hasEnded, !watcher.isOver { watchers.append(watcher) }
         }
     }
 
     /// Reports the current status to all watchers.
     ///
-    /// - Parameter whenEmpty: Called if no watchers are left, before another one can be added.
+    /// - Parameter whenEmpty: Called if no watchers are left that need each step, before another one can be added.
     func notify(_ look: () -> (status: NodeStatus, hasEnded: Bool), whenEmpty: () -> Void) {
         state.withLock { watchers in
             let (status, hasEnded) = look()
             for watcher in watchers where !watcher.isOver { watcher.notify(status, hasEnded: hasEnded) }
             watchers.removeAll { hasEnded || $0.isOver }
-            if watchers.isEmpty { whenEmpty() }
+            if !watchers.contains(where: \.needsEachStep) { whenEmpty() }
         }
     }
 
@@ -64,6 +66,9 @@ class Watcher: @unchecked Sendable {
     final var isOver: Bool { ended.withLock { $0 } }
     /// Stops all notifications. The watcher is removed soon afterwards.
     final func end() { ended.withLock { $0 = true } }
+
+    /// If false, the watcher may be notified only when a role begins, and when the node ends.
+    var needsEachStep: Bool { true }
 
     /// Subclasses override this method.
     func notify(_ status: NodeStatus, hasEnded: Bool) {}
@@ -161,6 +166,8 @@ final class LeadershipWatcher: Watcher, @unchecked Sendable {
     private let change: @Sendable (LeadershipChange) -> Void
 
     init(_ change: @escaping @Sendable (LeadershipChange) -> Void) { self.change = change }
+
+    override var needsEachStep: Bool { false }
 
     override func notify(_ status: NodeStatus, hasEnded: Bool) {
         let leads = status.role == .leader && !hasEnded ? status.currentTerm : nil

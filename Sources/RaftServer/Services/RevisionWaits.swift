@@ -10,11 +10,13 @@ final class RevisionWaits: Sendable {
         let done: @Sendable (_ isApplied: Bool) -> Void
     }
     private let published: PublishedState
+    private let delay: ApplyDelay?
     private let now: @Sendable () -> Duration
     private let waits = Locked<[Wait]>([])
     private let hasWaits = Atomic(false)
 
-    init(_ published: PublishedState, now: @escaping @Sendable () -> Duration) {
+    init(_ published: PublishedState, _ delay: ApplyDelay?, now: @escaping @Sendable () -> Duration) {
+        self.delay = delay
         self.published = published
         self.now = now
     }
@@ -22,6 +24,7 @@ final class RevisionWaits: Sendable {
     /// - Parameter done: called once, on any thread.
     func wait(for revision: UInt64, within timeout: Duration, done: @escaping @Sendable (_ isApplied: Bool) -> Void) {
         let wait = Wait(revision: revision, deadline: now() + timeout, done: done)
+        delay?.beginWait()
         waits.withLock { waits in
             waits.append(wait)
             hasWaits.store(true, ordering: .sequentiallyConsistent)
@@ -48,6 +51,9 @@ final class RevisionWaits: Sendable {
             hasWaits.store(!waits.isEmpty, ordering: .sequentiallyConsistent)
             return ended
         }
-        for wait in ended { wait.done(wait.revision <= current) }
+        for wait in ended {
+            delay?.endWait()
+            wait.done(wait.revision <= current)
+        }
     }
 }

@@ -99,6 +99,7 @@ final class WatchHub: Sendable {
 
     private func accept(_ stream: RPCStream, _ observer: (any EtcdWatchObserver)?) -> Watcher {
         let rights = published.isEnforced ? published.policy.rights(of: stream.principal.name) : nil
+        node.applyDelay?.beginWait()
         let (watcher, refusal) = state.withLock { state -> (Watcher, RPCStatus?) in
             let watcher = Watcher(stream, self, number: state.nextNumber(), observer: observer)
             if let refusal = state.refusal(of: rights, maximumCount: maximumCount) { return (watcher, refusal) }
@@ -106,7 +107,10 @@ final class WatchHub: Sendable {
             hasWatchers.store(true, ordering: .sequentiallyConsistent)
             return (watcher, nil)
         }
-        if let refusal { stream.end(refusal) }
+        if let refusal {
+            node.applyDelay?.endWait()
+            stream.end(refusal)
+        }
         return watcher
     }
 
@@ -115,6 +119,7 @@ final class WatchHub: Sendable {
     func remove(_ watcher: Watcher) {
         let range = state.withLock { state -> KeyRange? in
             guard state.remove(watcher) else { return nil }
+            node.applyDelay?.endWait()
             if state.watchers.isEmpty { hasWatchers.store(false, ordering: .sequentiallyConsistent) }
             return watcher.range
         }

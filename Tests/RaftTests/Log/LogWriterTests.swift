@@ -57,6 +57,35 @@ struct LogWriterTests {
         }
     }
 
+    @Test("A write that nobody awaits wakes nobody, and is reported when the node asks", arguments: [false, true])
+    func unawaited(asksEarly: Bool) {
+        let stage = Stage()
+        stage.write(1)
+        stage.writer.assumeIsolated { $0.stopAwaiting() }
+        if asksEarly { stage.writer.assumeIsolated { $0.awaitAgain() } }
+        stage.disk.run()
+        #expect(stage.loop.isIdle == !asksEarly && stage.told().isEmpty)
+        stage.writer.assumeIsolated { $0.awaitAgain() }
+        stage.loop.run()
+        #expect(stage.told() == ["durable 1"])
+    }
+
+    @Test(
+        "A write always wakes its node for a reply, a further write, a failure or a lack of room",
+        arguments: ["reply", "write", "failure", "full", "short"])
+    func alwaysAwaited(reason: String) {
+        let stage = Stage()
+        stage.write(1, reply: reason == "reply" ? 1 : nil)
+        if reason == "write" { stage.write(2) }
+        if reason == "failure" { stage.store.failWrites() }
+        stage.store.fill(reason == "full")
+        stage.store.runShort(reason == "short")
+        stage.writer.assumeIsolated { $0.stopAwaiting() }
+        stage.disk.run()
+        stage.loop.run()
+        #expect(!stage.told().isEmpty)
+    }
+
     @Test("A reply that depends on a write is sent only once that write is durable")
     func repliesRide() throws {
         let stage = Stage()

@@ -1,0 +1,54 @@
+/// Lets a busy follower and its Applier wake each other once for many runs. Safe to use on any thread.
+///
+/// Why it is safe: only wake-ups are left out. Each message is in its mailbox at once and in order, so a read finds the
+/// same state as without the delay.
+package final class ApplyDelay: Activated {
+    /// On a host it is ``HostShare/noticeDelay``, by which a follower may lag anyway.
+    static let usualLength = Duration.milliseconds(5)
+    /// Longer runs would gain little, and the node stops ordering runs when too many bytes wait.
+    static let maximumBytes = 256 << 10
+
+    private let rules: Locked<ApplyDelayRules>
+    private let length: Duration
+    private let node: MessageQueue<Message>
+    private let applier: MessageQueue<ApplierMessage>
+
+    init(length: Duration, node: MessageQueue<Message>, applier: MessageQueue<ApplierMessage>) {
+        rules = Locked(ApplyDelayRules(length: length))
+        (self.length, self.node, self.applier) = (length, node, applier)
+    }
+
+    func order(_ run: CommittedRun) { post(.apply(run), to: applier) }
+    func report(applied index: LogIndex) { post(.applied(through: index), to: node) }
+
+    private func post<Content>(_ message: consuming Content, to mailbox: MessageQueue<Content>) {
+        let isCollecting = rules.withLock { $0.isCollecting }
+        mailbox.post(message, wakes: !isCollecting)
+        // Another thread may have stopped the collecting before the message was there.
+        if isCollecting, !rules.withLock({ $0.isCollecting }) { mailbox.wake() }
+    }
+
+    /// Call it after a step that has ordered a run that the node does not wait for.
+    func noteRun(now: Instant) {
+        if rules.withLock({ $0.noteRun(now: now) }) { node.loop.after(length, self) }
+    }
+
+    func stopCollecting() { if rules.withLock({ $0.stopCollecting() }) { wakeBoth() } }
+
+    /// Makes the node apply each entry at once, until ``endWait()``. Reads need not call it.
+    package func beginWait() { if rules.withLock({ $0.beginWait() }) { wakeBoth() } }
+    package func endWait() { rules.withLock { $0.endWait() } }
+
+    package func activate() {
+        let now = node.loop.now
+        guard rules.withLock({ $0.timerFired(now: now) }) else { return wakeBoth() }
+        // The node reads its reports when the next entries arrive.
+        applier.wake()
+        node.loop.after(length, self)
+    }
+
+    private func wakeBoth() {
+        applier.wake()
+        node.wake()
+    }
+}
