@@ -1,6 +1,7 @@
 import Dispatch
 import Raft
 import RaftGroups
+import RaftPlatform
 import TestSupport
 import Testing
 
@@ -52,10 +53,23 @@ struct SharedSlotTests {
         for name in ["a", "b"] { #expect(try lab.node(name, on: 2).status.lastApplied == 0) }
     }
 
-    @Test("Work gets a thread although more state machines block than the pool has threads")
-    func threads() async {
+    @Test("The work of one pass of the host's loop goes to one thread, after that pass")
+    func onePass() async {
+        let timers = ManualLoop()
+        let pool = WorkerPool(name: "pool", threadCount: 4, timers: timers)
+        let (threads, noted) = AsyncStream.makeStream(of: UInt.self)
+        for _ in 0..<8 { pool.makeLoop().post(Block { noted.yield(raft_thread_id()) }) }
+        #expect(!timers.isIdle)
+        timers.runOne()
+        #expect(await threads.prefix(8).reduce(into: Set<UInt>()) { $0.insert($1) }.count == 1 && timers.isIdle)
+        pool.stop()
+    }
+
+    @Test("Work gets a thread although more state machines block than the pool has threads", arguments: [1, 2])
+    func threads(processorCount: Int) async {
         let timers = ThreadLoop(name: "timers")
-        let pool = WorkerPool(name: "pool", threadCount: 2, deadline: .milliseconds(10), timers: timers)
+        let pool = WorkerPool(
+            name: "pool", threadCount: 2, processorCount: processorCount, deadline: .milliseconds(10), timers: timers)
         let (release, blockedCount) = (DispatchSemaphore(value: 0), Locked(4))
         for _ in 1...4 {
             pool.makeLoop().post(

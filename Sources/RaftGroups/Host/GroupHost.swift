@@ -168,7 +168,7 @@ package final class GroupHost<Machine: StateMachine>: HostConnectionsOwner, @unc
             logger: logger)
         log = try SharedLog(
             directory: directory, maximumBytes: settings.maximumLogBytes, loop: grid, disk: loops.disk,
-            preparation: loops.preparation)
+            preparation: loops.preparation, syncs: grid.arrivals)
         memory = HostMemory(log, on: grid)
         self.directory = directory.identity.incarnation
         try log.open(SharedLog.Events(failed: failed) { [weak self] in self?.makeRoom($0) })

@@ -1,24 +1,61 @@
 internal import Raft
+internal import RaftStorage
 
 /// Carries work from other threads to the replicas of a host. All that arrives while the host's loop is busy takes one job there.
-final class Arrivals: Activated {
+///
+/// While many replicas wait for a sync, the work waits for its end. Their next rounds then begin together, and share their
+/// packets and syncs.
+final class Arrivals: Activated, SyncObserver {
+    private struct State {
+        var waiting: [(unit: any Activated, replica: ReplicaLoop)] = []
+        var isPosted = false
+        var isHeld = false
+        var hasTimer = false
+    }
+
+    /// A sync of fewer writes holds nothing back.
+    static let leastWriteCount = 4
+    /// A slow disk must not hold up reads.
+    static let longestHold = Duration.milliseconds(2)
+
     private let loop: any Loop
-    private let waiting = Locked<[(unit: any Activated, replica: ReplicaLoop)]>([])
+    private let state = Locked(State())
 
     init(on loop: any Loop) { self.loop = loop }
 
     func post(_ unit: any Activated, to replica: ReplicaLoop) {
-        let isFirst = waiting.withLock { waiting in
-            waiting.append((unit, replica))
-            return waiting.count == 1
+        let wakes = state.withLock { state in
+            state.waiting.append((unit, replica))
+            return !state.isHeld && !exchange(&state.isPosted, with: true)
         }
-        if isFirst { loop.post(self) }
+        if wakes { loop.post(self) }
     }
 
     func activate() {
-        for (unit, replica) in waiting.withLock({ exchange(&$0, with: []) }) { replica.add(unit) }
+        let arrived = state.withLock { state in
+            state.isPosted = false
+            return exchange(&state.waiting, with: [])
+        }
+        for (unit, replica) in arrived { replica.add(unit) }
     }
 
+    func syncBegins(writeCount: Int) {
+        guard writeCount >= Self.leastWriteCount else { return }
+        let hadTimer = state.withLock { state in
+            state.isHeld = true
+            return exchange(&state.hasTimer, with: true)
+        }
+        guard !hadTimer else { return }
+        loop.after(
+            Self.longestHold,
+            Block { [self] in
+                state.withLock { $0.hasTimer = false }
+                syncEnded()
+            })
+    }
+
+    func syncEnded() { if state.withLock({ exchange(&$0.isHeld, with: false) }) { activate() } }
+
     /// Drops the work that waits, which refers to this object.
-    func loopEnded() { _ = waiting.withLock { exchange(&$0, with: []) } }
+    func loopEnded() { _ = state.withLock { exchange(&$0, with: State()) } }
 }

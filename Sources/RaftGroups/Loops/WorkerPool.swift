@@ -5,8 +5,9 @@ internal import Synchronization
 
 /// A few threads for any number of loops. A loop whose work blocks holds up one thread, and no other loop.
 ///
-/// One thread does all short work, because waking another one costs more. The next joins when work has waited. A thread
-/// cannot be taken from its work, so if all are held beyond a deadline, the pool adds one for as long as that lasts.
+/// One thread does all short work, because waking another one costs more. The next joins when work has waited, and either
+/// a processor is left for it or the others are held. A thread cannot be taken from its work, so if all are held beyond a
+/// deadline, the pool adds one for as long as that lasts.
 package final class WorkerPool: Sendable {
     private struct State {
         var ready: Deque<(loop: PooledLoop, check: Int)> = []
@@ -17,22 +18,30 @@ package final class WorkerPool: Sendable {
         var isStopped = false
         /// How often a thread has become free.
         var turnCount = 0
+        /// The same at the last check.
+        var checkedTurnCount = 0
     }
     private static let patience = Duration.milliseconds(1)
+    /// The time between checks while all processors have a thread that makes progress.
+    private static let longPatience = Duration.milliseconds(5)
     private static let maximumThreadCount = 64
 
     private let threadCount: Int
+    private let processorCount: Int
     private let deadline: Duration
     private let makeThread: @Sendable (_ number: Int) -> ThreadLoop
     fileprivate let timers: any Loop
     private let state: Locked<State>
 
     /// - Parameters:
+    ///   - processorCount: how many threads may work at once, unless they are held.
     ///   - deadline: how long work waits while no thread becomes free.
     ///   - timers: keeps the time for the pool and its loops.
     package init(
-        name: String, threadCount: Int, isBackground: Bool = false, deadline: Duration = .seconds(1), timers: any Loop
+        name: String, threadCount: Int, processorCount: Int = .max, isBackground: Bool = false,
+        deadline: Duration = .seconds(1), timers: any Loop
     ) {
+        self.processorCount = processorCount
         makeThread = { ThreadLoop(name: "\(name)-\($0)", isBackground: isBackground) }
         (self.threadCount, self.deadline, self.timers) = (threadCount, deadline, timers)
         let threads = (1...threadCount).map(makeThread)
@@ -55,22 +64,33 @@ package final class WorkerPool: Sendable {
             defer { state.isWatching = true }
             return (nil, !state.isWatching)
         }
-        if let thread { begin(thread) }
-        if watches { watch() }
+        if let thread {
+            // After the groups that are ready to run, so that the thread gets the work of all of them.
+            if timers.isIsolatingCurrentContext() == true {
+                timers.post(Block { [self] in begin(thread) })
+            } else {
+                begin(thread)
+            }
+        }
+        if watches { watch(after: Self.patience) }
     }
 
-    private func watch() {
+    private func watch(after patience: Duration) {
         timers.after(
-            Self.patience,
+            patience,
             Block { [self] in
-                let (thread, continues) = state.withLock { state -> (ThreadLoop?, Bool) in
+                let (thread, next) = state.withLock { state -> (ThreadLoop?, Duration?) in
                     state.checkCount += 1
                     state.isWatching = !state.ready.isEmpty && !state.idle.isEmpty
                     let isLate = state.ready.first.map { $0.check < state.checkCount - 1 } ?? false
-                    return (isLate ? state.idle.popLast() : nil, state.isWatching)
+                    let isHeld = state.checkedTurnCount == state.turnCount
+                    state.checkedTurnCount = state.turnCount
+                    let mayJoin = isHeld || state.threads.count - state.idle.count < processorCount
+                    let next = mayJoin ? Self.patience : Self.longPatience
+                    return (isLate && mayJoin ? state.idle.popLast() : nil, state.isWatching ? next : nil)
                 }
                 if let thread { begin(thread) }
-                if continues { watch() } else { setDeadline() }
+                if let next { watch(after: next) } else { setDeadline() }
             })
     }
 

@@ -62,6 +62,7 @@ package final class SharedLog: Activated, @unchecked Sendable {
     private var isBeginningStored = false
     private(set) var events: Events?
     private let disk: any Loop
+    private let syncs: (any SyncObserver)?
     private let queue = Locked(Queue())
     /// Taken from the queue, and not yet given to the log.
     private var waiting: Deque<Write> = []
@@ -79,8 +80,10 @@ package final class SharedLog: Activated, @unchecked Sendable {
     ///   - disk: writes and syncs.
     ///   - preparation: as for ``SegmentedLog``.
     package init(
-        directory: DataDirectory, maximumBytes: Int, loop: any Loop, disk: any Loop, preparation: (any Loop)?
+        directory: DataDirectory, maximumBytes: Int, loop: any Loop, disk: any Loop, preparation: (any Loop)?,
+        syncs: (any SyncObserver)? = nil
     ) throws(RaftError) {
+        self.syncs = syncs
         self.directory = directory
         self.loop = loop
         self.disk = disk
@@ -165,7 +168,12 @@ package final class SharedLog: Activated, @unchecked Sendable {
         // The host's own records must not be overtaken by its end.
         if waitsForRoom { return wakeDisk() }
         // After the replicas that are ready to run, so that their writes share the sync.
-        if !wasDue { loop.post(Block { [self] in wakeDisk() }) }
+        guard !wasDue else { return }
+        loop.post(
+            Block { [self] in
+                syncs?.syncBegins(writeCount: queue.withLock { $0.writes.count })
+                wakeDisk()
+            })
     }
 
     private func wakeDisk() {
@@ -229,10 +237,11 @@ package final class SharedLog: Activated, @unchecked Sendable {
         guard !completions.isEmpty else { return }
         let waiting = Locked<[Completion]>(completions.reversed())
         loop.post(
-            Block {
+            Block { [syncs] in
                 // Each is released at once, while its replica is in the processor's cache.
                 var left = waiting.withLock { exchange(&$0, with: []) }
                 while let completion = left.popLast() { completion(outcome) }
+                syncs?.syncEnded()
             })
     }
 
