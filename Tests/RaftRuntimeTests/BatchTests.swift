@@ -368,6 +368,48 @@ struct BatchTests {
         }
     }
 
+    @Test("A host with many processors serves its clients while the thread of Raft is busy")
+    func clientLoops() async throws {
+        var settings = try ProcessSettings(
+            host: 1, directory: lab.data(1), listen: address(1), tls: lab.files(1), hosts: [1: address(1)],
+            HostOptions(), { _ in })
+        settings.threads = HostThreads(processorCount: 8)
+        var rules = ClientRules<Group>()
+        rules.allowActors()
+        try await withApplicationHost(
+            settings, HostOptions().configuration, rules, lab.logger, application: { _ in Group() },
+            { host in
+                try await host.create("a", on: [1], timeout: patience)
+                let node = try host.group("a").raft
+                try await eventually("a leader", limit: patience) { (try? await node.barrier()) != nil }
+                let connection = try await connect()
+                func call(_ method: RaftTransport.Method, _ request: [UInt8]) async throws -> BatchResponse {
+                    let request = InGroupRequest(group: "a", method: UInt32(method.id), request: request).encoded()
+                    return try BatchResponse(
+                        decoding: await connection.call(ClientMethods.callGroup, request, timeout: patience))
+                }
+                let marks = try await batch([bytes(to: "x"), bytes(to: "x")], host.group("a"))
+                #expect(ends(try await call(ClientMethods.proposeBatch, marks.encoded())) == ["done", "done"])
+                let (release, isHeld) = (DispatchSemaphore(value: 0), Locked(true))
+                await withCheckedContinuation { held in
+                    node.loop.post(
+                        Block {
+                            held.resume()
+                            _ = release.wait(timeout: .now() + 120)
+                            isHeld.withLock { $0 = false }
+                        })
+                }
+                defer { release.signal() }
+                let query = AskBatchRequest(
+                    names: ["tally/marks"],
+                    queries: [try CodedValue.message(ActorQuestion<Tallies, Marks>(Marks(), of: "x"))],
+                    consistency: .local)
+                #expect(ends(try await call(ClientMethods.askBatch, query.encoded())) == ["done"])
+                #expect(isHeld.withLock { $0 })
+                await connection.close()
+            })
+    }
+
     // MARK: From a client
 
     private func client(_ spy: Spy, nodeCount: UInt64) -> ClusterClient<Group> {

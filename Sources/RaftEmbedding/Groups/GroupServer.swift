@@ -71,11 +71,15 @@ final class GroupServer<Node: ServingNode>: Sendable {
         wire = HostWire(settings, shared.routes, shared.server, shared.peerServer, loop)
         // Each replica keeps a timer on its loop of the first pool.
         let timers = GridLoop(loop)
-        let apply = WorkerPool(name: "raft-apply", threadCount: 4, timers: timers)
+        let threads = settings.threads
+        let apply = WorkerPool(
+            name: "raft-apply", threadCount: threads.applyingCount, processorCount: threads.processorCount,
+            timers: timers)
         let reads = WorkerPool(name: "raft-reads", threadCount: 2, timers: timers)
-        let calls = WorkerPool(name: "raft-clients", threadCount: 2, timers: timers)
+        let calls = WorkerPool(name: "raft-clients", threadCount: threads.decodingCount, timers: timers)
         let builds = WorkerPool(
-            name: "raft-builds", threadCount: 2, isBackground: true, deadline: .seconds(30), timers: timers)
+            name: "raft-builds", threadCount: threads.buildingCount, isBackground: true, deadline: .seconds(30),
+            timers: timers)
         shared.onClose { [disk] in
             for pool in [apply, reads, calls, builds] { pool.stop() }
             timers.end()
@@ -152,7 +156,7 @@ final class GroupServer<Node: ServingNode>: Sendable {
     /// Returns once all replicas have started. Call ``close()`` in the end.
     func start() async {
         shared.server.announce { [weak host] in host?.clusterGeneration }
-        shared.server.serve(.client, clients.table)
+        shared.serve(clients: clients.table)
         wire.serve(HostWire.inGroup, clients.serveHost)
         let backupService = HostBackupService(host, wire) { [replicas] in replicas[$0]?.mailReceiver }
         wire.serve(HostWire.backup, backupService.serve)

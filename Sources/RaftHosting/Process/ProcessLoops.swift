@@ -12,13 +12,24 @@ package struct ProcessLoops: Sendable {
     let handshakes: any EventLoop
     /// Sends and receives snapshots, with a lower priority than the other threads.
     let bulk: any EventLoop
+    /// Run the connections of a host's clients; nil if they share `node`.
+    let clients: (any EventLoopGroup)?
     private let group = MultiThreadedEventLoopGroup(numberOfThreads: 3)
 
-    init() {
+    init(clientLoopCount: Int) {
+        clients = clientLoopCount > 0 ? MultiThreadedEventLoopGroup(numberOfThreads: clientLoopCount) : nil
         (node, handshakes, bulk) = (group.next(), group.next(), group.next())
         bulk.execute { ThreadLoop.lowerPriorityOfThisThread() }
     }
 
-    func shutDown() async { try? await group.shutdownGracefully() }
-    func beginShutdown() { group.shutdownGracefully { _ in } }
+    /// The clients' loops end first, because they pass work to the others.
+    func shutDown() async {
+        try? await clients?.shutdownGracefully()
+        try? await group.shutdownGracefully()
+    }
+
+    func beginShutdown() {
+        guard let clients else { return group.shutdownGracefully { _ in } }
+        clients.shutdownGracefully { [group] _ in group.shutdownGracefully { _ in } }
+    }
 }

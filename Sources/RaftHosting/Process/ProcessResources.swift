@@ -9,8 +9,10 @@ final class ProcessResources: Sendable {
         var isClosed = false
     }
 
-    let loops = ProcessLoops()
+    let loops: ProcessLoops
     private let state = Locked(State())
+
+    init(clientLoopCount: Int = 0) { loops = ProcessLoops(clientLoopCount: clientLoopCount) }
 
     /// Adds a step to closing. The last one added runs first, and all run before the threads end.
     func onClose(_ step: @escaping @Sendable () -> Void) { state.withLock { $0.steps.append(Block(step)) } }

@@ -1,4 +1,5 @@
 package import Logging
+internal import NIOCore
 package import Raft
 package import RaftStorage
 package import RaftTransport
@@ -26,6 +27,8 @@ package struct ProcessSettings: Sendable {
     /// The addresses given to a host, its own among them.
     package var hosts: [NodeID: String] = [:]
     package var acceptsUnlistedHosts = true
+    /// The count of processors follows the limits of a container.
+    package var threads = HostThreads(processorCount: System.coreCount)
     /// Of each group of actors.
     package var maximumEffectCount = 16
     package var effectTimeout = Duration.seconds(60)

@@ -77,7 +77,7 @@ package final class SharedServices: Sendable {
         }
         let limits = ContainerMemory.fit(
             ConnectionBudget.fitToProcess(settings.limits, logger), into: ContainerMemory.limit())
-        let resources = ProcessResources()
+        let resources = ProcessResources(clientLoopCount: settings.kind == .host ? settings.threads.clientLoopCount : 0)
         let loop = NIOLoop(resources.loops.node)
         preparation = resources.thread(named: "raft-files")
         worker = resources.thread(named: "raft-certificates")
@@ -113,6 +113,9 @@ package final class SharedServices: Sendable {
         revocations = KeptRevocations(exchange, in: directory.path, logger: logger)
         if let warning = TLSTransport.warning(for: start.settings) { logger.warning("\(warning)") }
     }
+
+    /// Offers methods to the clients of a host. They may be called on any thread.
+    package func serve(clients: ServiceTable) { server.serve(.client, clients, on: resources.loops.clients) }
 
     /// Offers methods to administrators, and begins to watch the certificates and the audit log.
     package func serve(admin: ServiceTable, onReload: (@Sendable (_ text: String, _ isUsed: Bool) -> Void)? = nil) {

@@ -110,7 +110,7 @@ public final class RPCServer: Sendable {
     /// in the handshake, and so are callers whose role may call none of the purpose's methods.
     public func serve(_ purpose: Purpose, _ table: ServiceTable) { serve(purpose, table, on: nil) }
 
-    func serve(_ purpose: Purpose, _ table: ServiceTable, on eventLoop: (any EventLoop)?) {
+    package func serve(_ purpose: Purpose, _ table: ServiceTable, on eventLoop: (any EventLoopGroup)?) {
         for method in table.methods {
             precondition(
                 method.purpose == purpose, "method \(method.name) is of purpose \(method.purpose), not \(purpose)")
