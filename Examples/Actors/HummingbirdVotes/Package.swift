@@ -13,7 +13,7 @@ let package = Package(
         .executableTarget(
             name: "Votes",
             dependencies: [
-                .product(name: "RaftRuntime", package: "swift-raft"),
+                .product(name: "RaftActors", package: "swift-raft"),
                 .product(name: "Hummingbird", package: "hummingbird"),
             ])
     ]
