@@ -23,6 +23,10 @@ struct SeedRun: Hashable, Sendable {
             return try Simulation(
                 seed: seed, profile: SimulationProfile(ofApplicationRun: seed, nodeCount: nodes), onLine: onLine)
         }
+        if profile == .batches {
+            return try Simulation(
+                seed: seed, profile: SimulationProfile(ofBatchRun: seed, nodeCount: nodes), onLine: onLine)
+        }
         if profile.name == .keyvalue {
             return try KeyValueSimulation.make(seed: seed, nodeCount: nodes, onLine: onLine)
         }

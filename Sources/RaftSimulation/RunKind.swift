@@ -1,6 +1,6 @@
 /// What `--profile` chooses: a ``SimulationProfile/Name``, `application`, which has the faults of `keyvalue`,
-/// `hosts` for a ``HostSimulation``, `repairs` for a ``RepairSimulation``, `placement` for a ``PlacementSimulation``,
-/// or `traps` for a ``TrapSimulation``.
+/// `batches`, which has those of `swarm`, `hosts` for a ``HostSimulation``, `repairs` for a ``RepairSimulation``,
+/// `placement` for a ``PlacementSimulation``, or `traps` for a ``TrapSimulation``.
 package struct RunKind: RawRepresentable, CaseIterable, Hashable, Sendable {
     package let name: SimulationProfile.Name
     package let rawValue: String
@@ -10,12 +10,13 @@ package struct RunKind: RawRepresentable, CaseIterable, Hashable, Sendable {
     package static let churn = RunKind(.churn)
     package static let keyvalue = RunKind(.keyvalue)
     package static let application = RunKind(.keyvalue, "application")
+    package static let batches = RunKind(.swarm, "batches")
     package static let hosts = RunKind(.calm, "hosts")
     package static let repairs = RunKind(.calm, "repairs")
     package static let placement = RunKind(.calm, "placement")
     package static let traps = RunKind(.calm, "traps")
     package static let allCases =
-        SimulationProfile.Name.allCases.map { RunKind($0) } + [application, hosts, repairs, placement, traps]
+        SimulationProfile.Name.allCases.map { RunKind($0) } + [application, batches, hosts, repairs, placement, traps]
 
     /// Whether a run depends on its seed alone.
     package var isCampaign: Bool { [.hosts, .repairs, .placement, .traps].contains(self) }

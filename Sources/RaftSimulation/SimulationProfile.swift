@@ -409,6 +409,17 @@ extension SimulationProfile {
         runsApplication = true
     }
 
+    /// The settings of a run whose clients send batches, while the leadership moves often.
+    package init(ofBatchRun seed: UInt64, nodeCount: Int? = nil) {
+        self.init(ofRun: seed, nodeCount: nodeCount, name: .swarm)
+        workload.sendsBatches = true
+        workload.sessionClientCount = max(workload.sessionClientCount, 2)
+        workload.clientCount = min(workload.clientCount, 2)
+        faults.formUnion([.transfers, .partitions])
+        // An election can cut a batch only if it takes several appends.
+        if seed % 4 > 0 { (configuration.maximumAppendBytes, configuration.maximumInflightAppends) = (64, 2) }
+    }
+
     package func has(_ feature: Feature) -> Bool {
         switch feature {
         case .zones: layout.zoneCount > 0

@@ -29,6 +29,19 @@ struct SimulationTests {
         }
     }
 
+    @Test("Batches that are split, repeated and cut by elections apply each command once, with its own reply")
+    func batches() throws {
+        var (splitCount, repeatedCount, cutCount) = (0, 0, 0)
+        for seed in 0..<40 as Range<UInt64> where min(splitCount, repeatedCount, cutCount) == 0 {
+            let simulation = try Simulation(seed: seed, profile: SimulationProfile(ofBatchRun: seed, nodeCount: 3))
+            _ = try simulation.run(events: 4000)
+            splitCount += simulation.workload.batches.splitCount
+            repeatedCount += simulation.workload.batches.repeatedCount
+            cutCount += simulation.workload.batches.cutCount
+        }
+        #expect(splitCount > 0 && repeatedCount > 0 && cutCount > 0)
+    }
+
     @Test("The same seed gives the same run")
     func determinism() throws {
         #expect(try Simulation(seed: 1).run(events: 3000) == Simulation(seed: 1).run(events: 3000))

@@ -13,6 +13,8 @@ extension Workload {
         let window: Int
         /// Commands that have an answer, and that the client may send again.
         var answered: [Command] = []
+        /// The commands that wait for the next batch.
+        var lane: [Command] = []
         init(id: UInt64, window: Int) {
             self.id = id
             self.window = window
@@ -39,12 +41,12 @@ extension Workload {
         }
     }
 
-    private func draw(_ count: UInt64) -> UInt64 { sessionRandom.next() % count }
+    func draw(_ count: UInt64) -> UInt64 { sessionRandom.next() % count }
 
     /// Adds a client with a session.
     func addSessionClient() {
         let id = 1000 + draw(1 << 20)
-        let client = SessionClient(id: id, window: [1, 2, 4, 8][Int(draw(4))])
+        let client = SessionClient(id: id, window: [1, 2, 4, 8][Int(draw(4))] * (profile.sendsBatches ? 4 : 1))
         sessionClients.append(client)
         think(client)
     }
@@ -54,18 +56,19 @@ extension Workload {
     /// may differ.
     func goOn(_ client: SessionClient) {
         client.answered = []
+        client.lane = []
         client.hint = nil
         think(client)
     }
 
-    private func pick(_ client: SessionClient) -> SimulatedNode? {
+    func pick(_ client: SessionClient) -> SimulatedNode? {
         let up = nodes.filter(\.isUp)
         guard !up.isEmpty else { return nil }
         let hinted = draw(10) < 7 ? up.first { $0.id == client.hint } : nil
         return hinted ?? up[Int(draw(UInt64(up.count)))]
     }
 
-    private func forwarding() -> Forwarding { draw(3) == 0 ? .toLeader() : .never }
+    func forwarding() -> Forwarding { draw(3) == 0 ? .toLeader() : .never }
 
     private func pause() -> Int64 {
         // The leader expires sessions at intervals, so a session may live for longer than its timeout.
@@ -85,7 +88,8 @@ extension Workload {
             } else if draw(60) == 0 {
                 other(client)
             } else if client.numbers!.openCount < client.window {
-                begin(client)
+                let room = UInt64(client.window - client.numbers!.openCount)
+                for _ in 0...(profile.sendsBatches ? draw(room) : 0) { begin(client) }
             }
             think(client)
         }
@@ -149,7 +153,16 @@ extension Workload {
     }
 
     private func attempt(_ command: Command, _ client: SessionClient) {
+        if profile.sendsBatches { return joinBatch(command, client) }
         guard let node = pick(client)?.storeNode else { return retry(command, client) }
+        let completion = beginAttempt(command, client)
+        node.propose(command.command, in: command.request, forwarding: forwarding(), completion: completion)
+    }
+
+    /// Returns what takes the result of the attempt.
+    func beginAttempt(
+        _ command: Command, _ client: SessionClient
+    ) -> @Sendable (Result<SimulatedStore.Output, RaftError>) -> Void {
         command.attempts += 1
         command.openCount += 1
         let once = Once()
@@ -159,7 +172,7 @@ extension Workload {
             command.mayHaveHappened = true
             retry(command, client)
         }
-        node.propose(command.command, in: command.request, forwarding: forwarding()) { [self] result in
+        return { [self] result in
             command.openCount -= 1
             let isWaitedFor = once.claim()
             switch result {
@@ -178,7 +191,7 @@ extension Workload {
         }
     }
 
-    private func retry(_ command: Command, _ client: SessionClient) {
+    func retry(_ command: Command, _ client: SessionClient) {
         guard !command.isOver else { return }
         guard isActive, command.attempts < 12 else {
             return end(command, client, RaftError(.deadlineExceeded, "the client has given up", outcome: .unknown))
@@ -232,7 +245,7 @@ extension Workload {
     private func close(_ command: Command, _ client: SessionClient) {
         guard client.numbers?.session == command.request.session else { return }
         // Some clients do not confirm the reply, and some send the command again although they have the reply.
-        if draw(10) > 0 { client.numbers?.answered(command.request.sequence) }
+        if draw(profile.sendsBatches ? 200 : 10) > 0 { client.numbers?.answered(command.request.sequence) }
         if command.output != nil {
             client.answered.append(command)
             if client.answered.count > 4 { client.answered.removeFirst() }

@@ -18,6 +18,7 @@ package final class Workload: @unchecked Sendable {
     var sessionRandom: RandomSource
     private var clients: [Client] = []
     var sessionClients: [SessionClient] = []
+    var batches = BatchRecord()
     var calls: [Call] = []
     /// The number of calls that were made to a cluster before its recovery, and that have been checked. Those that the
     /// recovered cluster has adopted exist in it, and nothing more is assumed about them.
@@ -105,6 +106,7 @@ package final class Workload: @unchecked Sendable {
         judgedCount = calls.count
         acknowledgedThrough = 0
         acknowledgements = []
+        batches.open = [:]
         isActive = true
         for client in clients { think(client) }
         for client in sessionClients { goOn(client) }
@@ -436,6 +438,9 @@ package final class Workload: @unchecked Sendable {
     ///
     /// - Parameter isCutShort: Whether the run ends in the middle of its faults. Then calls may have no answer yet.
     func checkOutcomes(isCutShort: Bool = false) {
+        if !isCutShort, let number = batches.open.filter({ $0.value.isAlive }).keys.min() {
+            checker.fail("I23", "batch \(number) never completed")
+        }
         for (position, call) in calls.enumerated().dropFirst(judgedCount) {
             let serial = UInt64(position + 1)
             let isApplied = checker.appliedIndex(serial) != nil
@@ -491,6 +496,8 @@ public struct WorkloadProfile: Sendable {
     public var clientCount = 4
     /// The number of additional clients with sessions, which repeat a call until they know its result.
     public var sessionClientCount = 0
+    /// Whether those clients propose their commands in batches.
+    var sendsBatches = false
     /// The timeout of silent sessions, in nanoseconds. Clients then sometimes make pauses of about this length. 0 if
     /// there are no such pauses.
     public var silence: Int64 = 0

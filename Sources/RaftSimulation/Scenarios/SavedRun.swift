@@ -195,6 +195,7 @@ private struct ProfileField: Sendable {
             number("clock drift ppm", \.configuration.maximumClockDrift),
             number("clients", \.workload.clientCount),
             number("clients with sessions", \.workload.sessionClientCount),
+            flag("sessions send batches", \.workload.sendsBatches).orElse("no"),
             number("sessions at most", \.configuration.maximumSessions, from: 1),
             number("replies of a session", \.configuration.maximumSessionReplies, from: 1),
             number("reply bytes of a session", \.configuration.maximumSessionReplyBytes, from: 1),
