@@ -1,6 +1,6 @@
 // What all programs in this folder share: the options, the certificates, and the callers.
 //
-// Each program runs three nodes of a Raft library in one process, writes to them, and prints one line of JSON, such as
+// Each program but nats.go runs three nodes of a Raft library in one process, writes to them, and prints one line of JSON, such as
 // {"commandsPerSecond":1234.5}. `raft-benchmark cluster` and `raft-benchmark durable` run it with --peer NAME=PATH.
 package main
 
@@ -29,28 +29,30 @@ var (
 	data      = flag.String("data", "", "a new directory for the nodes' logs; without it, they are in memory")
 )
 
-// measure calls write from all clients at once, and prints the rate. Clients are numbered from 0. Each client makes its
-// next call when it gets its answer. A warm-up of a tenth of the time comes first.
+// measure prints the rate of all clients. A warm-up of a tenth of the time comes first.
 func measure(write func(client int, command []byte) error) {
-	count := func(duration time.Duration) float64 {
-		var total atomic.Int64
-		var group sync.WaitGroup
-		start := time.Now()
-		for client := range *clients {
-			group.Go(func() {
-				calls := int64(0)
-				for ; time.Since(start) < duration; calls++ {
-					check(write(client, make([]byte, *valueSize)))
-				}
-				total.Add(calls)
-			})
-		}
-		group.Wait()
-		return float64(total.Load()) / time.Since(start).Seconds()
+	drive(*clients, *seconds/10, write)
+	_, rate := drive(*clients, *seconds, write)
+	check(json.NewEncoder(os.Stdout).Encode(map[string]float64{"commandsPerSecond": rate}))
+}
+
+// drive calls write from several clients at once. They are numbered from 0. Each makes its next call when it gets its
+// answer.
+func drive(clients int, seconds float64, write func(client int, command []byte) error) (count, rate float64) {
+	var total atomic.Int64
+	var group sync.WaitGroup
+	start := time.Now()
+	for client := range clients {
+		group.Go(func() {
+			calls := int64(0)
+			for ; time.Since(start).Seconds() < seconds; calls++ {
+				check(write(client, make([]byte, *valueSize)))
+			}
+			total.Add(calls)
+		})
 	}
-	duration := time.Duration(*seconds * float64(time.Second))
-	count(duration / 10)
-	check(json.NewEncoder(os.Stdout).Encode(map[string]float64{"commandsPerSecond": count(duration)}))
+	group.Wait()
+	return float64(total.Load()), float64(total.Load()) / time.Since(start).Seconds()
 }
 
 // certificate returns a new self-signed certificate for 127.0.0.1 and its key, as PEM. All nodes use and trust it.

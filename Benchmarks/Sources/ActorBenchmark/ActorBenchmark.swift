@@ -11,7 +11,11 @@ enum ActorBenchmark {
           memory [250000]           the bytes of an idle actor, on one host with N actors
           messages [10000000]       processor time and memory for N messages between actors, at three host processes; needs Linux
           rate [3]                  messages and raw commands a second on three hosts, for N seconds each
-          remote [10]               a client's calls a second at three host processes, for N seconds each; needs Linux
+          table [300]               actors beside another build and NATS, in about N seconds; needs Linux
+            --baseline PATH         this program, built with another version of the library
+            --nats PATH             the program of Peers/nats.go; it needs nats-server in PATH
+            --actors 1000000        the actors of the large host; 0 leaves out its rows
+            --port 22100            listen on the 33 ports above this one
 
         Data goes to a temporary folder in the current one. Hosts listen on 127.0.0.1:22101 to 22103.
         """
@@ -29,10 +33,8 @@ enum ActorBenchmark {
         if arguments.count == 3, let work = Instructions.Work(rawValue: arguments[0]), let count {
             return try await Instructions(site: Site(path: arguments[2])).perform(work, count)
         }
-        if arguments.count == 3, arguments[0] == "host", let id = UInt64(arguments[1]) {
-            return try await Remote(site: Site(path: arguments[2])).serve(NodeID(id))
-        }
-        guard arguments.count <= 2, count ?? 1 > 0 else { throw Failure(usage) }
+        if arguments.count == 2, arguments[0] == "step" { return try await Step(json: arguments[1]).perform() }
+        guard arguments.first == "table" || arguments.count <= 2 && count ?? 1 > 0 else { throw Failure(usage) }
         let site = Site(path: "actor-benchmark-\(UUID())")
         defer { try? FileManager.default.removeItem(atPath: site.path) }
         try site.prepare()
@@ -43,7 +45,7 @@ enum ActorBenchmark {
         case "memory": try await Memory(site: site).measure(actorCount: count ?? 250_000)
         case "messages": try await Messages(site: site).measure(messageCount: count ?? 10_000_000)
         case "rate": try await Rate(site: site, duration: .seconds(count ?? 3)).compare()
-        case "remote": try await Remote(site: site).measure(for: .seconds(count ?? 10))
+        case "table": try Table(site: site, arguments: arguments.dropFirst()).measure()
         default: throw Failure(usage)
         }
     }

@@ -41,7 +41,7 @@ struct Remote {
 
     let site: Site
 
-    /// Runs a host until its standard input ends, which it does with the client's process.
+    /// Prints a line when the groups have leaders, and runs until its standard input ends.
     func serve(_ id: NodeID) async throws {
         Thread.detachNewThread {
             _ = readLine()
@@ -50,62 +50,33 @@ struct Remote {
         try await withActorHost(
             Service.self, id: id, directory: site.newDirectory(), listen: site.address(id), tls: site.tls(id),
             hosts: site.hosts(3), bootstrap: true, logger: site.logger
-        ) { _ in try await Task.sleep(for: .seconds(1_000_000)) }
+        ) { host in
+            try await host.untilReady()
+            FileHandle.standardOutput.write(Data("ready\n".utf8))
+            try await Task.sleep(for: .seconds(1_000_000))
+        }
     }
 
-    func measure(for duration: Duration) async throws {
-        var hosts: [(process: Process, input: Pipe)] = []
-        defer {
-            for host in hosts { try? host.input.fileHandleForWriting.close() }
-            for host in hosts { host.process.waitUntilExit() }
-        }
-        for id in 1...3 {
-            let (process, input) = (Process(), Pipe())
-            (process.executableURL, process.standardInput) = (Bundle.main.executableURL, input)
-            process.arguments = ["host", "\(id)", site.path]
-            try process.run()
-            hosts.append((process, input))
-        }
-        let processes = hosts.map(\.process.processIdentifier) + [getpid()]
+    func measure(hosts: [Int32], for duration: Duration) async throws -> Figures {
         var options = ActorClient<Service>.Options()
         options.timeout = .seconds(60)
         let endpoints = Array(site.hosts(3).values)
-        try await withActorClient(Service.self, endpoints: endpoints, tls: site.clientTLS, options: options) { client in
-            let ids = (0..<1024).map { "user-\($0)" }
+        return try await withActorClient(Service.self, endpoints: endpoints, tls: site.clientTLS, options: options) {
+            client in
             func run(
-                _ name: String?, callerCount: Int = 1024,
+                callerCount: Int = 1024,
                 _ call: @escaping @Sendable (ActorReference<Service, Counter>) async throws -> Int
-            ) async throws {
-                let (start, used) = (ContinuousClock.now, try processorSeconds(of: processes))
-                let total = try await sum(ofTasks: callerCount) { caller in
-                    var count = 0
-                    while .now < start + duration {
-                        _ = try await call(client.actor(Counter.self, ids[(caller + count) % ids.count]))
-                        count += 1
-                    }
-                    return count
-                }
-                guard let name else { return }
-                report(Double(total) / ((.now - start) / .seconds(1)), "a second: \(name)")
-                let seconds = try processorSeconds(of: processes) - used
-                report(seconds * 1e6 / Double(total), digits: 1, "processor µs for each, on hosts and client")
+            ) async throws -> Load.Cost {
+                let load = Load(callerCount: callerCount, actors: 0..<1024, others: hosts)
+                return try await load.measure(for: duration) { try await call(client.actor(Counter.self, $0)) }
             }
-            // In their first seconds, hosts create the groups, spread their leaders, and write the reserve of their log.
-            _ = try await sum(ofTasks: ids.count) { try await client.actor(Counter.self, ids[$0]).read(Total()) }
-            try await run(nil) { try await $0.send(Increment()) }
-            try await run("increments of 1,024 callers") { try await $0.send(Increment()) }
-            try await run("orders of 1,024 callers") { try await $0.send(Order()) }
-            try await run("linearizable queries of 1,024 callers") { try await $0.read(Total()) }
-            try await run("increments of one caller", callerCount: 1) { try await $0.send(Increment()) }
+            let increments = try await run { try await $0.send(Increment()) }
+            return [
+                .increments: increments.rate, .incrementTime: increments.microseconds,
+                .orderTime: try await run { try await $0.send(Order()) }.microseconds,
+                .queryTime: try await run { try await $0.read(Total()) }.microseconds,
+                .oneCaller: try await run(callerCount: 1) { try await $0.send(Increment()) }.rate,
+            ]
         }
-    }
-
-    /// Adds up the time in user and kernel mode, the 14th and 15th field of each process's status.
-    private func processorSeconds(of processes: [Int32]) throws -> Double {
-        let ticks = try processes.flatMap { process in
-            let status = try String(contentsOfFile: "/proc/\(process)/stat", encoding: .utf8)
-            return status.drop { $0 != ")" }.split(separator: " ").dropFirst(12).prefix(2).compactMap { Double($0) }
-        }
-        return ticks.reduce(0, +) / Double(sysconf(Int32(_SC_CLK_TCK)))
     }
 }

@@ -2,8 +2,10 @@ internal import Foundation
 internal import RaftRuntime
 
 /// The certificates and directories of up to three hosts and a client.
-struct Site {
+struct Site: Codable {
     let path: String
+    /// Hosts listen on the ports above it.
+    var port = 22100
 
     var logger: Logger {
         var logger = Logger(label: "raft")
@@ -37,7 +39,7 @@ struct Site {
     }
 
     func newDirectory() -> String { "\(path)/\(UUID())" }
-    func address(_ id: NodeID) -> String { "127.0.0.1:2210\(id)" }
+    func address(_ id: NodeID) -> String { "127.0.0.1:\(port + Int(id.rawValue))" }
 
     func hosts(_ count: UInt64) -> [NodeID: String] {
         Dictionary(uniqueKeysWithValues: (1...count).map { (NodeID($0), address(NodeID($0))) })
