@@ -4,15 +4,19 @@ internal import RaftCodable
 extension ActorGroup: HasMail {
     var holdsAllGroups: Bool { index == nil }
 
-    static func obstacle(to letter: Letter) -> String? {
-        do {
-            try ActorID.check(letter.receiver.id)
-            let kind = try ActorCatalog.of(Service.self).kind(named: letter.receiver.kind)
-            if letter.purpose != .returned { _ = try letter.message(for: kind.handler(named: letter.name)) }
-            return nil
-        } catch {
-            return CodedValue.reason(error)
+    static func requiredVersion(of letter: Letter) throws -> UInt32 {
+        try ActorID.check(letter.receiver.id)
+        let kind = try ActorCatalog.of(Service.self).kind(named: letter.receiver.kind)
+        guard letter.purpose != .returned else { return letter.requiredVersion }
+        let message = try letter.message(for: kind.handler(named: letter.name))
+        // A reply becomes a message only here, so its sender could not ask it.
+        guard letter.purpose == .reply else { return letter.requiredVersion }
+        guard message.requiredVersion <= Service.version else {
+            throw RaftError(
+                .unsupportedByMembers,
+                "it needs version \(message.requiredVersion), and the service has version \(Service.version)")
         }
+        return message.requiredVersion
     }
 
     mutating func receive(_ letter: Letter, on route: MailRoute, in context: inout ApplicationContext<Self>) throws {

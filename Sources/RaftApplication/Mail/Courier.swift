@@ -42,7 +42,7 @@ final class Courier<Machine: Application>: Sendable {
     /// - Parameter start: the term that the node leads and the state after all earlier ones; nil when that ends.
     func lead(_ start: (term: Term, mail: Mail)?) {
         state.withLock { state in
-            state.leadership = start.map { ($0.term, CourierRules()) }
+            state.leadership = start.map { ($0.term, CourierRules(maximumCommandBytes: desk.maximumBytes)) }
             (state.counts, state.gaps) = ((0, start?.mail.returnedCount ?? 0, 0), [])
         }
     }
@@ -58,12 +58,12 @@ final class Courier<Machine: Application>: Sendable {
 
     func act(on machine: borrowing HostedApplication<Machine>) {
         guard let office = machine.office, case let mail = machine.context.mail, !mail.isEmpty else { return }
-        let (now, mayConfirm) = (loop.now, !desk.isPaused)
+        let (now, applied, mayConfirm) = (loop.now, machine.context.entry.index, !desk.isPaused)
         report(mail, time: machine.context.now, now: now)
         let work = state.withLock { state -> (CourierRules.Step, Term, MailCarrier?)? in
             guard mail.waitingCount > 0, state.carrier != nil || office.holdsAllGroups,
                 let term = state.leadership?.term,
-                let step = state.leadership?.rules.step(mail, now: now, mayConfirm: mayConfirm)
+                let step = state.leadership?.rules.step(mail, applied: applied, now: now, mayConfirm: mayConfirm)
             else { return nil }
             return (step, term, state.carrier)
         }
@@ -72,10 +72,12 @@ final class Courier<Machine: Application>: Sendable {
             loop.after(wake, Block { [weak self] in self?.change(in: term) { $0.woke(for: now + wake) } })
         }
         for parcel in step.parcels { send(parcel, by: carrier, in: term) }
-        guard !step.confirmations.isEmpty else { return }
-        let command = HostedCommand<Machine.Command>(
-            .mail(.unstamped, .confirmations(step.confirmations)), requiredVersion: 0)
-        node?.propose(command, options: ProposalOptions(term: term)) { [self] _ in change(in: term) { $0.confirmed() } }
+        for entry in step.confirmations {
+            let command = HostedCommand<Machine.Command>(.mail(.unstamped, entry), requiredVersion: 0)
+            node?.propose(command, options: ProposalOptions(term: term)) { [self] _ in
+                change(in: term) { $0.confirmed() }
+            }
+        }
     }
 
     private func send(_ parcel: CourierRules.Parcel, by carrier: MailCarrier?, in term: Term) {

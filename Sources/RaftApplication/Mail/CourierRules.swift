@@ -14,8 +14,8 @@ struct CourierRules {
     /// What to do now.
     struct Step {
         var parcels: [Parcel] = []
-        /// Propose these in one entry, unless there are none.
-        var confirmations: [MailEntry.Confirmation] = []
+        /// Propose these entries.
+        var confirmations: [MailEntry] = []
         /// Look again after this time, even if nothing is applied.
         var wake: Duration?
     }
@@ -23,6 +23,7 @@ struct CourierRules {
     private struct Progress {
         var receipt = MailReceipt()
         var isSending = false
+        var isForeign = false
         var failure: Failure?
     }
 
@@ -39,36 +40,48 @@ struct CourierRules {
     private static let pauses = Duration.milliseconds(20)...Duration.seconds(1)
     /// An election at the receiver is no problem yet.
     private static let patience = Duration.seconds(10)
+    /// How long another generation of this group must send nothing before this one takes its route. A remnant of a
+    /// recovered group ends sooner.
+    static let takeoverDelay = Duration.seconds(30)
 
+    private let maximumCommandBytes: Int
     private var routes: [MailRoute: Progress] = [:]
-    private var isConfirming = false
+    private var confirmingCount = 0
     private var confirmsAt: Instant?
     private var wakesAt: Instant?
 
-    /// - Parameter mayConfirm: false during a pause for a backup.
-    mutating func step(_ mail: Mail, now: Instant, mayConfirm: Bool = true) -> Step {
-        var (step, wake) = (Step(), Instant?.none)
+    init(maximumCommandBytes: Int) { self.maximumCommandBytes = maximumCommandBytes }
+
+    /// - Parameters:
+    ///   - applied: the last entry that has changed the state.
+    ///   - mayConfirm: false during a pause for a backup.
+    mutating func step(_ mail: Mail, applied: LogIndex, now: Instant, mayConfirm: Bool = true) -> Step {
+        var (step, wake, confirmations) = (Step(), Instant?.none, [MailEntry.Confirmation]())
         for outbox in mail.outboxes where !outbox.letters.isEmpty {
             let route = outbox.mark.route
-            let progress = routes[route] ?? Progress()
-            let arrived =
-                progress.receipt.origin == outbox.mark.origin ? outbox.count(through: progress.receipt.last) : 0
-            if arrived > 0, mayConfirm, !isConfirming {
+            var progress = routes[route] ?? Progress()
+            progress.isForeign = progress.receipt.isForeign(to: outbox.mark.origin, at: applied)
+            let arrived = Self.arrivedCount(in: outbox, progress, applied: applied)
+            if arrived > 0, mayConfirm, confirmingCount == 0 {
                 if let confirmsAt, now < confirmsAt {
                     wake = min(wake ?? confirmsAt, confirmsAt)
                 } else {
-                    step.confirmations.append(.init(route: route, last: outbox.position(at: arrived - 1)))
+                    confirmations.append(.init(route: route, last: outbox.position(at: arrived - 1)))
                 }
             }
             guard arrived < outbox.letters.count, !progress.isSending else { continue }
             if let due = progress.failure?.resumesAt, now < due {
                 wake = min(wake ?? due, due)
             } else {
-                routes[route, default: progress].isSending = true
-                step.parcels.append(Self.parcel(of: outbox, from: arrived, round: progress.receipt.round))
+                progress.isSending = true
+                routes[route] = progress
+                step.parcels.append(Self.parcel(of: outbox, from: arrived, progress, now: now))
             }
         }
-        if !step.confirmations.isEmpty { (isConfirming, confirmsAt) = (true, now + Self.confirmationInterval) }
+        if !confirmations.isEmpty {
+            step.confirmations = MailEntry.confirming(confirmations, limit: maximumCommandBytes)
+            (confirmingCount, confirmsAt) = (step.confirmations.count, now + Self.confirmationInterval)
+        }
         if let wake, wakesAt.map({ $0 <= now || wake < $0 }) ?? true {
             wakesAt = wake
             step.wake = wake - now
@@ -76,16 +89,26 @@ struct CourierRules {
         return step
     }
 
-    private static func parcel(of outbox: Mail.Outbox, from first: Int, round: UInt32) -> Parcel {
+    private static func arrivedCount(in outbox: Mail.Outbox, _ progress: Progress, applied: LogIndex) -> Int {
+        guard progress.receipt.origin == outbox.mark.origin else { return 0 }
+        guard progress.isForeign else { return outbox.count(through: progress.receipt.last) }
+        // The other generation has inherited the letters from before this one's recovery, too.
+        let inherited = LogIndex(applied.rawValue - min(applied.rawValue, MailReceipt.generationDistance))
+        return outbox.count(through: MailPosition(entry: LogID(term: 0, index: inherited)))
+    }
+
+    private static func parcel(of outbox: Mail.Outbox, from first: Int, _ progress: Progress, now: Instant) -> Parcel {
         var (parcel, byteCount) = (Parcel(route: outbox.mark.route), 0)
-        for offset in first..<min(outbox.letters.count, first + maximumParcel.count) {
-            let (index, bytes) = outbox.letters[offset]
+        let takesOver = progress.isForeign && now - (progress.failure?.since ?? now) >= takeoverDelay
+        for offset in first..<min(outbox.letters.count, first + (progress.isForeign ? 1 : maximumParcel.count)) {
+            let (entry, bytes) = outbox.letters[offset]
             byteCount += bytes.count
             guard offset == first || byteCount <= maximumParcel.bytes else { break }
             parcel.deliveries.append(
                 Delivery(
-                    route: parcel.route, origin: outbox.mark.origin, round: round,
-                    previous: outbox.position(at: offset - 1), index: index, isOldest: offset == 0, letter: bytes[...]))
+                    route: parcel.route, origin: outbox.mark.origin, round: progress.receipt.round,
+                    previous: outbox.position(at: offset - 1), entry: entry, isOldest: offset == 0,
+                    takesOver: takesOver, letter: bytes[...]))
         }
         return parcel
     }
@@ -99,15 +122,18 @@ struct CourierRules {
         }
         let count = (progress.failure?.count ?? 0) + 1
         let pause = min(Self.pauses.lowerBound * (1 << min(count - 1, 16)), Self.pauses.upperBound)
+        let refusal =
+            progress.isForeign
+            ? "it has messages from another generation of this group; this one follows after \(Self.takeoverDelay) without any"
+            : "it has answered, but applied nothing"
         let failure = Failure(
             since: progress.failure?.since ?? now, count: count,
-            reason: result.failure?.message.cut(toBytes: 300) ?? "it has answered, but applied nothing",
-            resumesAt: now + pause)
+            reason: result.failure?.message.cut(toBytes: 300) ?? refusal, resumesAt: now + pause)
         routes[route] = Progress(receipt: progress.receipt, failure: failure)
     }
 
-    /// Notes the end of the entry with the confirmations, whatever its result.
-    mutating func confirmed() { isConfirming = false }
+    /// Notes the end of an entry with confirmations, whatever its result.
+    mutating func confirmed() { confirmingCount -= 1 }
 
     /// Notes that the wake for `time` has come. The clock may still show a little less.
     mutating func woke(for time: Instant) { if wakesAt == time { wakesAt = nil } }

@@ -6,19 +6,19 @@ internal import Raft
 struct Mail: Sendable {
     struct Outbox {
         var mark: MailMarks.Outbox
-        var letters = Deque<(index: UInt64, bytes: [UInt8])>()
+        var letters = Deque<(entry: LogID, bytes: [UInt8])>()
         var byteCount = 0
 
         /// Of the letter at an offset; of the last confirmed one for -1.
         func position(at offset: Int) -> MailPosition {
             guard offset >= 0 else { return mark.confirmed }
-            return MailPosition(index: letters[offset].index, number: mark.confirmed.number &+ UInt64(offset + 1))
+            return MailPosition(entry: letters[offset].entry, number: mark.confirmed.number &+ UInt64(offset + 1))
         }
 
         func count(through last: MailPosition) -> Int { firstOffset(below: letters.count) { position(at: $0) > last } }
     }
 
-    /// A route with so much takes no new messages. Replies and returned letters answer accepted ones, and so have a bound.
+    /// A route with so much takes no new messages. It still takes replies and returned letters, which have no way back.
     static let maximumBacklog = (count: 100_000, bytes: 64 << 20)
 
     /// Both in the order of their routes.
@@ -64,20 +64,20 @@ struct Mail: Sendable {
 
     /// The entry that is being applied.
     struct Stamp {
-        let index: UInt64
+        let id: LogID
         let time: LeaderTime
     }
 
     mutating func post(_ letter: Letter, on route: MailRoute, in entry: Stamp) {
         let at = outboxes.place(of: route)
         if at == outboxes.count || outboxes[at].mark.route != route {
-            let origin = StableHash.mix(entry.index, UInt64(bitPattern: entry.time.nanoseconds)) | 1
+            let origin = StableHash.mix(entry.id.index.rawValue, UInt64(bitPattern: entry.time.nanoseconds)) | 1
             outboxes.insert(Outbox(mark: MailMarks.Outbox(route: route, origin: origin)), at: at)
         }
         let bytes = letter.encoded
-        outboxes[at].letters.append((entry.index, bytes))
+        outboxes[at].letters.append((entry.id, bytes))
         outboxes[at].byteCount += bytes.count
-        outboxes[at].mark.last = MailPosition(index: entry.index, number: outboxes[at].mark.last.number &+ 1)
+        outboxes[at].mark.last = MailPosition(entry: entry.id, number: outboxes[at].mark.last.number &+ 1)
         waitingCount += 1
     }
 
@@ -109,12 +109,14 @@ struct Mail: Sendable {
         let isRepeated = delivery.position <= last
         // Only the oldest letter proves that those before it will never come.
         let isEarly = delivery.previous > last && !delivery.isOldest
-        guard delivery.round == known.round, !isRepeated, !isEarly else { return (false, known) }
+        let isForeign = known.isForeign(to: delivery.origin, at: delivery.entry.index)
+        let isNext = isForeign ? delivery.takesOver : !isRepeated && !isEarly
+        guard delivery.round == known.round, isNext else { return (false, known) }
         if delivery.previous != known.last || last != known.last {
             noteGap(at, from: last, to: delivery.previous, forgetting: last == known.last ? 0 : known.last.number, time)
         }
-        inboxes[at].receipt = MailReceipt(
-            origin: delivery.origin, last: delivery.position, round: known.round &+ (delivery.endsRound ? 1 : 0))
+        let round = known.round &+ (delivery.endsRound || isForeign ? 1 : 0)
+        inboxes[at].receipt = MailReceipt(origin: delivery.origin, last: delivery.position, round: round)
         return (true, inboxes[at].receipt)
     }
 
@@ -134,10 +136,10 @@ struct Mail: Sendable {
     /// All but the ``marks``.
     var encodedLetters: [UInt8] {
         var bytes: [UInt8] = []
-        bytes.reserveCapacity(8 + outboxes.reduce(12 * waitingCount) { $0 + $1.byteCount })
+        bytes.reserveCapacity(8 + outboxes.reduce(20 * waitingCount) { $0 + $1.byteCount })
         bytes.put(firstVersion.map(Int64.init) ?? -1)
-        for (index, letter) in outboxes.lazy.flatMap(\.letters) {
-            bytes.put(index)
+        for (entry, letter) in outboxes.lazy.flatMap(\.letters) {
+            bytes.put(entry: entry)
             bytes.put(counted: letter)
         }
         return bytes
@@ -160,8 +162,8 @@ extension Mail {
         for mark in marks.outboxes {
             var outbox = Outbox(mark: mark)
             for _ in 0..<(mark.last.number &- mark.confirmed.number) {
-                let (index, bytes) = (try rest.take(UInt64.self), try rest.takeCounted())
-                outbox.letters.append((index, bytes))
+                let (entry, bytes) = (try rest.takeEntry(), try rest.takeCounted())
+                outbox.letters.append((entry, bytes))
                 outbox.byteCount += bytes.count
             }
             waitingCount += outbox.letters.count

@@ -1,4 +1,5 @@
 package import Raft
+internal import RaftCodable
 internal import Synchronization
 
 /// What a host needs of a node whose actors get letters.
@@ -81,16 +82,19 @@ final class MailDesk<Machine: Application>: MailReceiver {
                     throw RaftError(.corrupt, "a parcel holds an entry that is no message")
                 }
                 let letter = try Letter(decoding: delivery.letter)
-                guard letter.requiredVersion <= version else {
+                var needed = letter.requiredVersion
+                var refusal = delivery.refusal ?? traps?.refusal(of: letter.subject)?.message
+                if needed <= version, refusal == nil {
+                    do { needed = try program.requiredVersion(of: letter) } catch { refusal = CodedValue.reason(error) }
+                }
+                guard needed <= version else {
                     guard commands.isEmpty else { break }
                     throw RaftError(
                         .unsupportedByMembers,
-                        "it has version \(version) of the service, and a message needs \(letter.requiredVersion); update its hosts, and raise the version"
+                        "it has version \(version) of the service, and a message needs \(needed); update its hosts, and raise the version"
                     )
                 }
                 var bytes = entry
-                let refusal =
-                    delivery.refusal ?? traps?.refusal(of: letter.subject)?.message ?? program.obstacle(to: letter)
                 if refusal != nil || entry.count > maximumBytes {
                     delivery.refusal = refusal
                     delivery.fit(into: maximumBytes)

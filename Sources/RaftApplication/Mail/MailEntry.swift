@@ -11,14 +11,17 @@ struct MailRoute: Hashable, Comparable, Sendable {
 
 /// The place of a letter on its route.
 ///
-/// A recovery sets a group's counters back, but makes its indexes jump ahead. So the index comes first in the order.
+/// A recovery sets a group's counters back, but makes its indexes jump ahead. So the index comes first in the order. The
+/// term tells a letter from one of an uncommitted entry with the same index, which a recovery may keep.
 struct MailPosition: Hashable, Comparable, Sendable {
-    /// Of the entry that has sent it.
-    var index: UInt64 = 0
+    /// The entry that has sent it.
+    var entry = LogID.zero
     /// Counts the letters of the route, from 1.
     var number: UInt64 = 0
 
-    static func < (a: MailPosition, b: MailPosition) -> Bool { (a.index, a.number) < (b.index, b.number) }
+    static func < (a: MailPosition, b: MailPosition) -> Bool {
+        (a.entry.index, a.number, a.entry.term) < (b.entry.index, b.number, b.entry.term)
+    }
 }
 
 /// How far a receiver has come on a route.
@@ -29,6 +32,20 @@ struct MailReceipt: Hashable, Sendable {
     /// Rises when a letter is passed over. The letters behind it in the log may trap as well, so they are ignored. They come
     /// again in the next round, and the leader refuses those that are held.
     var round: UInt32 = 0
+
+    /// More entries than a deposed leader can be behind, and far fewer than a recovery skips.
+    static let generationDistance: UInt64 = 1 << 30
+
+    /// Whether it is about another generation of the sender, so that its position says nothing about this one's letters.
+    ///
+    /// That is a group which was created again, or recovered a second time from an older replica. It is also the
+    /// successor, if the sender is a remnant of a recovered group.
+    ///
+    /// - Parameter index: one that the sender has reached.
+    func isForeign(to origin: UInt64, at index: LogIndex) -> Bool {
+        guard self.origin == origin else { return self.origin != 0 }
+        return last.entry.index > index && last.entry.index.rawValue - index.rawValue > Self.generationDistance
+    }
 }
 
 /// A letter in the log of its receiver.
@@ -37,15 +54,17 @@ struct Delivery: Sendable {
     var origin: UInt64
     var round: UInt32
     var previous: MailPosition
-    var index: UInt64
+    var entry: LogID
     /// Whether the sender has no earlier letter left.
     var isOldest: Bool
     /// Why it goes back instead of being applied. Only the leader decides that, because releases may differ.
     var refusal: String?
     var endsRound = false
+    /// Whether it takes the route from another generation of its sender. That ends the round, so it happens only once.
+    var takesOver = false
     var letter: ArraySlice<UInt8>
 
-    var position: MailPosition { MailPosition(index: index, number: previous.number &+ 1) }
+    var position: MailPosition { MailPosition(entry: entry, number: previous.number &+ 1) }
 
     /// More than all that an entry has besides the letter.
     private static let overhead = 400
@@ -82,6 +101,12 @@ enum MailEntry: Sendable {
 
     private static let confirmationsTag: UInt8 = 0x80
 
+    /// Splits confirmations into entries of at most `limit` bytes.
+    static func confirming(_ all: [Confirmation], limit: Int) -> [MailEntry] {
+        let count = max((limit - 16) / 26, 1)
+        return stride(from: 0, to: all.count, by: count).map { .confirmations(Array(all[$0...].prefix(count))) }
+    }
+
     func encode(into bytes: inout [UInt8]) {
         switch self {
         case .confirmations(let all):
@@ -91,10 +116,11 @@ enum MailEntry: Sendable {
                 bytes.put(confirmation.last)
             }
         case .delivery(let own):
-            bytes.append((own.isOldest ? 1 : 0) | (own.refusal == nil ? 0 : 2) | (own.endsRound ? 4 : 0))
+            let flags: UInt8 = (own.isOldest ? 1 : 0) | (own.refusal == nil ? 0 : 2)
+            bytes.append(flags | (own.endsRound ? 4 : 0) | (own.takesOver ? 8 : 0))
             bytes.put(own.route)
             bytes.put(MailReceipt(origin: own.origin, last: own.previous, round: own.round))
-            bytes.put(own.index)
+            bytes.put(entry: own.entry)
             if let refusal = own.refusal { bytes.put(short: refusal.cut(toBytes: 300)) }
             bytes += own.letter
         }
@@ -111,21 +137,22 @@ enum MailEntry: Sendable {
             self = .confirmations(all)
             return
         }
-        guard flags < 8 else {
+        guard flags < 16 else {
             throw RaftError(.corrupt, "kind \(flags) of entries for messages between actors needs a later release")
         }
-        let (route, before, index) = (try rest.takeRoute(), try rest.takeReceipt(), try rest.take(UInt64.self))
+        let (route, before, entry) = (try rest.takeRoute(), try rest.takeReceipt(), try rest.takeEntry())
         let refusal = flags & 2 == 0 ? nil : try rest.takeShortText()
         self = .delivery(
             Delivery(
-                route: route, origin: before.origin, round: before.round, previous: before.last, index: index,
-                isOldest: flags & 1 != 0, refusal: refusal, endsRound: flags & 4 != 0, letter: rest.rest))
+                route: route, origin: before.origin, round: before.round, previous: before.last, entry: entry,
+                isOldest: flags & 1 != 0, refusal: refusal, endsRound: flags & 4 != 0, takesOver: flags & 8 != 0,
+                letter: rest.rest))
     }
 
     /// The whole command, without its time.
     var command: [UInt8] {
         var bytes: [UInt8] = []
-        if case .delivery(let own) = self { bytes.reserveCapacity(64 + own.letter.count) }
+        if case .delivery(let own) = self { bytes.reserveCapacity(80 + own.letter.count) }
         Envelope.begin(.mail, in: &bytes)
         bytes.put(LeaderTime.unstamped.nanoseconds)
         encode(into: &bytes)
@@ -154,8 +181,13 @@ extension [UInt8] {
         append(route.destination)
     }
 
+    mutating func put(entry: LogID) {
+        put(entry.term.rawValue)
+        put(entry.index.rawValue)
+    }
+
     mutating func put(_ position: MailPosition) {
-        put(position.index)
+        put(entry: position.entry)
         put(position.number)
     }
 
@@ -171,8 +203,12 @@ extension ByteReader {
         MailRoute(source: try take(UInt8.self), destination: try take(UInt8.self))
     }
 
+    mutating func takeEntry() throws(RaftError) -> LogID {
+        LogID(term: Term(try take(UInt64.self)), index: LogIndex(try take(UInt64.self)))
+    }
+
     mutating func takePosition() throws(RaftError) -> MailPosition {
-        MailPosition(index: try take(UInt64.self), number: try take(UInt64.self))
+        MailPosition(entry: try takeEntry(), number: try take(UInt64.self))
     }
 
     mutating func takeReceipt() throws(RaftError) -> MailReceipt {

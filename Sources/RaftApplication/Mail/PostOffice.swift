@@ -5,8 +5,10 @@ protocol HasMail: Application {
     /// Whether each route ends in this state machine.
     var holdsAllGroups: Bool { get }
 
-    /// Why this program cannot apply a letter; nil if it can.
-    static func obstacle(to letter: Letter) -> String?
+    /// The version of the service for which a letter waits.
+    ///
+    /// - Throws: why this program cannot apply it.
+    static func requiredVersion(of letter: Letter) throws -> UInt32
 
     /// - Parameter route: on which it has come.
     mutating func receive(_ letter: Letter, on route: MailRoute, in context: inout ApplicationContext<Self>) throws
@@ -34,7 +36,7 @@ final class PostOffice<Machine: Application>: Sendable {
 }
 
 extension ApplicationContext {
-    var stamp: Mail.Stamp { Mail.Stamp(index: entry.index.rawValue, time: now) }
+    var stamp: Mail.Stamp { Mail.Stamp(id: entry, time: now) }
 
     /// Returns the receipt for a delivery.
     mutating func apply(_ entry: MailEntry, to application: inout Machine, _ office: PostOffice<Machine>?) throws

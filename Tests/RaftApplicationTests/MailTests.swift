@@ -1,0 +1,248 @@
+import DequeModule
+import Raft
+import Testing
+
+@testable import RaftApplication
+
+@Suite("Routes of messages between actors")
+struct MailTests {
+    private static let route = MailRoute(source: 0, destination: 1)
+    /// As far as a recovery makes indexes jump, at least.
+    private static let jump: UInt64 = 1 << 40
+
+    /// A group that sends, with the rules of its leader.
+    private struct Sender {
+        var mail = Mail()
+        var rules = CourierRules(maximumCommandBytes: 1 << 20)
+        var applied: UInt64 = 0
+        var now = Instant.zero
+
+        mutating func send(
+            _ name: String, at index: UInt64, term: Term = 1, byteCount: Int = 0, on route: MailRoute = route
+        ) {
+            let letter = Letter(
+                purpose: .message, sender: ActorAddress(kind: "k", id: "a"), receiver: ActorAddress(kind: "k", id: "b"),
+                name: name, body: ArraySlice(repeating: 0, count: byteCount))
+            let stamp = Mail.Stamp(id: LogID(term: term, index: LogIndex(index)), time: LeaderTime(nanoseconds: 0))
+            mail.send(letter, on: route, in: stamp, version: 0)
+            applied = index
+        }
+
+        /// Returns the deliveries that it has sent.
+        @discardableResult
+        mutating func run(seconds: Int, to receiver: inout Receiver) throws -> [Delivery] {
+            var all: [Delivery] = []
+            for _ in 0..<seconds * 4 {
+                now += .milliseconds(250)
+                let step = rules.step(mail, applied: LogIndex(applied), now: now)
+                for parcel in step.parcels {
+                    all += parcel.deliveries
+                    rules.ended(parcel.route, .success(try receiver.take(parcel.deliveries)), now: now)
+                }
+                for case .confirmations(let confirmations) in step.confirmations {
+                    for confirmation in confirmations { mail.confirm(confirmation) }
+                    rules.confirmed()
+                }
+            }
+            return all
+        }
+    }
+
+    private struct Receiver {
+        var mail = Mail()
+        var names: [String] = []
+        var gap: MailMarks.Gap? { mail.inboxes.first?.gap }
+
+        @discardableResult
+        mutating func take(_ deliveries: [Delivery]) throws -> MailReceipt {
+            var last = MailReceipt()
+            for case .delivery(let own) in try deliveries.map({
+                try MailEntry(command: MailEntry.delivery($0).command[...])
+            }) {
+                let (isNext, receipt) = mail.accept(own, at: LeaderTime(nanoseconds: 0))
+                if isNext { names.append(try Letter(decoding: own.letter).name) }
+                last = receipt
+            }
+            return last
+        }
+    }
+
+    @Test(
+        "A full route returns new messages, delays no other, and takes more when it has drained",
+        arguments: [0, 1 << 20])
+    func backlog(byteCount: Int) throws {
+        var sender = Sender()
+        let count = byteCount == 0 ? Mail.maximumBacklog.count : Mail.maximumBacklog.bytes / byteCount
+        for _ in 0..<count { sender.send("m", at: 1, byteCount: byteCount) }
+        #expect(sender.mail.returnedCount == 0)
+        sender.send("surplus", at: 2)
+        sender.send("elsewhere", at: 2, on: MailRoute(source: 0, destination: 2))
+        #expect(sender.mail.outboxes.map(\.letters.count) == [1, count, 1])
+        let back = try Letter(decoding: sender.mail.outboxes[0].letters[0].bytes[...])
+        #expect(back.purpose == .returned && back.name == "surplus" && back.receiver.id == "a")
+        sender.mail.confirm(.init(route: Self.route, last: sender.mail.outboxes[1].position(at: 0)))
+        sender.send("next", at: 3)
+        #expect(sender.mail.outboxes.map(\.letters.count) == [1, count, 1] && sender.mail.returnedCount == 1)
+    }
+
+    @Test("Confirmations of many routes are split into entries that fit")
+    func manyConfirmations() throws {
+        var (sender, receiver) = (Sender(rules: CourierRules(maximumCommandBytes: 1024)), Receiver())
+        for group in UInt8.min...UInt8.max { sender.send("m", at: 1, on: MailRoute(source: 0, destination: group)) }
+        for parcel in sender.rules.step(sender.mail, applied: 1, now: .zero).parcels {
+            sender.rules.ended(parcel.route, .success(try receiver.take(parcel.deliveries)), now: .zero)
+        }
+        let entries = sender.rules.step(sender.mail, applied: 1, now: .zero).confirmations
+        #expect(entries.allSatisfy { $0.command.count <= 1024 })
+        for case .confirmations(let all) in entries { for confirmation in all { sender.mail.confirm(confirmation) } }
+        #expect(sender.mail.waitingCount == 0)
+    }
+
+    @Test("A group that is created again takes over its route, and a late parcel of the old one changes nothing")
+    func createdAgain() throws {
+        var (old, new, receiver) = (Sender(), Sender(), Receiver())
+        old.send("old", at: 50)
+        let late = try old.run(seconds: 1, to: &receiver)
+        new.send("first", at: 3)
+        new.send("second", at: 4)
+        try new.run(seconds: 20, to: &receiver)
+        #expect(new.rules.problem(now: new.now)?.contains("another generation") == true)
+        let repeated = try new.run(seconds: 20, to: &receiver)
+        try receiver.take(late + repeated)
+        #expect(receiver.names == ["old", "first", "second"] && new.mail.waitingCount == 0)
+        #expect(receiver.gap?.unsentCount == 1 && receiver.gap?.lostCount == 0)
+    }
+
+    @Test("A receiver that is created again reports what it has lost, and gets the rest")
+    func receiverCreatedAgain() throws {
+        var (sender, old, new) = (Sender(), Receiver(), Receiver())
+        for name in ["a", "b"] { sender.send(name, at: 1) }
+        try sender.run(seconds: 1, to: &old)
+        sender.send("c", at: 2)
+        try sender.run(seconds: 1, to: &new)
+        #expect(new.names == ["c"] && new.gap?.lostCount == 2)
+    }
+
+    @Test("After a second recovery with lower indexes, new messages arrive and inherited ones are not repeated")
+    func secondRecovery() throws {
+        var (first, receiver) = (Sender(), Receiver())
+        first.send("inherited", at: 5)
+        var second = first
+        first.send("first", at: 3 * Self.jump)
+        let late = try first.run(seconds: 1, to: &receiver)
+        second.send("second", at: 2 * Self.jump)
+        try second.run(seconds: 40, to: &receiver)
+        try receiver.take(late)
+        #expect(receiver.names == ["inherited", "first", "second"] && receiver.gap?.unsentCount == 1)
+    }
+
+    @Test("Neither a deposed leader nor the remnant of a recovered group takes a route", arguments: [6, jump])
+    func remnant(index: UInt64) throws {
+        var (successor, receiver) = (Sender(), Receiver())
+        successor.send("shared", at: 5)
+        var stale = successor
+        for step: UInt64 in 0..<4 {
+            successor.send("\(step)", at: index + step)
+            try successor.run(seconds: 1, to: &receiver)
+            try stale.run(seconds: 20, to: &receiver)
+        }
+        #expect(receiver.names == ["shared", "0", "1", "2", "3"] && receiver.gap == MailMarks.Gap())
+    }
+
+    @Test("A gap is reported if a recovery keeps an uncommitted entry in the place of one whose message has arrived")
+    func uncommitted() throws {
+        var (majority, receiver) = (Sender(), Receiver())
+        majority.send("shared", at: 5)
+        var survivor = majority
+        majority.send("committed", at: 7, term: 2)
+        try majority.run(seconds: 1, to: &receiver)
+        survivor.send("uncommitted", at: 7, term: 1)
+        survivor.send("later", at: Self.jump, term: 2)
+        try survivor.run(seconds: 1, to: &receiver)
+        #expect(receiver.names == ["shared", "committed", "later"] && receiver.gap != MailMarks.Gap())
+    }
+
+    @Test("Damaged entries, receipts, marks and saved letters are refused or used, and never trap")
+    func damage() throws {
+        var (sender, receiver, random) = (Sender(), Receiver(), RandomSource(seed: 1))
+        sender.send("a", at: 1)
+        var delivery = try #require(sender.run(seconds: 1, to: &receiver).first)
+        for name in ["b", "c"] { sender.send(name, at: 2, byteCount: 3) }
+        _ = sender.mail.accept(delivery, at: LeaderTime(nanoseconds: 0))
+        delivery.refusal = "no"
+        let (mail, marks, letters) = (sender.mail, sender.mail.marks, sender.mail.encodedLetters)
+        var receipt: [UInt8] = []
+        receipt.put(receiver.mail.inboxes[0].receipt)
+        #expect(try Mail(MailMarks(decoding: marks.encoded[...]), letters: letters[...]).digest == mail.digest)
+
+        func use(_ mail: Mail) throws {
+            var (sender, receiver) = (Sender(mail: mail), Receiver(mail: mail))
+            sender.send("d", at: 3)
+            _ = (mail.digest, mail.backlog(of: ActorAddress(kind: "k", id: "a")))
+            _ = MailMarks.gaps(in: [mail.marks, marks], after: [marks])
+            try sender.run(seconds: 1, to: &receiver)
+        }
+        func apply(_ bytes: ArraySlice<UInt8>) throws {
+            var (mail, entry) = (mail, try MailEntry(command: bytes))
+            if case .confirmations(let all) = entry { for confirmation in all { mail.confirm(confirmation) } }
+            if case .delivery(var own) = entry {
+                own.fit(into: 410)
+                _ = mail.accept(own.skipped, at: LeaderTime(nanoseconds: 0))
+                entry = .delivery(own)
+            }
+            _ = entry.text
+        }
+        func hear(_ bytes: ArraySlice<UInt8>) throws {
+            var (rules, rest) = (sender.rules, ByteReader(bytes, of: "receipt"))
+            rules.ended(Self.route, .success(try rest.takeReceipt()), now: .zero)
+            _ = rules.step(mail, applied: 2, now: .seconds(60))
+        }
+        let confirmation = MailEntry.Confirmation(route: Self.route, last: marks.outboxes[0].last)
+        let readers: [([UInt8], (ArraySlice<UInt8>) throws -> Void)] = [
+            (MailEntry.delivery(delivery).command, apply), (MailEntry.confirmations([confirmation]).command, apply),
+            (receipt, hear), (marks.encoded, { try use(Mail(MailMarks(decoding: $0), letters: letters[...])) }),
+            (letters, { try use(Mail(marks, letters: $0)) }),
+        ]
+        for (bytes, read) in readers {
+            var variants = bytes.indices.map { bytes[..<$0] }
+            for start in bytes.indices {
+                var (flipped, filled) = (bytes[...], bytes[...])
+                flipped[start] ^= UInt8.random(in: 1...255, using: &random)
+                for at in bytes.indices.dropFirst(start).prefix(8) { filled[at] = 0xFF }
+                variants += [flipped, filled]
+            }
+            let usedCount = variants.count { (try? read($0)) != nil }
+            #expect(0 < usedCount && usedCount < variants.count)
+        }
+    }
+
+    @Test("A snapshot whose section is cut short, or claims any length, is refused")
+    func damagedSections() throws {
+        var sender = Sender()
+        sender.send("a", at: 1)
+        var bytes = MailSections.header
+        try MailSections.put(sender.mail.marks.encoded) { bytes += $0 }
+        #expect(try MailMarks(in: Saved(bytes)) == sender.mail.marks)
+        var variants = bytes.indices.dropFirst(8).map { Array(bytes[..<$0]) }
+        variants.append(MailSections.header + [UInt8](repeating: 0xFF, count: 8) + bytes[16...])
+        for variant in variants { #expect(throws: RaftError.self) { try MailMarks(in: Saved(variant)) } }
+    }
+
+    private final class Saved: SnapshotReader {
+        let bytes: [UInt8]
+        let manifest: SnapshotManifest
+
+        init(_ bytes: [UInt8]) throws {
+            self.bytes = bytes
+            manifest = SnapshotManifest(
+                id: SnapshotID(builder: Incarnation(rawValue: 1), number: 1), last: .zero,
+                configuration: try ClusterConfiguration(voters: [.init(id: 1, address: "a:1")]), configurationID: .zero,
+                bootstrap: 1, byteCount: UInt64(bytes.count), checksum: SnapshotChecksum.of(bytes[...], continuing: 0),
+                sessionBytes: 0)
+        }
+
+        func read(at offset: UInt64, maximumBytes: Int) -> [UInt8] {
+            Array(bytes.dropFirst(Int(offset)).prefix(maximumBytes))
+        }
+    }
+}
