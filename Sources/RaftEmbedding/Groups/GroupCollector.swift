@@ -22,7 +22,7 @@ final class GroupCollector<Machine: StateMachine>: BackupSource {
     private var hasLayout = false
     private var roll: [NodeID]?
     /// The hosts that keep each group's snapshot of one moment; empty if the groups do not depend on each other.
-    private var cut: [String: NodeID] = [:]
+    private var cut: [String: (host: NodeID, marks: MailMarks)] = [:]
     private var gaps: [String] = []
     private var saved: [String] = []
     private var deleted: [String] = []
@@ -76,7 +76,9 @@ final class GroupCollector<Machine: StateMachine>: BackupSource {
             }
         }
         guard let name = remaining?.popFirst() else { return nil }
-        if let source = cut[name] { return try begin(name, at: source, call(source, .init(.open, group: name))) }
+        if let (source, marks) = cut[name] {
+            return try begin(name, at: source, call(source, .init(.open, group: name, body: marks.encoded)))
+        }
         return try repeating("group \(name) cannot be saved") { try begin(name, attempt: $0) }
     }
 
@@ -125,10 +127,11 @@ final class GroupCollector<Machine: StateMachine>: BackupSource {
         guard let gaps = MailMarks.gaps(in: marks, after: earlier) else {
             throw RaftError(.unavailable, "messages between actors have arrived meanwhile, as after an election")
         }
-        (cut, self.gaps) = (Dictionary(uniqueKeysWithValues: leaders.map { ($0.group, $0.host) }), gaps)
+        for (leader, own) in zip(leaders, marks) { cut[leader.group] = (leader.host, own) }
+        self.gaps = gaps
     }
 
-    /// Has all leaders take a step at once. Nil if one of them is too old for it.
+    /// Has all leaders take a step at once, and returns their marks in order. Nil if one of them is too old for it.
     private func marks(
         of leaders: [(group: String, host: NodeID)], after step: HostBackupRequest.Kind, within timeout: Duration
     ) throws -> [MailMarks]? {
@@ -146,7 +149,7 @@ final class GroupCollector<Machine: StateMachine>: BackupSource {
             }
         }
         guard !answers.values.contains(where: { $0.failure?.code == .unimplemented }) else { return nil }
-        return try answers.map { place, answer in
+        return try answers.sorted { $0.key < $1.key }.map { place, answer in
             let (name, leader) = leaders[place]
             let bytes = try answer.mapError {
                 RaftError(.unavailable, "group \(name) on host \(leader): \($0.message)")

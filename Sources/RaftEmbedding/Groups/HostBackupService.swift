@@ -12,7 +12,7 @@ final class HostBackupService<Machine: StateMachine>: BackupOrigin {
     /// The snapshot that each host is reading.
     private let readings = Locked<[NodeID: SnapshotReads]>([:])
     /// The snapshots of one moment that wait until the host reads them.
-    private let cuts = Locked<[Cut: (reader: any SnapshotReader, loop: any Loop)]>([:])
+    private let cuts = Locked<[Cut: (reader: any SnapshotReader, marks: MailMarks, loop: any Loop)]>([:])
     private struct Cut: Hashable {
         let caller: NodeID
         let group: String
@@ -106,7 +106,7 @@ final class HostBackupService<Machine: StateMachine>: BackupOrigin {
             case .pause:
                 try receiver(of: request.group).pause { reply($0.map(\.encoded).mapError { RPCStatus($0) }) }
             case .cut: try cut(request.group, for: caller, reply)
-            case .open: try openCut(of: request.group, for: caller, reply)
+            case .open: try openCut(of: request.group, with: request.body, for: caller, reply)
             case nil: throw RPCStatus(.unimplemented, "an unknown step of a backup")
             }
         } catch {
@@ -166,7 +166,7 @@ final class HostBackupService<Machine: StateMachine>: BackupOrigin {
             do {
                 let reader = try group.snapshots.reader(of: built.get().id)
                 let marks = try MailMarks(in: reader)
-                cuts.withLock { $0[key] = (reader, group.reads) }
+                cuts.withLock { $0[key] = (reader, marks, group.reads) }
                 // The caller may never come back.
                 host.loop.after(
                     .seconds(6 * 3600),
@@ -182,10 +182,13 @@ final class HostBackupService<Machine: StateMachine>: BackupOrigin {
         try receiver(of: name).saveAndResume { built in group.reads.post(Block { keep(built) }) }
     }
 
-    private func openCut(of name: String, for caller: NodeID, _ reply: @escaping Reply) throws(RPCStatus) {
-        guard let (reader, loop) = cuts.withLock({ $0.removeValue(forKey: Cut(caller: caller, group: name)) }) else {
-            throw RPCStatus(.notFound, "its snapshot is gone")
-        }
+    /// - Parameter checked: the marks that the caller has accepted. A late call of an earlier attempt may have replaced them.
+    private func openCut(
+        of name: String, with checked: [UInt8], for caller: NodeID, _ reply: @escaping Reply
+    ) throws(RPCStatus) {
+        let key = Cut(caller: caller, group: name)
+        guard let (reader, marks, loop) = cuts.withLock({ $0.removeValue(forKey: key) }), marks.encoded == checked
+        else { throw RPCStatus(.notFound, "its snapshot is gone") }
         readings.withLock { $0[caller] = SnapshotReads(reader, on: loop) }
         read(ReadSnapshotRequest(id: reader.manifest.id, offset: 0), for: caller, reply)
     }
