@@ -61,6 +61,7 @@ struct SeedRun: Hashable, Sendable {
         case .hosts: try HostSimulation(seed: seed, onLine: onLine).run()
         case .repairs: try RepairSimulation(seed: seed, onLine: onLine).run()
         case .traps: try TrapSimulation(seed: seed, onLine: onLine).run()
+        case .messages: try MailSimulation(seed: seed, onLine: onLine).run()
         default: try PlacementSimulation(seed: seed, onLine: onLine).run()
         }
     }

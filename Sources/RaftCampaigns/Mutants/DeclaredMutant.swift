@@ -43,7 +43,32 @@ package struct DeclaredMutant: Sendable, Hashable {
         all.first { $0.number == wanted || $0.name == wanted }
     }
 
-    package static let all = ofRaft + ofAddedRules + ofApplications + ofHosts + ofRepairs + ofTraps
+    package static let all = ofRaft + ofAddedRules + ofApplications + ofHosts + ofRepairs + ofTraps + ofMessages
+
+    private static let ofMessages: [DeclaredMutant] = [
+        .init(
+            "76.1", "repeated-letter-applied", "A message between actors is applied each time that it arrives",
+            from: "the rule for messages", in: "RaftApplication/Mail/Mail", profile: .messages),
+        .init(
+            "76.2", "early-letter-applied", "A message is applied although the one before it is missing",
+            from: "the rule for messages", in: "RaftApplication/Mail/Mail", profile: .messages),
+        .init(
+            "76.3", "letters-ordered-by-number", "Messages after a recovery are mistaken for repetitions",
+            from: "the rule for messages", in: "RaftApplication/Mail/MailEntry", profile: .messages),
+        .init(
+            "76.4", "lower-generation-repeats", "Messages after a second recovery are mistaken for repetitions",
+            from: "the rule for messages", in: "RaftApplication/Mail/MailEntry", profile: .messages),
+        .init(
+            "76.5", "any-cut-is-a-backup", "A backup takes snapshots that are not one moment",
+            from: "the rule for backups of actors", in: "RaftApplication/Mail/MailMarks", profile: .messages),
+        .init(
+            "76.6", "forgets-during-backup", "A paused group forgets messages, and the backup does not look for that",
+            from: "the rule for backups of actors", in: "RaftApplication/Mail/Courier",
+            "RaftApplication/Mail/MailMarks", profile: .messages),
+        .init(
+            "76.7", "reply-ignores-version", "A reply is applied before its group has the version that it needs",
+            from: "the rule for messages", in: "RaftApplication/Mail/MailDesk", profile: .messages),
+    ]
 
     private static let ofTraps: [DeclaredMutant] = [
         .init(

@@ -1,0 +1,107 @@
+/// What the clients of a ``MailSimulation`` have ordered. It judges the accounts by what they have written down, and knows
+/// nothing of routes, positions or receipts.
+struct BankLedger {
+    struct Transfer {
+        let sender: String
+        let order: BankAccount.Order
+        var isAcknowledged = false
+        /// Whether a recovery of one of its two groups may have harmed it.
+        var isExposed = false
+
+        var groups: Set<Int> { [SimulatedBank.group(of: sender), SimulatedBank.group(of: order.receiver)] }
+    }
+
+    /// By their numbers.
+    private(set) var transfers: [Transfer] = []
+    private(set) var hasRecovered = false
+    private var hasRestored = false
+    /// The accounts whose credits may be held after a trap.
+    private var trapped: Set<String> = []
+
+    mutating func order(_ kind: BankAccount.Order.Kind, from sender: String, to receiver: String, amount: Int)
+        -> BankAccount.Order
+    {
+        let order = BankAccount.Order(number: transfers.count, kind: kind, receiver: receiver, amount: amount)
+        transfers.append(Transfer(sender: sender, order: order))
+        if kind == .trapping { trapped.insert(receiver) }
+        return order
+    }
+
+    mutating func acknowledge(_ number: Int) { transfers[number].isAcknowledged = true }
+
+    /// - Parameter earlier: the ledger when the backup began. What was acknowledged later may be missing.
+    mutating func restore(_ earlier: BankLedger) {
+        hasRestored = true
+        for at in transfers.indices {
+            transfers[at].isAcknowledged = at < earlier.transfers.count && earlier.transfers[at].isAcknowledged
+        }
+    }
+
+    mutating func recover(group: Int) {
+        hasRecovered = true
+        for at in transfers.indices where transfers[at].groups.contains(group) { transfers[at].isExposed = true }
+    }
+
+    /// Judges the accounts when no message is under way.
+    ///
+    /// - Parameter gaps: the groups that report a gap.
+    func audit(_ accounts: [String: BankAccount], gaps: Set<Int>) throws(Violation) {
+        let total = accounts.values.reduce(0) { $0 + $1.balance }
+        let invariant = hasRecovered ? "M3" : hasRestored ? "M2" : "M1"
+        guard hasRecovered || total == 0 else {
+            throw Violation(invariant: invariant, text: "the total of all money is off by \(total)")
+        }
+        guard hasRecovered || gaps.isEmpty else {
+            throw Violation(invariant: "M3", text: "the groups \(gaps.sorted()) report a gap without a recovery")
+        }
+        let ids = SimulatedBank.accounts.joined()
+        for id in ids {
+            let own = accounts[id] ?? BankAccount()
+            if let number = own.premature.first {
+                throw Violation(invariant: "M5", text: "\(id) has applied a message of transfer \(number) too early")
+            }
+            guard Set(own.credited).count == own.credited.count,
+                own.credited.allSatisfy({ transfers[$0].order.receiver == id })
+            else { throw Violation(invariant: invariant, text: "\(id) has got a transfer twice, or another's") }
+            for other in ids {
+                let pair = transfers.filter { $0.sender == id && $0.order.receiver == other }
+                let (safe, receiver) = (pair.filter { !$0.isExposed }, accounts[other] ?? BankAccount())
+                let sent = Set(own.sent)
+                if let lost = safe.first(where: { $0.isAcknowledged && !sent.contains($0.order.number) }) {
+                    throw Violation(invariant: invariant, text: "acknowledged transfer \(lost.order.number) is gone")
+                }
+                if let fault = fault(in: safe, own, receiver) {
+                    throw Violation(invariant: invariant, text: "from \(id) to \(other), \(fault)")
+                }
+                if let fault = fault(in: pair, own, receiver), pair[0].groups.isDisjoint(with: gaps) {
+                    throw Violation(invariant: "M3", text: "no gap is reported, but from \(id) to \(other), \(fault)")
+                }
+            }
+        }
+    }
+
+    /// Each transfer that was sent must be credited or returned, once and in order.
+    private func fault(in pair: [Transfer], _ sender: BankAccount, _ receiver: BankAccount) -> String? {
+        let numbers = Set(pair.map(\.order.number))
+        let (sent, returned) = (sender.sent.filter(numbers.contains), sender.returned.filter(numbers.contains))
+        func isBack(_ number: Int) -> Bool {
+            let order = transfers[number].order
+            return order.kind == .unlisted || order.kind == .trapping
+                || trapped.contains(order.receiver) && returned.contains(number)
+        }
+        let due = sent.filter { !isBack($0) }
+        let lists = [
+            ("credited", receiver.credited.filter(numbers.contains), due), ("returned", returned, sent.filter(isBack)),
+            (
+                "answered", sender.answered.filter(numbers.contains),
+                due.filter { transfers[$0].order.kind == .answered }
+            ),
+        ]
+        for (verb, found, expected) in lists where found != expected {
+            let same = zip(found, expected).prefix { $0 == $1 }.count
+            return
+                "the transfers \(found.dropFirst(same).prefix(5)) were \(verb) in place of \(expected.dropFirst(same).prefix(5))"
+        }
+        return nil
+    }
+}
