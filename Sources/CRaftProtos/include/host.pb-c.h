@@ -324,7 +324,7 @@ struct  Raft__Host__V1__BackupRequest
    * Actors that send each other messages refuse 3, and need these steps, which are unknown before 0.5.0:
    * 5 pauses the messages to `group`. The answer is its marks, as in a snapshot.
    * 6 makes a snapshot, ends the pause, and keeps the snapshot for the caller. The answer is its marks.
-   * 7 begins to read that snapshot. The answer is as for 3.
+   * 7 begins to read that snapshot, if body has its marks. The answer is as for 3.
    */
   uint32_t kind;
   /*
