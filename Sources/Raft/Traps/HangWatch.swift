@@ -15,8 +15,8 @@ package final class HangWatch: Sendable {
         var finding: TrapScope.Finding?
         /// How often it was seen at the same work.
         var count = 0
-        /// The number of the note that holds it.
-        var hold: UInt64?
+        /// The numbers of the notes that hold it.
+        var holds: [UInt64] = []
 
         var isOutsideEntries: Bool { scope.isOnOneThread && finding?.entry == nil && activity != .state }
         private var activity: TrapSubject.Activity { finding?.subject.activity ?? .state }
@@ -36,6 +36,8 @@ package final class HangWatch: Sendable {
     static let endlessCount = 60
 
     let running = Locked<[ObjectIdentifier: TrapScope]>([:])
+    /// By their numbers, how often the holds of hangs were seen.
+    fileprivate let ages = Locked<[UInt64: Int]>([:])
     private let suspects = Locked<[ObjectIdentifier: Suspect]>([:])
 
     package var all: [Hang] {
@@ -72,19 +74,33 @@ package final class HangWatch: Sendable {
     }
 
     private func contain(_ suspect: inout Suspect) {
-        guard let subject = suspect.finding?.subject.after(.hang) else { return }
+        guard let subject = suspect.finding?.subject.after(suspect.count < Self.endlessCount ? .hang : .endlessHang)
+        else { return }
         let traps = suspect.scope.traps
-        if suspect.count == Self.holdCount {
+        if suspect.count == Self.holdCount || suspect.count == Self.endlessCount {
             let number = traps.ledger.drawNumber()
-            suspect.hold = number
+            suspect.holds.append(number)
             traps.send(.hold(number: number, build: traps.ledger.build, subject)) { _ in }
         }
         if suspect.count == Self.hangCount { traps.retire(because: subject.report) }
     }
 
     private func release(_ suspect: Suspect) {
-        guard let number = suspect.hold else { return }
+        guard !suspect.holds.isEmpty else { return }
         if suspect.count >= Self.hangCount { suspect.scope.traps.retire(because: nil) }
-        suspect.scope.traps.withdraw(number)
+        for number in suspect.holds { suspect.scope.traps.withdraw(number) }
+    }
+}
+
+extension TrapLedger {
+    /// Call it after each ``HangWatch/interval``; it may wait for the disk. A member can miss the end of a hang, such as
+    /// behind a snapshot. So it forgets the first hold when the second must long have come.
+    package func forgetOldHangs() {
+        let numbers = held.filter { $0.subject.failure == .hang }.map(\.number)
+        let old = hangs.ages.withLock { ages in
+            ages = Dictionary(numbers.map { ($0, (ages[$0] ?? 0) + 1) }) { first, _ in first }
+            return ages.filter { $0.value > 2 * HangWatch.endlessCount }
+        }
+        if !old.isEmpty { change { $0.removeAll { old[$0.number] != nil } } }
     }
 }

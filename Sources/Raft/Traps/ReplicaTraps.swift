@@ -200,7 +200,7 @@ package final class ReplicaTraps: @unchecked Sendable {
 
     /// Forgets the hold of a hang that has ended.
     func unlearn(_ number: UInt64) {
-        ledger.change { $0.removeAll { $0.number == number && $0.subject.failure == .hang } }
+        ledger.change { $0.removeAll { $0.number == number && [.hang, .endlessHang].contains($0.subject.failure) } }
     }
 
     func rename(_ trap: inout Trap, to subject: TrapSubject) {

@@ -43,7 +43,7 @@ package final class TrapLedger: Sendable {
     /// The trap because of which something must not run.
     func hold(of subject: TrapSubject, in cluster: String, familyLimit: Int) -> Trap? {
         let like = state.withLock { $0.traps.filter { $0.subject.activity == subject.activity && isHeld($0) } }
-        if let same = like.first(where: { $0.subject.isSame(subject) && $0.cluster == cluster }) { return same }
+        if let same = like.last(where: { $0.subject.isSame(subject) && $0.cluster == cluster }) { return same }
         let family = like.filter { !subject.family.isEmpty && $0.subject.family == subject.family }
         return Set(family.map(\.subject.key)).count >= familyLimit ? family.first : nil
     }

@@ -9,9 +9,12 @@ package struct TrapSubject: Hashable, Sendable {
     }
 
     package enum Failure: UInt8, Sendable {
-        case trap, hang
+        case trap
+        /// The code may still return.
+        case hang
         /// A lack of memory, or a kill. It may have another cause than the subject.
         case ending
+        case endlessHang
     }
 
     package var activity: Activity
@@ -54,7 +57,7 @@ package struct TrapSubject: Hashable, Sendable {
         let event =
             switch failure {
             case .trap: "the program has trapped"
-            case .hang: "the program hangs"
+            case .hang, .endlessHang: "the program hangs"
             case .ending: "the process has run out of memory or was killed"
             }
         return "\(event) in \(MemberText.escaped(text))"

@@ -36,8 +36,9 @@ extension SharedServices {
         self.traps.withLock { $0 = ledger }
         for trap in ledger.held { logger.error("\(Self.place(trap.cluster))\(trap.summary); see `raft held list`") }
         let isEnding = Locked(false)
-        every(HangWatch.interval) { [logger, loop, endsAfterHang = settings.endsAfterHang] in
+        every(HangWatch.interval) { [logger, loop, preparation, endsAfterHang = settings.endsAfterHang] in
             for hang in ledger.hangs.look() { logger.error("\(Self.place(hang.cluster))\(hang.text)") }
+            if ledger.isHolding { preparation.post(Block { ledger.forgetOldHangs() }) }
             guard endsAfterHang, let hang = ledger.hangs.endless, !isEnding.withLock({ exchange(&$0, with: true) })
             else { return }
             logger.error("\(Self.place(hang.cluster))\(hang.text); this process ends, so that it can be restarted")

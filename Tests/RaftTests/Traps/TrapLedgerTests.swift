@@ -139,16 +139,26 @@ struct TrapLedgerTests {
             }
             #expect(traps.ledger.hangs.endless != nil)
         }
-        guard case .hold(let number, let build, let subject)? = takeNotes().first else {
-            Issue.record("there was no hold")
-            return
+        var numbers: [UInt64] = []
+        for (note, code) in zip(takeNotes(), [RaftError.Code.unavailable, .invalidConfiguration]) {
+            guard case .hold(let number, let build, let subject) = note else { continue }
+            numbers.append(number)
+            other.learn(subject, number: number, build: build)
+            #expect(other.refusal(of: Self.query("ann"))?.code == code)
         }
-        other.learn(subject, number: number, build: build)
-        #expect(other.refusal(of: Self.query("ann"))?.code == .unavailable)
         _ = traps.ledger.hangs.look()
-        #expect(takeNotes() == [.withdrawal(number: number)])
-        other.unlearn(number)
+        #expect(numbers.count == 2 && takeNotes() == numbers.map { .withdrawal(number: $0) })
+        for number in numbers { other.unlearn(number) }
         #expect(other.refusal(of: Self.query("ann")) == nil)
+    }
+
+    @Test("A member that misses the end of a hang forgets its hold, unless it was endless")
+    func missedEnd() throws {
+        let traps = try start()
+        traps.learn(Self.query("ann").after(.hang), number: 1, build: "a")
+        traps.learn(Self.query("bob").after(.endlessHang), number: 2, build: "a")
+        for _ in 0...2 * HangWatch.endlessCount { traps.ledger.forgetOldHangs() }
+        #expect(traps.ledger.held.map(\.number) == [2])
     }
 
     @Test("A long batch of short queries is no hang")
