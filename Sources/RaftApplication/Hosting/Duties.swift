@@ -166,8 +166,15 @@ final class Duties<Machine: Application>: Sendable {
 
     private func act(on context: ApplicationContext<Machine>) {
         guard let term = state.withLock({ $0.rules == nil ? nil : $0.term }) else { return }
-        let (reading, now) = (clock.read(after: (context.now, term)), loop.now)
         let traps = node?.traps
+        // Outside the lock: the program's code may hang, and the node's loop needs the lock.
+        var limits: [EffectID: EffectLimits] = [:]
+        if context.effects.count > 0 {
+            for id in state.withLock({ $0.rules?.newEffects(in: context) ?? [] }) {
+                limits[id] = context.effects[id].map { Self.limits(of: $0, id, traps) }
+            }
+        }
+        let (reading, now) = (clock.read(after: (context.now, term)), loop.now)
         let (step, performer) = state.withLock { state in
             if state.rules != nil {
                 state.counts = (context.timers.count, context.timers.heldCount, context.effects.count)
@@ -176,7 +183,7 @@ final class Duties<Machine: Application>: Sendable {
             let step = state.rules?.step(
                 context, time: reading.time, isAhead: reading.offset > MemberClocks.tolerance, now: now,
                 slotCount: performer?.maximumConcurrent ?? 0, timeout: performer?.timeout ?? .zero,
-                limits: { Self.limits(of: $0, $1, traps) })
+                limits: { limits[$1] ?? EffectLimits() })
             state.failureCount += step?.stuck.count ?? 0
             return (step, performer)
         }

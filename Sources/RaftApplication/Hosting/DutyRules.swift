@@ -43,6 +43,8 @@ struct DutyRules {
     private var cursor: EffectID?
     private var running: [EffectID: (number: Int, since: Instant, limits: EffectLimits)] = [:]
     private var queues: [String: EffectQueue] = [:]
+    /// Of the effects in the queues, as far as they say more than the queue's name.
+    private var ownLimits: [EffectID: EffectLimits] = [:]
     /// No running attempt has begun earlier.
     private var earliestStart: Instant?
     private var stuckCounts: [EffectID: Int] = [:]
@@ -63,7 +65,7 @@ struct DutyRules {
     ///   - isAhead: whether `time` is ahead of the wall clocks.
     ///   - slotCount: how many effects of a queue may run at once, unless it has a limit of its own.
     ///   - timeout: after which an attempt is cancelled.
-    ///   - limits: asks the application.
+    ///   - limits: asked once for each of the ``newEffects(in:)``.
     mutating func step<Machine>(
         _ context: ApplicationContext<Machine>, time: LeaderTime, isAhead: Bool = false, now: Instant,
         slotCount: Int, timeout: Duration = .seconds(60),
@@ -73,7 +75,7 @@ struct DutyRules {
         var step = Step(stuck: abandon(before: now - patience, now: now))
         enqueue(context, limits)
         for name in queues.keys.sorted() {
-            fillSlots(of: name, context, limits, slotCount: slotCount, now: now, &step)
+            fillSlots(of: name, context, slotCount: slotCount, now: now, &step)
         }
         var wake = queues.values.compactMap { $0.nextRetry(usualSlotCount: slotCount) }.min()
         // A wake cannot be cancelled, so none is set far ahead.
@@ -118,7 +120,16 @@ struct DutyRules {
     }
 
     /// Forgets the failures of an effect that is no longer pending.
-    mutating func dropped(_ id: EffectID) { (failures[id], stuckCounts[id]) = (nil, nil) }
+    mutating func dropped(_ id: EffectID) { (failures[id], stuckCounts[id], ownLimits[id]) = (nil, nil, nil) }
+
+    /// Those that the next step puts into their queues.
+    func newEffects(in context: ApplicationContext<some Application>) -> [EffectID] {
+        Array(
+            sequence(state: cursor) { last in
+                last = context.effects.first(after: last)
+                return last
+            })
+    }
 
     private mutating func takeReport() -> [EffectID] {
         let report = Array(done.suffix(maximumReportCount))
@@ -134,21 +145,20 @@ struct DutyRules {
             let limits = limitsOf(effect, id)
             queues[limits.queue, default: EffectQueue()].append(id)
             queues[limits.queue]?.maximumConcurrent = limits.maximumConcurrent
+            if limits != EffectLimits(queue: limits.queue) { ownLimits[id] = limits }
             cursor = id
         }
     }
 
     private mutating func fillSlots<Machine>(
-        of name: String, _ context: ApplicationContext<Machine>, _ limitsOf: (Machine.Effect, EffectID) -> EffectLimits,
-        slotCount: Int, now: Instant, _ step: inout Step
+        of name: String, _ context: ApplicationContext<Machine>, slotCount: Int, now: Instant, _ step: inout Step
     ) {
         while let id = queues[name]?.next(now: now, usualSlotCount: slotCount) {
-            guard let effect = context.effects[id] else {
+            guard context.effects[id] != nil else {
                 dropped(id)
                 continue
             }
-            var limits = limitsOf(effect, id)
-            limits.queue = name
+            let limits = ownLimits[id] ?? EffectLimits(queue: name)
             let attempt = Attempt(id: id, number: (failures[id]?.count ?? 0) + 1)
             running[id] = (attempt.number, now, limits)
             queues[name]?.takeSlot(isRetry: attempt.number > 1)
