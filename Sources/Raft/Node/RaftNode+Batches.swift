@@ -49,7 +49,10 @@ extension RaftNode {
         command.session?.encode(into: &payload)
         payload += command.envelope
         payload += command.bytes
-        if let refusal = traps?.refusal(of: payload[start...], Machine.Command.self) { throw refusal }
+        // What hangs is the code that admits a client's command, which has run by now.
+        if let refusal = traps?.refusal(of: payload[start...], Machine.Command.self, ignoresHangs: true) {
+            throw refusal
+        }
         call.trace = trace(options)
         return Proposal(
             kind: command.session == nil ? .command : .sessionCommand, payload: payload, term: options.term, call: call,

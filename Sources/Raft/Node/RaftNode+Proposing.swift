@@ -191,12 +191,6 @@ extension RaftNode {
         form.using({ [handle, raises = settings.raisesClusterVersion] in handle.versionOfReaders(raises) }, body)
     }
 
-    /// Whether every member can read the commands that ``codingCommands(_:)`` has decoded so far, as clients write them.
-    package var readsClientsForm: Bool {
-        guard let form = settings.environment.dataForm else { return false }
-        return !form.isNeeded || handle.versionOfReaders(settings.raisesClusterVersion) >= .bytes
-    }
-
     /// The trace that a command belongs to, if it is sampled.
     @inline(__always)
     func trace(_ options: ProposalOptions) -> TracedCall? { hasTracer ? sampledTrace(options) : nil }

@@ -39,14 +39,19 @@ package final class ReplicaTraps: @unchecked Sendable {
     /// Why something must not run; nil if it may. Makes the subject only while anything is held.
     ///
     /// - Parameter familyLimit: after traps in so many of its family it is refused, too: the fault is not in the arguments.
-    package func refusal(of subject: @autoclosure () -> TrapSubject, familyLimit: Int = 3) -> RaftError? {
-        ledger.isHolding ? ledger.hold(of: subject(), in: cluster, familyLimit: familyLimit)?.refusal : nil
+    package func refusal(
+        of subject: @autoclosure () -> TrapSubject, familyLimit: Int = 3, ignoresHangs: Bool = false
+    ) -> RaftError? {
+        guard ledger.isHolding else { return nil }
+        return ledger.hold(of: subject(), in: cluster, familyLimit: familyLimit, ignoresHangs: ignoresHangs)?.refusal
     }
 
-    package func refusal(of bytes: ArraySlice<UInt8>, _ command: (some Any).Type) -> RaftError? {
+    package func refusal(of bytes: ArraySlice<UInt8>, _ command: (some Any).Type, ignoresHangs: Bool = false)
+        -> RaftError?
+    {
         guard ledger.isHolding else { return nil }
         let subject = TrapSubject(bytes, of: command)
-        return subject.activity == .command ? refusal(of: subject) : nil
+        return subject.activity == .command ? refusal(of: subject, ignoresHangs: ignoresHangs) : nil
     }
 
     /// - Parameters:
@@ -200,7 +205,7 @@ package final class ReplicaTraps: @unchecked Sendable {
 
     /// Forgets the hold of a hang that has ended.
     func unlearn(_ number: UInt64) {
-        ledger.change { $0.removeAll { $0.number == number && [.hang, .endlessHang].contains($0.subject.failure) } }
+        ledger.change { $0.removeAll { $0.number == number && $0.subject.isHang } }
     }
 
     func rename(_ trap: inout Trap, to subject: TrapSubject) {

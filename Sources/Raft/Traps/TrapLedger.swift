@@ -41,8 +41,9 @@ package final class TrapLedger: Sendable {
     func drawNumber() -> UInt64 { state.withLock { $0.random.next() } }
 
     /// The trap because of which something must not run.
-    func hold(of subject: TrapSubject, in cluster: String, familyLimit: Int) -> Trap? {
-        let like = state.withLock { $0.traps.filter { $0.subject.activity == subject.activity && isHeld($0) } }
+    func hold(of subject: TrapSubject, in cluster: String, familyLimit: Int, ignoresHangs: Bool = false) -> Trap? {
+        var like = state.withLock { $0.traps.filter { $0.subject.activity == subject.activity && isHeld($0) } }
+        if ignoresHangs { like.removeAll(where: \.subject.isHang) }
         if let same = like.last(where: { $0.subject.isSame(subject) && $0.cluster == cluster }) { return same }
         let family = like.filter { !subject.family.isEmpty && $0.subject.family == subject.family }
         return Set(family.map(\.subject.key)).count >= familyLimit ? family.first : nil

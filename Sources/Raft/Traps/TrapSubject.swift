@@ -52,6 +52,8 @@ package struct TrapSubject: Hashable, Sendable {
         return subject
     }
 
+    var isHang: Bool { failure == .hang || failure == .endlessHang }
+
     /// What has happened.
     var report: String {
         let event =

@@ -49,11 +49,18 @@ extension Letter {
 
 // What becomes a part of the state must not depend on the cluster's version. Every release with actors reads `Data` as bytes.
 
+extension CodedValue {
+    /// The error of an encoder may have another text on each replica.
+    fileprivate static func withoutErrorText(_ bytes: [UInt8]) -> [UInt8] {
+        bytes.first == 0xFF ? [0xFF] + "its encoder has failed, as for NaN".utf8 : bytes
+    }
+}
+
 extension ActorMessage {
     var stableBytes: [UInt8] {
         var bytes: [UInt8] = []
         DataForm.$allowsBytes.withValue(.always) { CodedValue.command(self, into: &bytes) }
-        return bytes
+        return CodedValue.withoutErrorText(bytes)
     }
 }
 
@@ -61,7 +68,7 @@ extension ActorHandler.Reply {
     var stableBytes: [UInt8] {
         var bytes: [UInt8] = []
         DataForm.$allowsBytes.withValue(.always) { encode(into: &bytes) }
-        return bytes
+        return CodedValue.withoutErrorText(bytes)
     }
 }
 

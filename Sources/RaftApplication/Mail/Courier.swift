@@ -15,6 +15,10 @@ final class Courier<Machine: Application>: Sendable {
         var counts = (waiting: 0, returned: 0, gaps: 0)
         var gaps: [MailMarks.Inbox] = []
         var warnedAt: Instant?
+        /// The undelivered letters since the last warning.
+        var unloggedCount = 0
+        var heldCount = 0
+        var checksHeldAt = Instant.zero
     }
 
     /// How long the status reports a gap.
@@ -44,6 +48,7 @@ final class Courier<Machine: Application>: Sendable {
         state.withLock { state in
             state.leadership = start.map { ($0.term, CourierRules(maximumCommandBytes: desk.maximumBytes)) }
             (state.counts, state.gaps) = ((0, start?.mail.returnedCount ?? 0, 0), [])
+            state.checksHeldAt = .zero
         }
     }
 
@@ -53,6 +58,10 @@ final class Courier<Machine: Application>: Sendable {
             (status.messageCount, status.returnedMessageCount) = (state.counts.waiting, state.counts.returned)
             status.mailProblems = [state.leadership?.rules.problem(now: now), Self.text(of: state.gaps, at: time)]
                 .compactMap { $0 }
+            guard state.heldCount > 0 else { return }
+            status.mailProblems.append(
+                "replies and undelivered messages that wait for the end of a hold: \(state.heldCount); see `raft held list`"
+            )
         }
     }
 
@@ -60,6 +69,7 @@ final class Courier<Machine: Application>: Sendable {
         guard let office = machine.office, case let mail = machine.context.mail, !mail.isEmpty else { return }
         let (now, applied, mayConfirm) = (loop.now, machine.context.entry.index, !desk.isPaused)
         report(mail, time: machine.context.now, now: now)
+        if !mail.held.isEmpty { retryHeld(mail, now: now) }
         let work = state.withLock { state -> (CourierRules.Step, Term, MailCarrier?)? in
             guard mail.waitingCount > 0, state.carrier != nil || office.holdsAllGroups,
                 let term = state.leadership?.term,
@@ -72,11 +82,26 @@ final class Courier<Machine: Application>: Sendable {
             loop.after(wake, Block { [weak self] in self?.change(in: term) { $0.woke(for: now + wake) } })
         }
         for parcel in step.parcels { send(parcel, by: carrier, in: term) }
-        for entry in step.confirmations {
-            let command = HostedCommand<Machine.Command>(.mail(.unstamped, entry), requiredVersion: 0)
-            node?.propose(command, options: ProposalOptions(term: term)) { [self] _ in
-                change(in: term) { $0.confirmed() }
-            }
+        for entry in step.confirmations { propose(entry, in: term) { [self] in change(in: term) { $0.confirmed() } } }
+    }
+
+    private func propose(_ entry: MailEntry, in term: Term, then done: @escaping @Sendable () -> Void) {
+        let command = HostedCommand<Machine.Command>(.mail(.unstamped, entry), requiredVersion: 0)
+        node?.propose(command, options: ProposalOptions(term: term)) { _ in done() }
+    }
+
+    /// Nothing tells the group that a hold has ended, so this looks regularly.
+    private func retryHeld(_ mail: Mail, now: Instant) {
+        let term = state.withLock { state -> Term? in
+            guard state.checksHeldAt <= now else { return nil }
+            state.checksHeldAt = now + .seconds(4)
+            return state.leadership?.term
+        }
+        guard let term else { return }
+        loop.after(.seconds(5), Block { [weak self] in self?.onNews(()) })
+        let traps = node?.traps
+        if mail.held.contains(where: { (try? Letter(decoding: $0.bytes[...]))?.hold(in: traps) == nil }) {
+            propose(.retry, in: term) {}
         }
     }
 
@@ -111,9 +136,12 @@ final class Courier<Machine: Application>: Sendable {
         let warnings = state.withLock { state -> [String] in
             var warnings: [String] = []
             let known = exchange(&state.counts, with: (mail.waitingCount, mail.returnedCount, mail.gapCount))
-            if mail.returnedCount > known.returned, state.warnedAt.map({ now - $0 >= .seconds(10) }) ?? true {
-                state.warnedAt = now
-                warnings.append("cannot deliver \(MemberText.escaped(mail.lastReturn))")
+            state.unloggedCount += max(mail.returnedCount - known.returned, 0)
+            state.heldCount = mail.held.count
+            if state.unloggedCount > 0, state.warnedAt.map({ now - $0 >= .seconds(10) }) ?? true {
+                let others = state.unloggedCount > 1 ? " (and \(state.unloggedCount - 1) other messages)" : ""
+                (state.warnedAt, state.unloggedCount) = (now, 0)
+                warnings.append("cannot deliver \(MemberText.escaped(mail.lastReturn))\(others)")
             }
             if mail.gapCount != known.gaps {
                 state.gaps = mail.inboxes.filter { $0.gap != MailMarks.Gap() }

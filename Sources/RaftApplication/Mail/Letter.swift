@@ -30,6 +30,19 @@ struct Letter: Sendable {
         return TrapSubject(.command, key: "\(receiver.kind)/\(held)/\(receiver.id)", text: text)
     }
 
+    /// A decoder sees only the bytes, so only letters with the same bytes are held together.
+    var decodingSubject: TrapSubject {
+        let hash = StableHash.mix(StableHash.fnv(body), StableHash.fnv(purpose == .reply ? note : []))
+        return TrapSubject(.command, key: "\(receiver.kind)/\(name) \(hash)", text: "decoding \(text)")
+    }
+
+    /// Why a leader must not propose it; nil if it may. A hang in `allows` does not count, because letters do not ask that.
+    func hold(in traps: ReplicaTraps?) -> (refusal: RaftError, isOfDecoding: Bool)? {
+        guard let traps, traps.isHolding else { return nil }
+        if let refusal = traps.refusal(of: decodingSubject) { return (refusal, true) }
+        return traps.refusal(of: subject, ignoresHangs: true).map { ($0, false) }
+    }
+
     func returned(because reason: String) -> Letter {
         Letter(
             purpose: .returned, sender: receiver, receiver: sender, name: name, body: purpose == .message ? body : [],

@@ -25,6 +25,8 @@ struct Mail: Sendable {
     private(set) var outboxes: [Outbox] = []
     private(set) var inboxes: [MailMarks.Inbox] = []
     private(set) var waitingCount = 0
+    /// Replies and returned letters that have arrived during a hold. They have no way back, so they wait for its end.
+    private(set) var held: [(group: UInt8, bytes: [UInt8])] = []
     /// The version of the service at the first message. A group with an earlier one may have members that know no letters.
     private var firstVersion: UInt32?
 
@@ -60,6 +62,14 @@ struct Mail: Sendable {
         returnedCount += 1
         lastReturn = "\(letter.text): \(reason)"
         if letter.purpose != .returned { post(letter.returned(because: reason), on: route, in: entry) }
+    }
+
+    mutating func hold(_ letter: ArraySlice<UInt8>, in group: UInt8) { held.append((group, Array(letter))) }
+
+    mutating func retryHeld(in entry: Stamp) throws(RaftError) {
+        for (group, bytes) in exchange(&held, with: []) {
+            post(try Letter(decoding: bytes[...]), on: MailRoute(source: group, destination: group), in: entry)
+        }
     }
 
     /// The entry that is being applied.
@@ -142,12 +152,16 @@ struct Mail: Sendable {
             bytes.put(entry: entry)
             bytes.put(counted: letter)
         }
+        for (group, letter) in held {
+            bytes.append(group)
+            bytes.put(counted: letter)
+        }
         return bytes
     }
 
     /// For comparing replicas and releases.
     var digest: UInt64 {
-        outboxes.lazy.flatMap(\.letters).reduce(StableHash.fnv(marks.encoded)) {
+        outboxes.lazy.flatMap(\.letters).reduce(StableHash.fnv(marks.encoded) &+ UInt64(held.count)) {
             StableHash.mix($0, StableHash.fnv($1.bytes))
         }
     }
@@ -169,7 +183,7 @@ extension Mail {
             waitingCount += outbox.letters.count
             outboxes.append(outbox)
         }
-        try rest.end()
+        while !rest.rest.isEmpty { held.append((try rest.take(UInt8.self), try rest.takeCounted())) }
     }
 }
 

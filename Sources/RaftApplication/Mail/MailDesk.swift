@@ -71,7 +71,10 @@ final class MailDesk<Machine: Application>: MailReceiver {
         guard leader?.id == id else { throw RaftError(.notLeader, "node \(id) does not lead", leader: leader) }
         let (traps, current) = (node.traps, CurrentEntry())
         let subject: @Sendable () -> TrapSubject = {
-            TrapSubject(entries[current.position][...], of: HostedCommand<OpaqueCommand>.self)
+            guard case .delivery(let own)? = try? MailEntry(command: entries[current.position][...]),
+                let letter = try? Letter(decoding: own.letter)
+            else { return TrapSubject(.command, key: "", text: "a damaged message between actors") }
+            return letter.decodingSubject
         }
         return try traps.run(subject) {
             var commands: [EncodedCommand] = []
@@ -81,9 +84,21 @@ final class MailDesk<Machine: Application>: MailReceiver {
                 guard case .delivery(var delivery) = try MailEntry(command: entry[...]) else {
                     throw RaftError(.corrupt, "a parcel holds an entry that is no message")
                 }
-                let letter = try Letter(decoding: delivery.letter)
-                var needed = letter.requiredVersion
-                var refusal = delivery.refusal ?? traps?.refusal(of: letter.subject)?.message
+                var letter = try Letter(decoding: delivery.letter)
+                var (needed, refusal) = (letter.requiredVersion, delivery.refusal)
+                if refusal == nil, let hold = letter.hold(in: traps) {
+                    // Its decoder is slow at another member, and may still return.
+                    guard hold.refusal.code != .unavailable else {
+                        guard commands.isEmpty else { break }
+                        throw hold.refusal
+                    }
+                    (refusal, delivery.isHeld) = (hold.refusal.message, true)
+                    // The sender would run the same decoder.
+                    if hold.isOfDecoding, letter.purpose == .message {
+                        letter.body = []
+                        delivery.letter = letter.encoded[...]
+                    }
+                }
                 if needed <= version, refusal == nil {
                     do { needed = try program.requiredVersion(of: letter) } catch { refusal = CodedValue.reason(error) }
                 }

@@ -60,6 +60,8 @@ struct Delivery: Sendable {
     /// Why it goes back instead of being applied. Only the leader decides that, because releases may differ.
     var refusal: String?
     var endsRound = false
+    /// Whether the refusal ends with a hold.
+    var isHeld = false
     /// Whether it takes the route from another generation of its sender. That ends the round, so it happens only once.
     var takesOver = false
     var letter: ArraySlice<UInt8>
@@ -74,7 +76,7 @@ struct Delivery: Sendable {
         guard letter.count + Self.overhead > limit, var short = try? Letter(decoding: letter) else { return }
         short.body = []
         if short.purpose != .returned {
-            short.note = []
+            (short.note, isHeld) = ([], false)
             refusal = "it has \(letter.count) bytes, the limit is \(limit - Self.overhead) (maximumCommandBytes)"
         }
         letter = short.encoded[...]
@@ -84,6 +86,7 @@ struct Delivery: Sendable {
     var skipped: Delivery {
         var own = self
         (own.refusal, own.endsRound) = ("its entry was skipped, or the program has trapped in it", true)
+        own.isHeld = true
         return own
     }
 }
@@ -98,7 +101,10 @@ enum MailEntry: Sendable {
     case delivery(Delivery)
     /// In the log of the sender, which can then forget these letters.
     case confirmations([Confirmation])
+    /// Sends the ``Mail/held`` letters again.
+    case retry
 
+    private static let retryTag: UInt8 = 0x81
     private static let confirmationsTag: UInt8 = 0x80
 
     /// Splits confirmations into entries of at most `limit` bytes.
@@ -109,6 +115,7 @@ enum MailEntry: Sendable {
 
     func encode(into bytes: inout [UInt8]) {
         switch self {
+        case .retry: bytes.append(Self.retryTag)
         case .confirmations(let all):
             bytes.append(Self.confirmationsTag)
             for confirmation in all {
@@ -117,7 +124,8 @@ enum MailEntry: Sendable {
             }
         case .delivery(let own):
             let flags: UInt8 = (own.isOldest ? 1 : 0) | (own.refusal == nil ? 0 : 2)
-            bytes.append(flags | (own.endsRound ? 4 : 0) | (own.takesOver ? 8 : 0))
+            let held: UInt8 = own.isHeld ? 16 : 0
+            bytes.append(flags | (own.endsRound ? 4 : 0) | (own.takesOver ? 8 : 0) | held)
             bytes.put(own.route)
             bytes.put(MailReceipt(origin: own.origin, last: own.previous, round: own.round))
             bytes.put(entry: own.entry)
@@ -137,7 +145,11 @@ enum MailEntry: Sendable {
             self = .confirmations(all)
             return
         }
-        guard flags < 16 else {
+        guard flags != Self.retryTag else {
+            self = .retry
+            return
+        }
+        guard flags < 32 else {
             throw RaftError(.corrupt, "kind \(flags) of entries for messages between actors needs a later release")
         }
         let (route, before, entry) = (try rest.takeRoute(), try rest.takeReceipt(), try rest.takeEntry())
@@ -145,7 +157,8 @@ enum MailEntry: Sendable {
         self = .delivery(
             Delivery(
                 route: route, origin: before.origin, round: before.round, previous: before.last, entry: entry,
-                isOldest: flags & 1 != 0, refusal: refusal, endsRound: flags & 4 != 0, takesOver: flags & 8 != 0,
+                isOldest: flags & 1 != 0, refusal: refusal, endsRound: flags & 4 != 0, isHeld: flags & 16 != 0,
+                takesOver: flags & 8 != 0,
                 letter: rest.rest))
     }
 
@@ -169,6 +182,7 @@ enum MailEntry: Sendable {
     }
 
     var text: String {
+        if case .retry = self { return "try the held replies and undelivered messages again" }
         guard case .delivery(let own) = self else { return "forget messages that other actors have received" }
         let letter = (try? Letter(decoding: own.letter))?.text ?? "a damaged message"
         return own.refusal.map { "return \(letter): \($0)" } ?? letter

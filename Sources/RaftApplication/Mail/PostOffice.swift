@@ -47,12 +47,18 @@ extension ApplicationContext {
         case .confirmations(let all):
             for confirmation in all { mail.confirm(confirmation) }
             return nil
+        case .retry:
+            let stamp = stamp
+            try mail.retryHeld(in: stamp)
+            return nil
         case .delivery(let delivery):
             let stamp = stamp
             let (isNext, receipt) = mail.accept(delivery, at: stamp.time)
             guard isNext else { return receipt }
             let letter = try Letter(decoding: delivery.letter)
-            if let reason = delivery.refusal {
+            if delivery.isHeld, letter.purpose != .message {
+                mail.hold(delivery.letter, in: delivery.route.destination)
+            } else if let reason = delivery.refusal {
                 mail.sendBack(letter, because: reason, on: delivery.route.reversed, in: stamp)
             } else {
                 try office.receive(&application, letter, delivery.route, &self)

@@ -77,7 +77,11 @@ final class GroupCollector<Machine: StateMachine>: BackupSource {
         }
         guard let name = remaining?.popFirst() else { return nil }
         if let (source, marks) = cut[name] {
-            return try begin(name, at: source, call(source, .init(.open, group: name, body: marks.encoded)))
+            let request = HostBackupRequest(.open, group: name, body: marks.encoded)
+            do { return try begin(name, at: source, call(source, request)) } catch {
+                let error = RaftError(error, or: .transport)
+                throw RaftError(error.code, "group \(name) cannot be read: \(error.message)")
+            }
         }
         return try repeating("group \(name) cannot be saved") { try begin(name, attempt: $0) }
     }
