@@ -20,9 +20,6 @@ public struct HostedApplication<Machine: Application>: StateMachine {
     package var timerCount: Int { context.timers.count }
     package var pendingEffectCount: Int { context.effects.count }
 
-    /// The messages of an actor to others that are not known to have arrived.
-    package func backlog(kind: String, id: String) -> Int { context.mail.backlog(of: ActorAddress(kind: kind, id: id)) }
-
     public static var execution: StateMachineExecution { Machine.execution }
     public static var makesSnapshots: Bool { Machine.makesSnapshots }
     public var stateDigest: UInt64? { application.stateDigest }
