@@ -28,7 +28,7 @@ struct ApplyDelayTests {
             node = try RaftNode(
                 configuration: Configuration(id: 1), machine: Runs(counts: counts), store: MemoryLogStore(),
                 transport: StageTransport(), loops: NodeLoops(loop: loop, disk: loop, apply: loop, reads: loop),
-                bootstrap: Desk<FollowerRules>.configuration([1, 2, 3]),
+                bootstrap: Desk<FollowerRules>.configuration([1, 2, 3]), seed: 1,
                 logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
             node.start { _ in }
             loop.run()
