@@ -67,17 +67,19 @@ struct MailTests {
         }
     }
 
-    @Test("A held reply outlasts a snapshot, and is delivered when it is tried again")
+    @Test("Held replies outlast a snapshot, and are tried again with the one that has trapped last")
     func held() throws {
-        let letter = Letter(
-            purpose: .reply, sender: ActorAddress(kind: "k", id: "a"), receiver: ActorAddress(kind: "k", id: "b"),
-            name: "kept", body: [])
         var (mail, receiver) = (Mail(), Receiver())
-        mail.hold(letter.encoded[...], in: 1)
+        for name in ["trapped", "b", "c"] {
+            let letter = Letter(
+                purpose: .reply, sender: ActorAddress(kind: "k", id: "a"), receiver: ActorAddress(kind: "k", id: "b"),
+                name: name, body: [])
+            mail.hold(letter.encoded[...], in: 1)
+        }
         var sender = Sender(mail: try Mail(mail.marks, letters: mail.encodedLetters[...]), applied: 2)
         try sender.mail.retryHeld(in: Mail.Stamp(id: LogID(term: 1, index: 2), time: LeaderTime(nanoseconds: 0)))
         try sender.run(seconds: 1, to: &receiver)
-        #expect(receiver.names == ["kept"] && sender.mail.held.isEmpty && sender.mail.waitingCount == 0)
+        #expect(receiver.names == ["b", "c", "trapped"] && sender.mail.held.isEmpty && sender.mail.waitingCount == 0)
     }
 
     @Test(

@@ -12,7 +12,7 @@ enum ActorBenchmark {
           messages [10000000]       processor time and memory for N messages between actors, at three host processes; needs Linux
           rate [3]                  messages and raw commands a second on three hosts, for N seconds each
           table [300]               actors beside another build and NATS, in about N seconds; needs Linux
-            --baseline PATH         this program, built with another version of the library
+            --baseline PATH         this program, built with another version of the library; for 0.4.0, without `messages`
             --nats PATH             the program of Peers/nats.go; it needs nats-server in PATH
             --actors 1000000        the actors of the large host; 0 leaves out its rows
             --port 22100            listen on the 33 ports above this one

@@ -67,7 +67,9 @@ struct Mail: Sendable {
     mutating func hold(_ letter: ArraySlice<UInt8>, in group: UInt8) { held.append((group, Array(letter))) }
 
     mutating func retryHeld(in entry: Stamp) throws(RaftError) {
-        for (group, bytes) in exchange(&held, with: []) {
+        // The first one has caused the hold. If it traps again, the others have arrived.
+        let all = exchange(&held, with: [])
+        for (group, bytes) in all.dropFirst() + all.prefix(1) {
             post(try Letter(decoding: bytes[...]), on: MailRoute(source: group, destination: group), in: entry)
         }
     }
