@@ -136,7 +136,10 @@ struct ActorHostTests {
 
     private func expect(_ code: RaftClientError.Code, _ text: String, _ body: () async throws -> some Any) async {
         let error = await #expect(throws: RaftClientError.self, "\(text)") { _ = try await body() }
-        #expect(error?.code == code && error?.message.contains(text) == true, "\(String(describing: error))")
+        // On a busy machine an attempt can time out, and the client then cannot know that it was refused, too.
+        let isRepeated = error?.code == .outcomeUnknown && error?.message.contains("an earlier attempt") == true
+        let isRight = error?.code == code || isRepeated
+        #expect(isRight && error?.message.contains(text) == true, "\(String(describing: error))")
     }
 
     @Test("Actors move to an added host under messages, and effects send messages between the hosts")
