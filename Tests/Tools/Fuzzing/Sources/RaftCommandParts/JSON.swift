@@ -1,1 +1,0 @@
-../../../../../Sources/RaftAdminTool/Output/JSON.swift
