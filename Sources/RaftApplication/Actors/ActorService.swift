@@ -53,8 +53,5 @@ extension ActorService {
 
 /// Stored data depends on this function; another one needs other names for the groups.
 func groupOfActor(_ kind: String, _ id: String, among groupCount: Int) -> Int {
-    func fnv1a(_ text: String) -> UInt64 {
-        text.utf8.reduce(0xCBF2_9CE4_8422_2325) { ($0 ^ UInt64($1)) &* 0x100_0000_01B3 }
-    }
-    return Int(StableHash.mix(fnv1a(kind), fnv1a(id)) % UInt64(groupCount))
+    Int(StableHash.mix(StableHash.fnv(kind.utf8), StableHash.fnv(id.utf8)) % UInt64(groupCount))
 }

@@ -69,12 +69,5 @@ struct PendingEffects<Effect: Codable & Sendable>: Sendable {
         )
     }
 
-    private func position(after id: EffectID) -> Int {
-        var (low, high) = (0, slots.count)
-        while low < high {
-            let middle = (low + high) / 2
-            if slots[middle].id <= id { low = middle + 1 } else { high = middle }
-        }
-        return low
-    }
+    private func position(after id: EffectID) -> Int { firstOffset(below: slots.count) { slots[$0].id > id } }
 }

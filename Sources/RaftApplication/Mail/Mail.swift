@@ -201,13 +201,3 @@ extension [Mail.Outbox] {
 extension [MailMarks.Inbox] {
     fileprivate func place(of route: MailRoute) -> Int { firstOffset(below: count) { self[$0].route >= route } }
 }
-
-/// A binary search. Returns `count` if the condition never holds.
-private func firstOffset(below count: Int, where holds: (Int) -> Bool) -> Int {
-    var (low, high) = (0, count)
-    while low < high {
-        let middle = (low + high) / 2
-        if holds(middle) { high = middle } else { low = middle + 1 }
-    }
-    return low
-}
