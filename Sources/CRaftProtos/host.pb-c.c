@@ -367,6 +367,51 @@ void   raft__host__v1__backup_request__free_unpacked
   assert(message->base.descriptor == &raft__host__v1__backup_request__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
+void   raft__host__v1__shipment__init
+                     (Raft__Host__V1__Shipment         *message)
+{
+  static const Raft__Host__V1__Shipment init_value = RAFT__HOST__V1__SHIPMENT__INIT;
+  *message = init_value;
+}
+size_t raft__host__v1__shipment__get_packed_size
+                     (const Raft__Host__V1__Shipment *message)
+{
+  assert(message->base.descriptor == &raft__host__v1__shipment__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t raft__host__v1__shipment__pack
+                     (const Raft__Host__V1__Shipment *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &raft__host__v1__shipment__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t raft__host__v1__shipment__pack_to_buffer
+                     (const Raft__Host__V1__Shipment *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &raft__host__v1__shipment__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Raft__Host__V1__Shipment *
+       raft__host__v1__shipment__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Raft__Host__V1__Shipment *)
+     protobuf_c_message_unpack (&raft__host__v1__shipment__descriptor,
+                                allocator, len, data);
+}
+void   raft__host__v1__shipment__free_unpacked
+                     (Raft__Host__V1__Shipment *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &raft__host__v1__shipment__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
 void   raft__host__v1__parcel__init
                      (Raft__Host__V1__Parcel         *message)
 {
@@ -1489,6 +1534,44 @@ const ProtobufCMessageDescriptor raft__host__v1__backup_request__descriptor =
   raft__host__v1__backup_request__field_indices_by_name,
   1,  raft__host__v1__backup_request__number_ranges,
   (ProtobufCMessageInit) raft__host__v1__backup_request__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor raft__host__v1__shipment__field_descriptors[1] =
+{
+  {
+    "parcels",
+    1,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_MESSAGE,
+    offsetof(Raft__Host__V1__Shipment, n_parcels),
+    offsetof(Raft__Host__V1__Shipment, parcels),
+    &raft__host__v1__parcel__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned raft__host__v1__shipment__field_indices_by_name[] = {
+  0,   /* field[0] = parcels */
+};
+static const ProtobufCIntRange raft__host__v1__shipment__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 1 }
+};
+const ProtobufCMessageDescriptor raft__host__v1__shipment__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "raft.host.v1.Shipment",
+  "Shipment",
+  "Raft__Host__V1__Shipment",
+  "raft.host.v1",
+  sizeof(Raft__Host__V1__Shipment),
+  1,
+  raft__host__v1__shipment__field_descriptors,
+  raft__host__v1__shipment__field_indices_by_name,
+  1,  raft__host__v1__shipment__number_ranges,
+  (ProtobufCMessageInit) raft__host__v1__shipment__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
 static const ProtobufCFieldDescriptor raft__host__v1__parcel__field_descriptors[1] =

@@ -23,6 +23,7 @@ typedef struct Raft__Host__V1__Question Raft__Host__V1__Question;
 typedef struct Raft__Host__V1__Answer Raft__Host__V1__Answer;
 typedef struct Raft__Host__V1__Memory Raft__Host__V1__Memory;
 typedef struct Raft__Host__V1__BackupRequest Raft__Host__V1__BackupRequest;
+typedef struct Raft__Host__V1__Shipment Raft__Host__V1__Shipment;
 typedef struct Raft__Host__V1__Parcel Raft__Host__V1__Parcel;
 typedef struct Raft__Host__V1__KnownGroups Raft__Host__V1__KnownGroups;
 
@@ -340,8 +341,23 @@ struct  Raft__Host__V1__BackupRequest
 
 
 /*
- * The request of method 100 in InGroup, raft.host.v1.Group/Deliver. The answer is the receipt: see docs/reference/formats.md.
+ * The request of method 100 in InGroup, raft.host.v1.Group/Deliver. The answer is a raft.client.v1.BatchResponse with the
+ * receipt of each parcel: see docs/reference/formats.md.
  */
+struct  Raft__Host__V1__Shipment
+{
+  ProtobufCMessage base;
+  /*
+   * From different groups.
+   */
+  size_t n_parcels;
+  Raft__Host__V1__Parcel **parcels;
+};
+#define RAFT__HOST__V1__SHIPMENT__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&raft__host__v1__shipment__descriptor) \
+    , 0,NULL }
+
+
 struct  Raft__Host__V1__Parcel
 {
   ProtobufCMessage base;
@@ -527,6 +543,25 @@ Raft__Host__V1__BackupRequest *
 void   raft__host__v1__backup_request__free_unpacked
                      (Raft__Host__V1__BackupRequest *message,
                       ProtobufCAllocator *allocator);
+/* Raft__Host__V1__Shipment methods */
+void   raft__host__v1__shipment__init
+                     (Raft__Host__V1__Shipment         *message);
+size_t raft__host__v1__shipment__get_packed_size
+                     (const Raft__Host__V1__Shipment   *message);
+size_t raft__host__v1__shipment__pack
+                     (const Raft__Host__V1__Shipment   *message,
+                      uint8_t             *out);
+size_t raft__host__v1__shipment__pack_to_buffer
+                     (const Raft__Host__V1__Shipment   *message,
+                      ProtobufCBuffer     *buffer);
+Raft__Host__V1__Shipment *
+       raft__host__v1__shipment__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   raft__host__v1__shipment__free_unpacked
+                     (Raft__Host__V1__Shipment *message,
+                      ProtobufCAllocator *allocator);
 /* Raft__Host__V1__Parcel methods */
 void   raft__host__v1__parcel__init
                      (Raft__Host__V1__Parcel         *message);
@@ -591,6 +626,9 @@ typedef void (*Raft__Host__V1__Memory_Closure)
 typedef void (*Raft__Host__V1__BackupRequest_Closure)
                  (const Raft__Host__V1__BackupRequest *message,
                   void *closure_data);
+typedef void (*Raft__Host__V1__Shipment_Closure)
+                 (const Raft__Host__V1__Shipment *message,
+                  void *closure_data);
 typedef void (*Raft__Host__V1__Parcel_Closure)
                  (const Raft__Host__V1__Parcel *message,
                   void *closure_data);
@@ -612,6 +650,7 @@ extern const ProtobufCMessageDescriptor raft__host__v1__question__descriptor;
 extern const ProtobufCMessageDescriptor raft__host__v1__answer__descriptor;
 extern const ProtobufCMessageDescriptor raft__host__v1__memory__descriptor;
 extern const ProtobufCMessageDescriptor raft__host__v1__backup_request__descriptor;
+extern const ProtobufCMessageDescriptor raft__host__v1__shipment__descriptor;
 extern const ProtobufCMessageDescriptor raft__host__v1__parcel__descriptor;
 extern const ProtobufCMessageDescriptor raft__host__v1__known_groups__descriptor;
 

@@ -71,12 +71,24 @@ public final class ActorHost<Service: ActorService>: Sendable {
 
     /// Takes the messages of the groups that this host leads to their receivers. Returns when the task is cancelled.
     func carryMessages() async {
-        typealias Job = (group: Int, parcel: Parcel, done: @Sendable (Result<[UInt8], RaftError>) -> Void)
-        let (jobs, queue) = AsyncStream.makeStream(of: Job.self)
-        application.setCarrier { queue.yield(($0, Parcel(entries: $1), $2)) }
+        let (departures, ready) = AsyncStream.makeStream(of: (group: Int, jobs: [ShipmentQueue.Job]).self)
+        let queues = groups.map { _ in Locked(ShipmentQueue()) }
+        application.setCarrier { group, entries, done in
+            guard queues.indices.contains(group),
+                let jobs = queues[group].withLock({ $0.add(.init(parcel: Parcel(entries: entries), done: done)) })
+            else { return }
+            ready.yield((group, jobs))
+        }
         await withDiscardingTaskGroup { tasks in
-            for await (group, parcel, done) in jobs where groups.indices.contains(group) {
-                tasks.addTask { [client = groups[group]] in done(await parcel.send(through: client.router)) }
+            for await (group, first) in departures {
+                tasks.addTask { [router = groups[group].router] in
+                    var next: [ShipmentQueue.Job]? = first
+                    while let jobs = next {
+                        let receipts = await Shipment(parcels: jobs.map(\.parcel)).send(through: router)
+                        next = queues[group].withLock { $0.ended() }
+                        for (job, receipt) in zip(jobs, receipts) { job.done(receipt) }
+                    }
+                }
             }
         }
     }

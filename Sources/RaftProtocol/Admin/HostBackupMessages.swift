@@ -42,16 +42,3 @@ package struct KnownGroups: Hashable, MappedMessage {
         field.list(&hosts, &message.hosts, &message.n_hosts)
     }
 }
-
-/// `raft.host.v1.Parcel`: messages between actors, on their way to the leader of a group.
-package struct Parcel: Hashable, MappedMessage {
-    package var entries: [[UInt8]]
-
-    package init(entries: [[UInt8]]) { self.entries = entries }
-
-    package static let format = MessageFormat(
-        raft__host__v1__parcel__init, Self(entries: []), budget: ClientMethods.unpackBudget)
-    package mutating func map(_ message: inout Raft__Host__V1__Parcel, _ field: FieldMapper) {
-        field.list(&entries, &message.entries, &message.n_entries)
-    }
-}

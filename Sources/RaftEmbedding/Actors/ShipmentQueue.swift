@@ -1,0 +1,46 @@
+/// Decides which of a host's parcels for one group travel together. Pure.
+///
+/// With 32 groups there are 1,024 routes, so most parcels have a single message, and a call for each would cost more than
+/// the message. A parcel leaves at once while few calls are under way, and otherwise with the others that wait.
+struct ShipmentQueue {
+    struct Job {
+        let parcel: Parcel
+        let done: @Sendable (Result<[UInt8], RaftError>) -> Void
+    }
+
+    private static let maximumCallCount = 2
+    /// A single parcel may be larger.
+    static let maximumShipment = (entryCount: 256, bytes: 256 << 10)
+
+    /// At most one for each route and term, because a courier waits for the end of its parcel.
+    private var waiting: [Job] = []
+    private var callCount = 0
+
+    /// Returns what leaves now; nil if the parcel waits.
+    mutating func add(_ job: Job) -> [Job]? {
+        guard callCount < Self.maximumCallCount else {
+            waiting.append(job)
+            return nil
+        }
+        callCount += 1
+        return [job]
+    }
+
+    /// Notes the end of a call, and returns what leaves in its place.
+    mutating func ended() -> [Job]? {
+        guard !waiting.isEmpty else {
+            callCount -= 1
+            return nil
+        }
+        var (count, entryCount, byteCount) = (0, 0, 0)
+        for job in waiting {
+            entryCount += job.parcel.entries.count
+            byteCount += job.parcel.entries.reduce(0) { $0 + $1.count }
+            let fits = entryCount <= Self.maximumShipment.entryCount && byteCount <= Self.maximumShipment.bytes
+            guard count == 0 || fits else { break }
+            count += 1
+        }
+        defer { waiting.removeFirst(count) }
+        return Array(waiting[..<count])
+    }
+}

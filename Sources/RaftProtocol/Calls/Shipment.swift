@@ -1,0 +1,29 @@
+internal import CProtobufC
+package import CRaftProtos
+internal import Raft
+
+/// `raft.host.v1.Shipment`: what the groups of one host send to the leader of a group.
+package struct Shipment: Hashable, MappedMessage {
+    package var parcels: [Parcel]
+
+    package init(parcels: [Parcel]) { self.parcels = parcels }
+
+    package static let format = MessageFormat(
+        raft__host__v1__shipment__init, Self(parcels: []), budget: ClientMethods.unpackBudget)
+    package mutating func map(_ message: inout Raft__Host__V1__Shipment, _ field: FieldMapper) {
+        field.messages(&parcels, &message.parcels, &message.n_parcels)
+    }
+}
+
+/// `raft.host.v1.Parcel`: messages from the actors of one group to those of another.
+package struct Parcel: Hashable, MappedMessage {
+    package var entries: [[UInt8]]
+
+    package init(entries: [[UInt8]]) { self.entries = entries }
+
+    package static let format = MessageFormat(
+        raft__host__v1__parcel__init, Self(entries: []), budget: ClientMethods.unpackBudget)
+    package mutating func map(_ message: inout Raft__Host__V1__Parcel, _ field: FieldMapper) {
+        field.list(&entries, &message.entries, &message.n_entries)
+    }
+}
