@@ -29,6 +29,8 @@ final class MailDesk<Machine: Application>: MailReceiver {
         var waiting: [(loop: any Loop, work: Block)]?
     }
 
+    private typealias Verdict = (requiredVersion: UInt32, refusal: String?)
+
     private static var longestPause: Duration { .seconds(5) }
 
     let maximumBytes: Int
@@ -36,6 +38,9 @@ final class MailDesk<Machine: Application>: MailReceiver {
     private weak let node: RaftNode<HostedApplication<Machine>>?
     private let program = Machine.self as? any HasMail.Type
     private let pauses = Locked(Pause())
+    /// The last letter of each route that took long to check. This member may hand over meanwhile, and so would each leader
+    /// in each attempt.
+    private let slowLetters = Locked<[MailRoute: (letter: [UInt8], verdict: Verdict)]>([:])
 
     init(_ node: RaftNode<HostedApplication<Machine>>, maximumBytes: Int) {
         (self.node, self.maximumBytes) = (node, maximumBytes)
@@ -64,7 +69,7 @@ final class MailDesk<Machine: Application>: MailReceiver {
         }
     }
 
-    /// Returns the entries up to the first that must wait. Each can be applied by every member.
+    /// Returns the entries up to the first that must wait, or through the first slow one. Each can be applied by every member.
     private func admit(_ entries: [[UInt8]], _ node: RaftNode<HostedApplication<Machine>>) throws -> [EncodedCommand] {
         guard let program else { throw RaftError(.invalidConfiguration, "\(Machine.self) has no actors") }
         let (id, leader, version) = node.withStatus { ($0.id, $0.leader, $0.applicationVersion) }
@@ -76,6 +81,8 @@ final class MailDesk<Machine: Application>: MailReceiver {
             else { return TrapSubject(.command, key: "", text: "a damaged message between actors") }
             return letter.decodingSubject
         }
+        let (slow, loop) = (slowLetters.withLock { $0 }, node.loop)
+        let deadline = loop.now + HangWatch.interval
         return try traps.run(subject) {
             var commands: [EncodedCommand] = []
             commands.reserveCapacity(entries.count)
@@ -99,8 +106,17 @@ final class MailDesk<Machine: Application>: MailReceiver {
                         delivery.letter = letter.encoded[...]
                     }
                 }
+                var isSlow = false
                 if needed <= version, refusal == nil {
-                    do { needed = try program.requiredVersion(of: letter) } catch { refusal = CodedValue.reason(error) }
+                    if let known = slow[delivery.route], known.letter[...] == delivery.letter {
+                        ((needed, refusal), isSlow) = (known.verdict, true)
+                    } else {
+                        (needed, refusal) = Self.check(letter, by: program)
+                        isSlow = loop.now >= deadline
+                        if isSlow {
+                            slowLetters.withLock { $0[delivery.route] = (Array(delivery.letter), (needed, refusal)) }
+                        }
+                    }
                 }
                 guard needed <= version else {
                     guard commands.isEmpty else { break }
@@ -116,8 +132,15 @@ final class MailDesk<Machine: Application>: MailReceiver {
                     bytes = MailEntry.delivery(delivery).command
                 }
                 commands.append(EncodedCommand(bytes, requiredVersion: 0, session: nil))
+                if isSlow { break }
             }
             return commands
+        }
+    }
+
+    private static func check(_ letter: Letter, by program: any HasMail.Type) -> Verdict {
+        do { return (try program.requiredVersion(of: letter), nil) } catch {
+            return (letter.requiredVersion, CodedValue.reason(error))
         }
     }
 
