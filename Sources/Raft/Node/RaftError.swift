@@ -52,7 +52,8 @@ public struct RaftError: Error, Hashable, Sendable, CustomStringConvertible {
         public static let transferFailed = Code("transferFailed")
         /// That node already leads. Nothing happened.
         public static let alreadyLeader = Code("alreadyLeader")
-        /// That node's preference is ``LeadershipPreference/never``. Nothing happened.
+        /// That node's preference is ``LeadershipPreference/never``, it is a witness, or its state was outvoted. Nothing
+        /// happened.
         public static let mayNotLead = Code("mayNotLead")
         /// Another leadership transfer is in progress. Nothing happened; try again when it has ended.
         public static let transferInProgress = Code("transferInProgress")
@@ -76,7 +77,7 @@ public struct RaftError: Error, Hashable, Sendable, CustomStringConvertible {
         public static let membershipChanged = Code("membershipChanged")
         /// Another call redirected this change, so it ends with different voters than this caller requested.
         public static let changeRedirected = Code("changeRedirected")
-        /// The node is not a member. Nothing happened.
+        /// The node is not a member. Nothing happened, unless the error's outcome says otherwise.
         public static let unknownNode = Code("unknownNode")
         /// That node is a voter, not a learner. Nothing happened.
         public static let notALearner = Code("notALearner")
@@ -84,7 +85,7 @@ public struct RaftError: Error, Hashable, Sendable, CustomStringConvertible {
         public static let notAVoter = Code("notAVoter")
         /// The change would leave no voters. Nothing happened.
         public static let emptyMembership = Code("emptyMembership")
-        /// The learner is too far behind to become a voter. Nothing happened.
+        /// The learner is too far behind to become a voter. The error's outcome says whether anything may have happened.
         public static let learnerLags = Code("learnerLags")
         /// Too few of the new voters answer. With them the cluster could no longer commit anything, or elect a leader
         /// to undo the change. Nothing happened, or the change was undone; the members are unchanged.
@@ -92,14 +93,14 @@ public struct RaftError: Error, Hashable, Sendable, CustomStringConvertible {
         /// The session does not exist: it expired, was closed, or was never registered. This attempt had no effect, but
         /// an earlier attempt of the same command may have. Register a new session.
         public static let sessionExpired = Code("sessionExpired")
-        /// The command was applied earlier, but its reply is no longer available: the client had acknowledged it, or it
-        /// exceeded the session's limits. The command is not applied again.
+        /// The reply to this command is no longer available: the client had acknowledged its number, or the command was
+        /// applied and its reply exceeded the session's limits. This attempt had no effect.
         public static let replyDropped = Code("replyDropped")
         /// A snapshot could not be built or sent. The log is kept.
         public static let snapshotFailed = Code("snapshotFailed")
         /// The data on disk is not what was written, or a command cannot be decoded.
         public static let corrupt = Code("corrupt")
-        /// The data directory belongs to another node, or is in use.
+        /// The data directory belongs to another node, is in use, is unexpectedly empty, or has been superseded.
         public static let wrongDirectory = Code("wrongDirectory")
         /// The disk failed.
         public static let storage = Code("storage")

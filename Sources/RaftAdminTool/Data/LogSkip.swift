@@ -11,7 +11,8 @@ struct LogSkip<Server: ServerData>: ParsableCommand {
 
                 Stop all members, run this command on the data directory of each, and start them again. The skipped command has \
                 no effect; its caller got an error that the outcome is unknown. The command is refused if the member has already \
-                applied the entry, because the members' states would then differ for good.
+                applied the entry, because the members' states would then differ for good. For a program's own state machine, \
+                it can tell that only from the snapshots.
 
                 \(Failure.exitCodeHelp)
                 """)

@@ -2,8 +2,8 @@ struct Group: ParsableCommand {
     static let configuration = CommandConfiguration(
         abstract: "List, create, move and delete the groups on hosts of many groups.",
         discussion: """
-            For programs that use withRaftHost. If a change ends with exit code 5, the same command completes it. For one \
-            group, `raft status`, `top`, `member`, `leader` and `snapshot` take --group.
+            For services of actors, and programs that use withRaftHost. If a change ends with exit code 5, the same command \
+            completes it. For one group, `raft status`, `top`, `member`, `leader` and `snapshot` take --group.
             """,
         subcommands: [
             GroupListCommand.self, GroupCreate.self, GroupMove.self, GroupDelete.self, GroupDrain.self,

@@ -5,7 +5,7 @@ struct MemberLeases: AsyncParsableCommand {
         discussion: """
             After hearing from a leader, and after a start, voters elect no other leader for the given time, measured by \
             their own clocks. Reads with --lease then need no messages between nodes. They may miss recent writes if a \
-            clock is off by more than a thousandth.
+            clock is off by more than `raft serve --clock-drift` allows, by default a thousandth.
 
             \(Failure.exitCodeHelp)
             """)

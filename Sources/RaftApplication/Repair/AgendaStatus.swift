@@ -28,7 +28,7 @@ package struct AgendaStatus: Sendable {
         }
         if heldTimerCount > 0 {
             lines.append(
-                "timers that are held because their entry was skipped: \(heldTimerCount); see `raft timer list`")
+                "timers that are held after a trap or a skipped entry: \(heldTimerCount); see `raft timer list`")
         }
         return lines
     }

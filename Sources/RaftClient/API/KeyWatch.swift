@@ -8,7 +8,7 @@ public enum WatchEvent: Hashable, Sendable {
     /// A key was set or deleted.
     case change(KeyChange)
     /// All changes up to and including this revision have been delivered. The first event of this kind gives the
-    /// revision at which the watch begins; later ones follow from time to time, even if nothing changes.
+    /// revision at which the watch begins; later ones follow from time to time if the revision has risen.
     case progress(revision: UInt64)
 }
 

@@ -17,7 +17,7 @@ enum ServedNode: ServedProcess {
             needs --join. Later starts need neither: the node finds the members in its data directory.
 
             The certificate, key, authorities and revocation lists are reloaded when their files change, and on SIGHUP. No \
-            restart is needed. SIGHUP also opens the file of --trace again.
+            restart is needed. SIGHUP also opens the files of --trace and --audit again.
 
             The log is written to standard error.
 

@@ -79,7 +79,8 @@ package enum SettingTable {
             ),
             Setting(
                 "--max-rejoins", .both, .integer(\.process.maximumRejoinCount, 1...10_000), needs: ["--rejoin"],
-                "Stop instead of rejoining more often than this within a day."),
+                "Stop instead of rejoining more often than this. A node counts the last day, and a host the old data that it still keeps."
+            ),
             Setting(
                 "--stop-on-eof", .both, .on { $0.stopsAtEndOfInput = true },
                 "Stop when standard input is closed, so that the node ends with the program that started it."),
@@ -131,7 +132,8 @@ package enum SettingTable {
                 "--ca", .both, .text("file") { $0.process.tls.ca = $1.text }, isRequired: true,
                 "The authority that signs the cluster's certificates."),
             Setting(
-                "--crl", .both, .file(\.process.tls.crl), default: "certificates are not checked for revocation",
+                "--crl", .both, .file(\.process.tls.crl),
+                default: "only the lists in --ca, and those that the cluster has",
                 "The authorities' revocation lists, PEM or DER."),
             Setting(
                 "--crl-policy", .both,
@@ -386,7 +388,7 @@ package enum SettingTable {
         static let settings = [
             Setting(
                 "--metrics", .both, .address { $0.process.metrics = $1 }, default: "no metrics",
-                "Serve metrics at https://HOST:PORT/metrics, for certificates of role metrics or admin."),
+                "Serve metrics at https://HOST:PORT/metrics, for certificates of role metrics, observer or admin."),
             Setting(
                 "--trace", .server, .file(\.process.keyValue.traces),
                 default: "spans are only kept in memory, for `raft put --trace`",

@@ -2,7 +2,7 @@
 public struct HostOptions: Sendable {
     /// Zones, leaders and the budgets that all groups share.
     public var configuration = HostConfiguration()
-    /// The `host:port` at which certificates of role `metrics` or `admin` get `/metrics`, in the format of Prometheus.
+    /// The `host:port` at which certificates of role `metrics`, `observer` or `admin` get `/metrics`, in the format of Prometheus.
     public var metrics: String?
     /// The path of a Unix socket for `raft health`.
     public var health: String?

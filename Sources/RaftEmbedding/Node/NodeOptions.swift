@@ -2,7 +2,7 @@
 public struct NodeOptions<Machine: StateMachine>: Sendable {
     /// Which commands and queries clients may send.
     public var clients = ClientRules<Machine>()
-    /// The `host:port` at which certificates of role `metrics` or `admin` get `/metrics`, in the format of Prometheus.
+    /// The `host:port` at which certificates of role `metrics`, `observer` or `admin` get `/metrics`, in the format of Prometheus.
     public var metrics: String?
     /// The path of a Unix socket for `raft health`.
     public var health: String?

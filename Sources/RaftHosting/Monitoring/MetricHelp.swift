@@ -60,7 +60,7 @@ enum MetricHelp {
         "raft_host_election_timeout_seconds": "On a host: the least time that its groups wait for a leader.",
         "raft_groups_moving": "On a host: the unfinished moves to it.",
         "raft_host_is_stalled":
-            "1 while a host's log completes no write, or most of its links work in only one direction.",
+            "1 while a host's log completes no write, most of its links work in only one direction, or groups of actors are lost or differ in number.",
         "raft_hosts_unreachable": "On a host: the other hosts that do not answer.",
         "raft_host_is_draining": "1 while a host hands its leaderships to others.",
         "raft_host_memory_bytes": "On a host: the memory in use for the entries of all groups.",

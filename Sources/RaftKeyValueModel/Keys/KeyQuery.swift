@@ -12,7 +12,7 @@ public struct KeyQuery: Hashable, Sendable {
     public var order: Order
     /// Whether the entries have their values. Without them, ``KeyValue/value`` is empty.
     public var includesValues: Bool
-    /// Whether the result has the number of keys in the whole range, for which each of them is visited.
+    /// Whether the result has the number of keys in the whole range.
     public var includesCount: Bool
     /// Returns only keys that were last set at one of these revisions; nil for all.
     public var revisions: ClosedRange<UInt64>?

@@ -22,7 +22,7 @@ public struct ServerConfiguration: Sendable {
     /// The address to listen on, as `host:port`. With port 0, the kernel chooses a port.
     public var listen: String
     /// The address for metrics, as `host:port`; nil for no metrics. They are served over mutual TLS to certificates of
-    /// role metrics or admin.
+    /// role metrics, observer or admin.
     public var metrics: String?
     /// The file to which the spans of traced calls are written, one JSON object in each line; nil for none. One call a second
     /// is then traced even if its client does not ask for it.

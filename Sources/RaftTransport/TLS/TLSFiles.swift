@@ -17,7 +17,7 @@ public struct TLSFiles: Hashable, Sendable {
     public var key: String
     /// The authorities whose certificates are accepted: roots, or intermediates without their root.
     public var ca: String
-    /// The authorities' revocation lists, PEM or DER; nil disables revocation checks.
+    /// The authorities' revocation lists, PEM or DER. With nil, only the lists in ``ca`` and those that the cluster has apply.
     public var crl: String?
     public var revocation: RevocationPolicy
     /// Whether a node also accepts TLS 1.2 from clients and administrators that do not support TLS 1.3. It then allows
