@@ -4,7 +4,7 @@ internal import Foundation
 
 /// The program `raft-benchmark`, with one command for each claim about performance.
 ///
-/// To add a command, create a folder beside the others, and list the command in `subcommands` and in docs/internals/testing.md.
+/// To add a command, create a folder beside the others, and list the command in `subcommands`.
 @main
 struct RaftBenchmark: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
