@@ -6,10 +6,6 @@ func call(files: TLSFiles) async throws {
     // block: try await withActorClient
 }
 
-func callByName(shop: ActorClient<Shop>, last: String?) async throws {
-    // block: let ids
-}
-
 // block: struct Order
 
 // block: struct Reminder
