@@ -1,12 +1,7 @@
 import RaftRuntime
 
 func send(_ text: String, key: String) async throws {}
-func pollSupplier(fencing term: Term) async throws {}
 
 func start(listen: String, tls: TLSFiles, members: InitialMembers) async throws {
     // block: try await withRaftNode
-}
-
-func lead(node: ApplicationNode<Reminders>) async throws {
-    // block: try await withThrowingDiscardingTaskGroup
 }

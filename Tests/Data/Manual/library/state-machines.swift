@@ -8,5 +8,4 @@ struct Counter: StateMachine {
     mutating func apply(_ command: Add, at id: LogID) -> Int { total }
 
     // block: static let makesSnapshots
-    // block: var stateDigest
 }
