@@ -9,12 +9,6 @@ struct Cart: Application, Codable {
     mutating func apply(_ command: Command, in context: inout Context) -> Int { 0 }
 }
 
-func send(_ text: String, key: String) async throws {}
-
-func start(tls: TLSFiles, hosts: [NodeID: String]) async throws {
-    // block: var clients
-}
-
 func call(tls: TLSFiles) async throws {
     // block: try await withClusterClient
 }
