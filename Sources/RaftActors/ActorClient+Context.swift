@@ -11,18 +11,18 @@ extension ActorClient {
     ///   - options: timeouts, sessions and the choice of hosts.
     /// - Throws: `RaftError.Code.invalidConfiguration` if the file or its certificate is missing or wrong.
     public convenience init(context: String? = nil, options: Options = Options()) throws(RaftError) {
-        let (cluster, files): (ClusterContext, TLSFiles)
-        do throws(Failure) {
-            cluster = try .ofService(at: ClusterContext.path(context))
-            files = try cluster.tls(.client).files
-        } catch {
+        let cluster: ClusterContext
+        do throws(Failure) { cluster = try .ofService(at: ClusterContext.path(context)) } catch {
             throw RaftError(.invalidConfiguration, error.message)
         }
-        try self.init(endpoints: cluster.endpoints, tls: files, options: options) { () throws(RaftError) in
-            do throws(Failure) { return try cluster.tls(.admin).context } catch {
+        @Sendable func tls(_ role: Role) throws(RaftError) -> TLSContext {
+            do throws(Failure) { return try cluster.tls(role).context } catch {
                 throw RaftError(.invalidConfiguration, error.message)
             }
         }
+        try self.init(
+            endpoints: cluster.endpoints, options: options, client: { () throws(RaftError) in try tls(.client) },
+            administrator: { () throws(RaftError) in try tls(.admin) })
     }
 }
 

@@ -5,8 +5,8 @@ struct ActorList<Program: ActorProgram>: AsyncParsableCommand {
         CommandConfiguration(
             commandName: "list", abstract: "List the kinds of actors, or the ids of one kind.",
             discussion: """
-                The ids are in the order of their bytes, one in each line. A backslash is written as \\\\, and each byte of an \
-                invisible character as \\xNN. Needs the context's admin certificate, and is audited.
+                The ids are in the order of their bytes, one in each line. Each byte of an invisible character is written \
+                as \\xNN; `-o json` has the exact ids. Needs the context's admin certificate, and is audited.
 
                 \(Failure.exitCodeHelp)
                 """)
@@ -49,7 +49,7 @@ struct ActorList<Program: ActorProgram>: AsyncParsableCommand {
             return (json.text + "\n", nil)
         }
         return (
-            page.ids.map { ByteText.shown(Array($0.utf8)) + "\n" }.joined(),
+            page.ids.map { ByteText.shown(Array($0.utf8), keepingBackslash: true) + "\n" }.joined(),
             page.hasMore ? "\(page.ids.count) of \(count) are shown; see --limit and --after" : nil
         )
     }

@@ -52,11 +52,13 @@ struct ActorSend<Program: ActorProgram>: AsyncParsableCommand {
             throw Failure(.usage, "standard input is not UTF-8, so it is no JSON")
         }
         let context = try options.loadContext()
+        let tls = try context.tls(.client).context
         var settings = ActorClient<Program>.Options()
         settings.timeout = options.timeout.duration
-        let reply = try await withActorClient(
-            Program.self, endpoints: context.endpoints, tls: try context.tls(.client).files, options: settings
-        ) { try await call($0.actor(kind: kind, id), with: fields) }
+        let client = try ActorClient<Program>(
+            endpoints: context.endpoints, options: settings, client: { tls }, administrator: { tls })
+        let send = { (client: ActorClient<Program>) in try await call(client.actor(kind: kind, id), with: fields) }
+        let reply = try await withClosing(client, send) { await client.close() }
         return (options.output == .json ? JSON.object([.init("reply", .verbatim(reply))]).text : reply) + "\n"
     }
 

@@ -91,7 +91,7 @@ struct ActorCommandTests {
                     try await hosts.list("book", "--after", "b", "--limit", "2") == (
                         "b10\nb11\n", "2 of 73 are shown; see --limit and --after"
                     ))
-                #expect(try await hosts.list("book", "--after", "z") == ("z\\x0a\\x1b[2J\\\\\n\u{E9}\n", nil))
+                #expect(try await hosts.list("book", "--after", "z") == ("z\\x0a\\x1b[2J\\\n\u{E9}\n", nil))
                 #expect(
                     try await hosts.list("book", "--after", "z", "--limit", "1", "-o", "json").text
                         == #"{"kind":"book","count":73,"ids":["z\n\u001b[2J\\"],"more":true}"# + "\n")
@@ -102,6 +102,31 @@ struct ActorCommandTests {
                         shelf  0       -                -
 
                         """)
+            }
+        }
+    }
+
+    @Test("The clients of a context file do not trust a host that the list beside its authority revokes")
+    func revokedHost() async throws {
+        let hosts = try LibraryHosts(in: directory.path)
+        try await hosts.run { _ in
+            let (path, authority) = (hosts.layout.contextFile, hosts.files("ca"))
+            let write = { (timeout: Duration) in
+                try await withActorClient(Library.self, context: path) {
+                    _ = try await $0.actor(Book.self, "emma").send(Book.Write(text: ""), timeout: timeout)
+                }
+            }
+            try await write(patience)
+            _ = try CertificateAuthority(certificate: authority.certificate, key: authority.key)
+                .revoke([hosts.files("node-1").certificate], in: hosts.layout.directory + "/certificates/crl.pem")
+            let send = try ActorSend<Library>.parse([
+                "book", "emma", "write", #"{"text":""}"#, "--context", path, "--timeout", "5s",
+            ])
+            for call in [{ try await write(.seconds(5)) }, { _ = try await send.result() }] {
+                try await eventually("a refusal that names the revocation", limit: patience) {
+                    let error = await #expect(throws: (any Error).self) { try await call() }
+                    return error.map { "\($0)".contains("revoked") && "\($0)".contains(", serial ") } ?? true
+                }
             }
         }
     }

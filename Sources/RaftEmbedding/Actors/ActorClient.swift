@@ -15,16 +15,18 @@ public final class ActorClient<Service: ActorService>: Sendable {
     ///
     /// The parameters and errors are those of ``ClusterClient/init(endpoints:tls:options:)``. Any one host is enough.
     public convenience init(endpoints: [String], tls: TLSFiles, options: Options = Options()) throws(RaftError) {
-        try self.init(endpoints: endpoints, tls: tls, options: options) { () throws(RaftError) in try TLSContext(tls) }
+        let read: @Sendable () throws(RaftError) -> TLSContext = { () throws(RaftError) in try TLSContext(tls) }
+        try self.init(endpoints: endpoints, options: options, client: read, administrator: read)
     }
 
     /// - Parameter administrator: reads the certificate for lists, once one is asked for.
     package init(
-        endpoints: [String], tls: TLSFiles, options: Options,
+        endpoints: [String], options: Options, client: () throws(RaftError) -> TLSContext,
         administrator: @escaping @Sendable () throws(RaftError) -> TLSContext
     ) throws(RaftError) {
         let layout = try GroupLayout(of: Service.self)
-        hosts = try ClusterClient(endpoints: endpoints, tls: tls, options: options)
+        try CallRouter.check(endpoints: endpoints)
+        hosts = ClusterClient(checked: endpoints, tls: try client(), options: options)
         groups = layout.names.map(hosts.group)
         inspector = ActorInspector(layout) { () throws(RaftError) in
             CallRouter(inspecting: endpoints, tls: try administrator(), timeout: options.timeout)

@@ -31,12 +31,15 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
     ///   without endpoints.
     public convenience init(endpoints: [String], tls: TLSFiles, options: Options = Options()) throws(RaftError) {
         try CallRouter.check(endpoints: endpoints)
+        self.init(checked: endpoints, tls: try TLSContext(tls), options: options)
+    }
+
+    convenience init(checked endpoints: [String], tls: TLSContext, options: Options) {
         var all = RaftClientOptions()
         (all.timeout, all.usesSessions, all.spreadsReads) = (
             options.timeout, options.usesSessions, options.spreadsReads
         )
         all.reloadsCertificates = true
-        let tls = try TLSContext(tls)
         self.init { [all] in CallRouter(endpoints: endpoints, tls: tls, options: all) }
     }
 

@@ -205,7 +205,7 @@ final class TrustStore: @unchecked Sendable {
             default: nil
             }
         let shown =
-            "certificate \(certificate.subject) (issuer \(certificate.issuer), SHA-256 \(certificate.fingerprint))"
+            "certificate \(certificate.subject) (issuer \(certificate.issuer), serial \(certificate.serial), SHA-256 \(certificate.fingerprint))"
         return Refusal(
             code: code, text: "\(shown): \(reason)" + (advice.map { ": \($0)" } ?? ""), issuer: certificate.issuer)
     }
