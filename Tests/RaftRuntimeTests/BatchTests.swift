@@ -238,7 +238,8 @@ struct BatchTests {
             #expect(answers.results[0] == .success([2]) && answers.results[2] == .success([0]))
         }
         let audit = try String(contentsOfFile: lab.directory.file("audit-1"), encoding: .utf8)
-        #expect(audit.contains("may not send this command") && audit.contains("may not ask this tally/marks"))
+        #expect(audit.contains(#"may not send this command: message mark to tally \"secret\""#))
+        #expect(audit.contains("may not ask this tally/marks"))
     }
 
     @Test("A trap is held for the one call that caused it, and the others may be repeated")

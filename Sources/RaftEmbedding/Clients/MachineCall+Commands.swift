@@ -59,7 +59,7 @@ extension MachineCall {
         let command = try reading("command") { try Machine.Command(decoding: request.command) }
         if let reason = service.rules.check?(group, command) { throw RPCStatus(refusing: reason) }
         guard service.isForHosts || service.rules.allowsCommand?(group, command, call.principal) == true else {
-            throw denial("send this command")
+            throw denial("send this command", detail: TrapSubject(request.command, of: Machine.Command.self).text)
         }
         return EncodedCommand(
             try encode(command, decodedFrom: request.command), requiredVersion: command.requiredVersion,

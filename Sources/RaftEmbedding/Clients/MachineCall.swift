@@ -34,9 +34,10 @@ final class MachineCall<Machine: StateMachine>: Sendable {
         }
     }
 
-    func denial(_ action: String) -> RPCStatus {
+    /// - Parameter detail: only for the audit log.
+    func denial(_ action: String, detail: String? = nil) -> RPCStatus {
         let action = group.isEmpty ? action : "\(action) in group \(group)"
-        service.audit.recordRefusal(of: call.principal, "may not \(action)")
+        service.audit.recordRefusal(of: call.principal, "may not \(action)" + (detail.map { ": \($0)" } ?? ""))
         return RPCStatus(RaftError(.notAuthorized, "\(call.principal) may not \(action)"))
     }
 }

@@ -38,7 +38,9 @@ final class GroupService<Node: ServingNode>: Sendable {
             table.register(method) {
                 $0.fail(
                     RPCStatus(
-                        refusing: "this is a host of many groups; name one with --group, or run `raft group list`"))
+                        refusing:
+                            "this is a host of many groups; name one with --group. `raft group list` shows all, and `raft group backup` saves them"
+                    ))
             }
         }
         table.onRefusal = shared.audit.recordRefusal(of:_:)

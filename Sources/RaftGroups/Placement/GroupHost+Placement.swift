@@ -137,6 +137,12 @@ extension GroupHost {
         } else if !isFounder {
             // A lower host has answered during the survey, and may be about to create them.
             guard isPlanner else { return true }
+            // Just after their starts, the lowest host may not plan because its last beat names unreachable hosts.
+            let lowest = connections.sortedPeers.first { $0.id < id }
+            if let lowest, let beat = lowest.beat, beat.isStalled || !beat.unreachable.isEmpty {
+                tell("waiting until host \(lowest.id) reaches all others: no host has the groups of actors")
+                return true
+            }
             tell(
                 "no host has the groups of actors; bring their disks back, or restore a backup. For a new service, start the host with the lowest id with bootstrap",
                 isProblem: true)
