@@ -47,6 +47,12 @@ public struct ActorReference<Service: ActorService, Target: ReplicatedActor>: Se
                 throw RaftClientError(output.refusal == nil ? .outcomeUnknown : .refused, error.message)
             }
         } catch {
+            var error = error
+            // A hold refuses the message before its key is looked up.
+            if key != nil, error.code == .refused, error.message.contains(Trap.remedy) {
+                error = RaftClientError(
+                    .outcomeUnknown, "an earlier message with this key may have been applied; \(error.message)")
+            }
             throw error.about(ActorNames.message(Message.name, to: Target.kind, id))
         }
     }
