@@ -1536,7 +1536,7 @@ const ProtobufCMessageDescriptor raft__host__v1__backup_request__descriptor =
   (ProtobufCMessageInit) raft__host__v1__backup_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__host__v1__shipment__field_descriptors[1] =
+static const ProtobufCFieldDescriptor raft__host__v1__shipment__field_descriptors[2] =
 {
   {
     "parcels",
@@ -1550,14 +1550,28 @@ static const ProtobufCFieldDescriptor raft__host__v1__shipment__field_descriptor
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "forwards",
+    11,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__Shipment, forwards),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__host__v1__shipment__field_indices_by_name[] = {
+  1,   /* field[1] = forwards */
   0,   /* field[0] = parcels */
 };
-static const ProtobufCIntRange raft__host__v1__shipment__number_ranges[1 + 1] =
+static const ProtobufCIntRange raft__host__v1__shipment__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 0, 1 }
+  { 11, 1 },
+  { 0, 2 }
 };
 const ProtobufCMessageDescriptor raft__host__v1__shipment__descriptor =
 {
@@ -1567,10 +1581,10 @@ const ProtobufCMessageDescriptor raft__host__v1__shipment__descriptor =
   "Raft__Host__V1__Shipment",
   "raft.host.v1",
   sizeof(Raft__Host__V1__Shipment),
-  1,
+  2,
   raft__host__v1__shipment__field_descriptors,
   raft__host__v1__shipment__field_indices_by_name,
-  1,  raft__host__v1__shipment__number_ranges,
+  2,  raft__host__v1__shipment__number_ranges,
   (ProtobufCMessageInit) raft__host__v1__shipment__init,
   NULL,NULL,NULL    /* reserved[123] */
 };

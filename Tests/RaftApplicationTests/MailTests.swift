@@ -18,10 +18,11 @@ struct MailTests {
         var now = Instant.zero
 
         mutating func send(
-            _ name: String, at index: UInt64, term: Term = 1, byteCount: Int = 0, on route: MailRoute = route
+            _ name: String, at index: UInt64, term: Term = 1, byteCount: Int = 0, on route: MailRoute = route,
+            from id: String = "a"
         ) {
             let letter = Letter(
-                purpose: .message, sender: ActorAddress(kind: "k", id: "a"), receiver: ActorAddress(kind: "k", id: "b"),
+                purpose: .message, sender: ActorAddress(kind: "k", id: id), receiver: ActorAddress(kind: "k", id: "b"),
                 name: name, body: ArraySlice(repeating: 0, count: byteCount))
             let stamp = Mail.Stamp(id: LogID(term: term, index: LogIndex(index)), time: LeaderTime(nanoseconds: 0))
             mail.send(letter, on: route, in: stamp, version: 0)
@@ -98,6 +99,75 @@ struct MailTests {
         sender.mail.confirm(.init(route: Self.route, last: sender.mail.outboxes[1].position(at: 0)))
         sender.send("next", at: 3)
         #expect(sender.mail.outboxes.map(\.letters.count) == [1, count, 1] && sender.mail.returnedCount == 1)
+    }
+
+    @Test("A route that a flood has filled is reported, and takes a limited number of messages from other actors")
+    func flood() throws {
+        var sender = Sender()
+        let limit = Mail.maximumBacklog.count
+        for _ in 0...limit { sender.send("flood", at: 1) }
+        _ = sender.rules.step(sender.mail, applied: 1, now: .zero)
+        #expect(sender.rules.problem(now: .zero)?.hasPrefix("\(limit) messages") == true)
+        for _ in 0..<21 { sender.send("other", at: 2, from: "ab") }
+        #expect(sender.mail.returnedCount == 2 && sender.mail.outboxes[Self.route]?.letters.count == limit + 20)
+        for id in 0..<100 { sender.send("many", at: 3, byteCount: 1 << 20, from: "\(id)") }
+        let byteCount = try #require(sender.mail.outboxes[Self.route]).byteCount
+        #expect(byteCount > Mail.maximumBacklog.bytes && byteCount < Mail.maximumBacklog.bytes / 10 * 11 + (2 << 20))
+    }
+
+    @Test("An actor whose held replies have reached the limit can ask for no more, and the others can")
+    func fullHold() {
+        var mail = Mail()
+        let (held, other) = (ActorAddress(kind: "k", id: "a"), ActorAddress(kind: "k", id: "b"))
+        let body = ArraySlice<UInt8>(repeating: 0, count: 1 << 20)
+        let reply = Letter(purpose: .reply, sender: other, receiver: held, name: "r", body: body).encoded
+        func isReturned(from sender: ActorAddress) -> Bool {
+            let letter = Letter(purpose: .message, sender: sender, receiver: other, name: "m", body: [], note: [114])
+            let (count, stamp) = (mail.returnedCount, Mail.Stamp(id: LogID(term: 1, index: 1), time: .unstamped))
+            mail.send(letter, on: Self.route, in: stamp, version: 0)
+            return mail.returnedCount > count
+        }
+        for _ in 0..<Mail.maximumBacklog.bytes / body.count { mail.hold(reply[...], in: 0) }
+        #expect(mail.backlog(of: held) == 64)
+        #expect([held, other].map(isReturned) == [true, false])
+        mail.dropHeld()
+        #expect(!isReturned(from: held))
+    }
+
+    @Test("A message that no entry can hold goes back at once, and takes no room from those behind it")
+    func hugeMessage() throws {
+        var (sender, receiver) = (Sender(), Receiver())
+        sender.send("huge", at: 1, byteCount: Mail.maximumBacklog.bytes)
+        sender.send("small", at: 2)
+        #expect(sender.mail.returnedCount == 1 && sender.mail.outboxes.allSatisfy { $0.byteCount < 1000 })
+        let sent = try sender.run(seconds: 1, to: &receiver).filter { $0.route == Self.route }
+        #expect(try sent.map { try Letter(decoding: $0.letter).name } == ["small"])
+    }
+
+    @Test("Parcels begin small, and follow the number of messages that the receiver takes")
+    func parcelSizes() throws {
+        var (sender, receiver) = (Sender(), Receiver())
+        for index in 1...2000 as ClosedRange<UInt64> { sender.send("m", at: index) }
+        func size(taking count: Int) throws -> Int {
+            let parcel = try #require(sender.rules.step(sender.mail, applied: 2000, now: .zero).parcels.first)
+            let receipt = try receiver.take(Array(parcel.deliveries.prefix(count)))
+            sender.rules.ended(parcel.route, .success(receipt), now: .zero)
+            return parcel.deliveries.count
+        }
+        #expect(try (1...7).map { _ in try size(taking: .max) } == [8, 16, 32, 64, 128, 256, 256])
+        #expect(try [6, 6, 1, 1].map(size) == [256, 12, 12, 8])
+        #expect(receiver.names.count == 774)
+    }
+
+    @Test("A leader takes fewer messages of a parcel if they are slow, but always one")
+    func pace() {
+        let now = Locked(Instant.zero)
+        let pace = LetterPace { now.withLock { $0 } }
+        let limits = [Duration.microseconds(50), .microseconds(4500), .seconds(2), .microseconds(50)].map { time in
+            for _ in 0..<500 { pace.measure { now.withLock { $0 += time } } }
+            return min(pace.limit, CourierRules.maximumParcel.count)
+        }
+        #expect(limits == [256, 6, 1, 256])
     }
 
     @Test("Confirmations of many routes are split into entries that fit")

@@ -1,13 +1,17 @@
+import Dispatch
 import RaftGroups
 import RaftRuntime
 import RaftStorage
 import TestSupport
 import Testing
 
+@testable import RaftApplication
+@testable import RaftEmbedding
+
 /// One of a ring of actors that pass batons on for ever. A lost message ends a baton's run, and a repeated one is a fault.
 private struct Runner: ReplicatedActor, Equatable {
     static let kind = "runner"
-    static let messages: [any ActorMessage<Self>.Type] = [Pass.self]
+    static let messages: [any ActorMessage<Self>.Type] = [Pass.self, Stall.self]
     static let queries: [any ActorQuery<Self>.Type] = [Look.self]
     static let ring = 0..<8
 
@@ -26,6 +30,12 @@ private struct Pass: ActorMessage {
         runner.laps[baton] += 1
         context.send(Pass(baton: baton, step: step + 1), to: "\((baton + step + 1) % Runner.ring.count)")
     }
+}
+
+private struct Stall: ActorMessage {
+    static let name = "stall"
+    static let end = DispatchSemaphore(value: 0)
+    func apply(to runner: inout Runner) { Self.end.wait() }
 }
 
 private struct Look: ActorQuery {
@@ -55,10 +65,13 @@ struct ActorBackupTests {
     private func address(_ id: NodeID) -> String { "\(ip):2500\(id)" }
 
     private func host<Value: Sendable>(
-        _ id: NodeID, isRestored: Bool = false, _ body: @escaping @Sendable (ActorHost<Relay>) async throws -> Value
+        _ id: NodeID, isRestored: Bool = false, backsUp: Bool = false,
+        _ body: @escaping @Sendable (ActorHost<Relay>) async throws -> Value
     ) async throws -> Value {
         var options = HostOptions()
-        if id == 2 { options.backup = BackupSettings(directory: folder, interval: .seconds(1), maximumCount: 1000) }
+        if id == 2 || backsUp {
+            options.backup = BackupSettings(directory: folder, interval: .seconds(1), maximumCount: 1000)
+        }
         return try await withActorHost(
             Relay.self, id: id, directory: lab.data(id) + (isRestored ? "new" : "old"), listen: address(id),
             tls: lab.files(id), hosts: Dictionary([1, id].map { ($0, address($0)) }) { $1 },
@@ -71,6 +84,37 @@ struct ActorBackupTests {
 
     private func backups() throws -> [String] {
         try POSIXFileSystem().list(folder).filter { $0.hasSuffix(".snapshot") }
+    }
+
+    @Test("A backup pauses no messages while one group cannot answer")
+    func stalledGroup() async throws {
+        @Sendable func failureCount() -> Int {
+            lab.warnings.withLock { $0.count { $0.contains("the actors are not ready") } }
+        }
+        try await host(1, backsUp: true) { host in
+            let desks = try (0..<Relay.groupCount).map {
+                let node = try host.application.group("actors-\($0)-of-\(Relay.groupCount)")
+                return try #require(node.mailReceiver as? MailDesk<ActorGroup<Relay>>)
+            }
+            let runner = host.actor(Runner.self, "0")
+            try await runner.send(Pass(baton: 0), timeout: patience)
+            try await runner.until(Look(), within: patience) { $0.laps[0] > 1 }
+            async let stall: Void = runner.send(Stall(), timeout: patience)
+            do {
+                defer { Stall.end.signal() }
+                // A backup that began before the stall may have paused the groups.
+                let count = failureCount()
+                try await eventually("a failed backup", limit: patience) {
+                    failureCount() > count && !desks.contains(where: \.isPaused)
+                }
+                let later = failureCount()
+                try await eventually("another failed backup", limit: patience) {
+                    try #require(desks.allSatisfy { !$0.isPaused })
+                    return failureCount() > later
+                }
+            }
+            try await stall
+        }
     }
 
     @Test("After a restore of a backup that was made while actors sent messages, each message is applied exactly once")

@@ -3,13 +3,24 @@ import RaftRuntime
 import TestSupport
 import Testing
 
+@testable import Raft
 @testable import RaftApplication
 @testable import RaftEmbedding
+@testable import RaftRouting
 
 private struct Inbox: ReplicatedActor {
     static let kind = "inbox"
     static let messages: [any ActorMessage<Self>.Type] = [Note.self]
+    static let queries: [any ActorQuery<Self>.Type] = [Returned.self]
     var count = 0
+    var returnedCount = 0
+
+    mutating func undelivered(_ message: UndeliveredMessage, in context: inout Context) { returnedCount += 1 }
+}
+
+private struct Returned: ActorQuery {
+    static let name = "returned"
+    func answer(from inbox: Inbox) -> Int { inbox.returnedCount }
 }
 
 private struct Note: ActorMessage {
@@ -32,7 +43,7 @@ private struct Note: ActorMessage {
 private enum Inboxes: ActorService {
     static let actors: [any ReplicatedActor.Type] = [Inbox.self]
     static let groupCount = 1
-    static func allows(_ call: ActorCall) -> Bool { false }
+    static func allows(_ call: ActorCall) -> Bool { true }
 }
 
 @Suite("Parcels on their way to a leader", .loopbackRange, .timeLimit(.minutes(20)))
@@ -60,40 +71,159 @@ struct ShipmentTests {
         #expect((1...5).map { _ in sizes(queue.ended()) } == [[[bytes + 1]], [[bytes - 1], [1]], [[1]], [many], nil])
     }
 
-    @Test("A leader checks a slow message only once, so that handing over meanwhile cannot block its route for good")
-    func slowDecoder() async throws {
+    private typealias Node = ApplicationNode<ActorGroup<Inboxes>>
+
+    private static let patience = Duration.seconds(200)
+
+    private func leader(_ body: @escaping @Sendable (Node, ActorReference<Inboxes, Inbox>) async throws -> Void)
+        async throws
+    {
         let lab = try RuntimeLab(nodes: 1...1)
         let address = "127.24.\(Int.random(in: 0...255)).\(Int.random(in: 1...254)):24011"
-        let entries = [true, false].enumerated().map { number, isSlow in
-            let (actor, entry) = (ActorAddress(kind: Inbox.kind, id: "a"), LogID(term: 1, index: 5))
-            let letter = Letter(
-                purpose: .message, sender: actor, receiver: actor, name: Note.name,
-                body: Note(isSlow: isSlow).stableBytes[...])
+        try lab.authority.issue(Principal(cluster: "test", role: .client, name: "ann"))
+            .write(certificate: lab.files(9).certificate, key: lab.files(9).key)
+        var options = NodeOptions<ActorGroup<Inboxes>>()
+        options.clients.allowActors()
+        try await withRaftNode(
+            id: 1, directory: lab.data(1), application: ActorGroup<Inboxes>(), listen: address, tls: lab.files(1),
+            members: [1: address], options: options, logger: lab.logger
+        ) { node in
+            try await eventually("a leader", limit: Self.patience) { (try? await node.raft.barrier()) != nil }
+            var settings = ClusterClient<ActorGroup<Inboxes>>.Options()
+            settings.timeout = Self.patience
+            try await withClusterClient(
+                ActorGroup<Inboxes>.self, endpoints: [address], tls: lab.files(9), options: settings
+            ) { try await body(node, $0.actor(Inbox.self, "a")) }
+        }
+    }
+
+    private func letter(_ purpose: Letter.Purpose, _ body: [UInt8]) -> Letter {
+        let actor = ActorAddress(kind: Inbox.kind, id: "a")
+        return Letter(purpose: purpose, sender: actor, receiver: actor, name: Note.name, body: body[...])
+    }
+
+    private func entries(_ letters: [Letter], after count: UInt64 = 0) -> [[UInt8]] {
+        zip(count..., letters).map { number, letter in
+            let entry = LogID(term: 1, index: 5)
             let delivery = Delivery(
                 route: MailRoute(source: 1, destination: 0), origin: 1, round: 0,
-                previous: number == 0 ? MailPosition() : MailPosition(entry: entry, number: 1), entry: entry,
+                previous: number == 0 ? MailPosition() : MailPosition(entry: entry, number: number), entry: entry,
                 isOldest: number == 0, letter: letter.encoded[...])
             return MailEntry.delivery(delivery).command
         }
-        try await withRaftNode(
-            id: 1, directory: lab.data(1), application: ActorGroup<Inboxes>(), listen: address, tls: lab.files(1),
-            members: [1: address], logger: lab.logger
-        ) { node in
-            try await eventually("a leader", limit: .seconds(200)) { (try? await node.raft.barrier()) != nil }
-            let (desk, loop) = (try #require(node.mailReceiver), ThreadLoop(name: "decoding"))
-            defer { loop.stop() }
-            func arrivedCount(after entries: [[UInt8]]) async throws -> UInt64 {
-                let receipt = try await withCheckedThrowingContinuation { task in
-                    loop.post(Block { desk.receive(entries, on: loop) { task.resume(with: $0) } })
+    }
+
+    /// Returns how many letters of the route have arrived afterwards.
+    private func deliver(_ letters: [Letter], after count: UInt64 = 0, to node: Node) async throws -> UInt64 {
+        let entries = entries(letters, after: count)
+        let (desk, loop) = (try #require(node.mailReceiver), ThreadLoop(name: "decoding"))
+        defer { loop.stop() }
+        let receipt = try await withCheckedThrowingContinuation { task in
+            loop.post(Block { desk.receive(entries, on: loop) { task.resume(with: $0) } })
+        }
+        var bytes = ByteReader(receipt[...], of: "receipt")
+        return try bytes.takeReceipt().last.number
+    }
+
+    @Test("A host that does not lead takes a parcel to the leader, if its sender asks for that")
+    func passingOn() async throws {
+        let (lab, ip) = (try RuntimeLab(nodes: 1...3), "127.24.\(Int.random(in: 0...255)).\(Int.random(in: 1...254))")
+        let addresses = Dictionary(uniqueKeysWithValues: (1...3).map { (NodeID($0), "\(ip):2401\($0)") })
+        let hosts = Locked<[NodeID: ActorHost<Inboxes>]>([:])
+        let parcel = Parcel(entries: entries([letter(.message, Note(isSlow: false).stableBytes)]))
+        try await withThrowingDiscardingTaskGroup { tasks in
+            defer { tasks.cancelAll() }
+            for (id, address) in addresses {
+                tasks.addTask {
+                    try await withActorHost(
+                        Inboxes.self, id: id, directory: lab.data(id), listen: address, tls: lab.files(id),
+                        hosts: addresses, bootstrap: true, logger: lab.logger
+                    ) { host in
+                        hosts.withLock { $0[id] = host }
+                        try? await Task.sleep(for: .seconds(3600))
+                    }
                 }
-                var bytes = ByteReader(receipt[...], of: "receipt")
-                return try bytes.takeReceipt().last.number
             }
-            #expect(try await arrivedCount(after: entries) == 1)
+            try await eventually("a receipt through a follower", limit: Self.patience) {
+                let followers = hosts.withLock { $0.values }.filter {
+                    (try? $0.application.group("actors-0-of-1"))?.status.role == .follower
+                }
+                guard followers.count == 2, let address = addresses[followers[1].id] else { return false }
+                let router = followers[0].application.client(of: "actors-0-of-1").router
+                let place = try await NodeFinder(router, .client, .anyNode, first: address).next()
+                func call(_ request: [UInt8]) async -> [UInt8]? {
+                    try? await place.channel.call(Shipment.method, request, timeout: .seconds(20), endsInDoubt: false)
+                }
+                let request = Shipment(parcels: [parcel]).encoded()
+                guard place.endpoint == address, await call(request) == nil,
+                    let answer = await call(ClientMethods.forwarding(request)),
+                    case .success(let receipt)? = try BatchResponse(decoding: answer).results.first
+                else { return false }
+                var bytes = ByteReader(receipt[...], of: "receipt")
+                return try bytes.takeReceipt().last.number == 1
+            }
+        }
+        #expect(ClientMethods.canForward(Shipment.method) && !ClientMethods.canForward(Shipment.passingOn))
+    }
+
+    @Test("A leader checks a slow message only once, so that handing over meanwhile cannot block its route for good")
+    func slowDecoder() async throws {
+        let letters = [true, false].map { letter(.message, Note(isSlow: $0).stableBytes) }
+        try await leader { node, _ in
+            let arrivedCount = try await deliver(letters, to: node)
+            #expect(arrivedCount == 1)
             let count = Note.slowCount.withLock { $0 }
-            #expect(try await arrivedCount(after: entries) == 1)
+            #expect(try await deliver(letters, to: node) == 1)
             #expect(Note.slowCount.withLock { $0 } == count)
-            #expect(try await arrivedCount(after: [entries[1]]) == 2)
+            #expect(try await deliver([letters[1]], after: 1, to: node) == 2)
+        }
+    }
+
+    @Test(
+        "After three traps in a decoder all its letters are kept, until an operator retries or drops them",
+        arguments: [true, false])
+    func keptReplies(drops: Bool) async throws {
+        try await leader { node, inbox in
+            try await inbox.send(Note(isSlow: false))
+            let traps = try #require(node.raft.traps)
+            func keptCount() async throws -> Int { try await node.raft.read { $0.context.mail.held.count } }
+            for byte: UInt8 in 1...3 { _ = traps.record(letter(.returned, [byte]).decodingSubject, at: nil) }
+            #expect(try await deliver([letter(.returned, [4])], to: node) == 1)
+            #expect(try await keptCount() == 1)
+
+            // As with a corrected build at the leader alone.
+            _ = traps.ledger.release(nil)
+            try await eventually("the advice", limit: Self.patience) { node.problem?.contains("retry replies") == true }
+            #expect(try await keptCount() == 1)
+
+            let error = try await withCheckedThrowingContinuation { task in
+                node.viewAgenda(timeout: Self.patience) { view in
+                    do {
+                        try view.get().carryOut(drops ? .dropReplies : .retryReplies) { task.resume(returning: $0) }
+                    } catch {
+                        task.resume(throwing: error)
+                    }
+                }
+            }
+            #expect(error == nil)
+            #expect(try await keptCount() == 0)
+            try await eventually("no letter waits", limit: Self.patience) {
+                try await node.raft.read { $0.context.mail.waitingCount == 0 }
+            }
+            #expect(try await inbox.read(Returned()) == (drops ? 0 : 1))
+        }
+    }
+
+    @Test("The repetition of a key during a hold is not told that its message had no effect")
+    func heldKey() async throws {
+        try await leader { node, inbox in
+            try await inbox.send(Note(isSlow: false), key: "paid")
+            _ = node.raft.traps?.record(letter(.message, []).subject, at: nil)
+            let keyed = await #expect(throws: RaftClientError.self) {
+                try await inbox.send(Note(isSlow: false), key: "paid")
+            }
+            let plain = await #expect(throws: RaftClientError.self) { try await inbox.send(Note(isSlow: false)) }
+            #expect(keyed?.code == .outcomeUnknown && plain?.code == .refused)
         }
     }
 }

@@ -1243,7 +1243,7 @@ struct  Raft__Admin__V1__RepairAgendaRequest
   ProtobufCMessage base;
   /*
    * 1 drops an effect, 2 drops a timer, 3 resumes a held timer, 4 resumes all. 5 sets the time back to the clocks and
-   * moves the timers with it; 6 leaves them.
+   * moves the timers with it; 6 leaves them. 7 retries the held replies and undelivered messages of actors, and 8 drops them.
    */
   uint32_t action;
   /*

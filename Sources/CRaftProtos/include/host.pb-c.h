@@ -326,6 +326,7 @@ struct  Raft__Host__V1__BackupRequest
    * 5 pauses the messages to `group`. The answer is its marks, as in a snapshot.
    * 6 makes a snapshot, ends the pause, and keeps the snapshot for the caller. The answer is its marks.
    * 7 begins to read that snapshot, if body has its marks. The answer is as for 3.
+   * 8 is answered like 5, but pauses nothing. It comes first.
    */
   uint32_t kind;
   /*
@@ -352,10 +353,14 @@ struct  Raft__Host__V1__Shipment
    */
   size_t n_parcels;
   Raft__Host__V1__Parcel **parcels;
+  /*
+   * Whether a host that does not lead passes it on to the leader, by method 101, which is otherwise the same.
+   */
+  protobuf_c_boolean forwards;
 };
 #define RAFT__HOST__V1__SHIPMENT__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__host__v1__shipment__descriptor) \
-    , 0,NULL }
+    , 0,NULL, 0 }
 
 
 struct  Raft__Host__V1__Parcel

@@ -45,6 +45,24 @@ struct HeldTable {
         }
     }
 
+    /// Stands in the place of an id, which is hexadecimal.
+    static let replies = "replies"
+
+    /// A group that keeps replies reports a problem, so the others are not asked.
+    static func repairReplies(_ action: RepairAgendaRequest.Action, _ verb: String, _ options: ClientOptions)
+        async throws
+    {
+        let rows = try await options.withAdmin(saysWaiting: false) { try? await GroupTable($0, $1).rows }
+        var failure: Failure?
+        for group in rows?.filter({ $0.problem != nil }).map(\.replica.group) ?? [""] {
+            do { try await repair(.init(action), in: group, options) } catch let error as Failure {
+                failure = Failure(error.code, (group.isEmpty ? "" : "group \(group): ") + error.message)
+            }
+        }
+        if let failure { throw failure }
+        try Group.say("\(verb) all replies and undelivered messages that were kept", options)
+    }
+
     var absence: String { silent.isEmpty ? "" : "; no answer from \(silent.joined(separator: ", "))" }
 
     var text: String {

@@ -18,7 +18,6 @@ final class Courier<Machine: Application>: Sendable {
         /// The undelivered letters since the last warning.
         var unloggedCount = 0
         var heldCount = 0
-        var checksHeldAt = Instant.zero
     }
 
     /// How long the status reports a gap.
@@ -48,7 +47,6 @@ final class Courier<Machine: Application>: Sendable {
         state.withLock { state in
             state.leadership = start.map { ($0.term, CourierRules(maximumCommandBytes: desk.maximumBytes)) }
             (state.counts, state.gaps) = ((0, start?.mail.returnedCount ?? 0, 0), [])
-            state.checksHeldAt = .zero
         }
     }
 
@@ -60,18 +58,19 @@ final class Courier<Machine: Application>: Sendable {
                 .compactMap { $0 }
             guard state.heldCount > 0 else { return }
             status.mailProblems.append(
-                "replies and undelivered messages that wait for the end of a hold: \(state.heldCount); see `raft held list`"
+                "replies and undelivered messages that are kept after a trap or a skipped entry: \(state.heldCount); once all members can apply them, run `raft held retry replies`"
             )
         }
     }
 
     func act(on machine: borrowing HostedApplication<Machine>) {
-        guard let office = machine.office, case let mail = machine.context.mail, !mail.isEmpty else { return }
+        guard let office = machine.office else { return }
+        office.pace.withLock { if $0 == nil { $0 = desk.pace } }
+        guard case let mail = machine.context.mail, !mail.isEmpty else { return }
         let (now, applied, mayConfirm) = (loop.now, machine.context.entry.index, !desk.isPaused)
         report(mail, time: machine.context.now, now: now)
-        if !mail.held.isEmpty { retryHeld(mail, now: now) }
         let work = state.withLock { state -> (CourierRules.Step, Term, MailCarrier?)? in
-            guard mail.waitingCount > 0, state.carrier != nil || office.holdsAllGroups,
+            guard state.carrier != nil || office.holdsAllGroups,
                 let term = state.leadership?.term,
                 let step = state.leadership?.rules.step(mail, applied: applied, now: now, mayConfirm: mayConfirm)
             else { return nil }
@@ -88,21 +87,6 @@ final class Courier<Machine: Application>: Sendable {
     private func propose(_ entry: MailEntry, in term: Term, then done: @escaping @Sendable () -> Void) {
         let command = HostedCommand<Machine.Command>(.mail(.unstamped, entry), requiredVersion: 0)
         node?.propose(command, options: ProposalOptions(term: term)) { _ in done() }
-    }
-
-    /// Nothing tells the group that a hold has ended, so this looks regularly.
-    private func retryHeld(_ mail: Mail, now: Instant) {
-        let term = state.withLock { state -> Term? in
-            guard state.checksHeldAt <= now else { return nil }
-            state.checksHeldAt = now + .seconds(4)
-            return state.leadership?.term
-        }
-        guard let term else { return }
-        loop.after(.seconds(5), Block { [weak self] in self?.onNews(()) })
-        let traps = node?.traps
-        if mail.held.contains(where: { (try? Letter(decoding: $0.bytes[...]))?.hold(in: traps) == nil }) {
-            propose(.retry, in: term) {}
-        }
     }
 
     private func send(_ parcel: CourierRules.Parcel, by carrier: MailCarrier?, in term: Term) {
@@ -159,6 +143,6 @@ final class Courier<Machine: Application>: Sendable {
             recent.reduce(0) { $0 &+ $1.gap.lostCount }, recent.reduce(0) { $0 &+ $1.gap.unsentCount }
         )
         return
-            "a recovery has left a gap in the messages from the groups \(recent.map(\.route.source)): this group has lost \(lost) of them, and has applied \(unsent) whose senders have lost the entries that sent them; check the actors"
+            "a recovery has left a gap in the messages from the groups \(recent.map(\.route.source)): this group has lost \(lost) of them, and has applied \(unsent) whose senders have lost the entries that sent them; check the actors. Other routes show their gaps with their next message, and the log of the next backup names all"
     }
 }

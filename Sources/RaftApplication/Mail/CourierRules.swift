@@ -25,6 +25,8 @@ struct CourierRules {
         var isSending = false
         var isForeign = false
         var failure: Failure?
+        /// How many letters the last parcel has delivered.
+        var deliveredCount = 0
     }
 
     private struct Failure {
@@ -35,6 +37,8 @@ struct CourierRules {
     }
 
     static let maximumParcel = (count: 256, bytes: 256 << 10)
+    /// Parcels grow from this size, because the receiver knows the cost of letters only once it has applied some.
+    private static let smallParcelCount = 8
     /// One entry confirms all that has arrived in this time.
     static let confirmationInterval = Duration.milliseconds(100)
     private static let pauses = Duration.milliseconds(20)...Duration.seconds(1)
@@ -49,6 +53,8 @@ struct CourierRules {
     private var confirmingCount = 0
     private var confirmsAt: Instant?
     private var wakesAt: Instant?
+    /// A route that is at least half full.
+    private var crowded: (route: MailRoute, count: Int, bytes: Int)?
 
     init(maximumCommandBytes: Int) { self.maximumCommandBytes = maximumCommandBytes }
 
@@ -57,8 +63,14 @@ struct CourierRules {
     ///   - mayConfirm: false during a pause for a backup.
     mutating func step(_ mail: Mail, applied: LogIndex, now: Instant, mayConfirm: Bool = true) -> Step {
         var (step, wake, confirmations) = (Step(), Instant?.none, [MailEntry.Confirmation]())
+        crowded = nil
         for outbox in mail.outboxes where !outbox.letters.isEmpty {
             let route = outbox.mark.route
+            if outbox.letters.count >= Mail.maximumBacklog.count / 2
+                || outbox.byteCount >= Mail.maximumBacklog.bytes / 2
+            {
+                crowded = (route, outbox.letters.count, outbox.byteCount)
+            }
             var progress = routes[route] ?? Progress()
             progress.isForeign = progress.receipt.isForeign(to: outbox.mark.origin, at: applied)
             let arrived = Self.arrivedCount(in: outbox, progress, applied: applied)
@@ -100,7 +112,9 @@ struct CourierRules {
     private static func parcel(of outbox: Mail.Outbox, from first: Int, _ progress: Progress, now: Instant) -> Parcel {
         var (parcel, byteCount) = (Parcel(route: outbox.mark.route), 0)
         let takesOver = progress.isForeign && now - (progress.failure?.since ?? now) >= takeoverDelay
-        for offset in first..<min(outbox.letters.count, first + (progress.isForeign ? 1 : maximumParcel.count)) {
+        let limit =
+            progress.isForeign ? 1 : min(max(2 * progress.deliveredCount, smallParcelCount), maximumParcel.count)
+        for offset in first..<min(outbox.letters.count, first + limit) {
             let (entry, bytes) = outbox.letters[offset]
             byteCount += bytes.count
             guard offset == first || byteCount <= maximumParcel.bytes else { break }
@@ -117,7 +131,9 @@ struct CourierRules {
     mutating func ended(_ route: MailRoute, _ result: Result<MailReceipt, RaftError>, now: Instant) {
         guard let progress = routes[route] else { return }
         if case .success(let receipt) = result, receipt != progress.receipt {
-            routes[route] = Progress(receipt: receipt)
+            let count = receipt.last.number &- progress.receipt.last.number
+            routes[route] = Progress(
+                receipt: receipt, deliveredCount: count <= Self.maximumParcel.count ? Int(count) : 0)
             return
         }
         let count = (progress.failure?.count ?? 0) + 1
@@ -138,12 +154,16 @@ struct CourierRules {
     /// Notes that the wake for `time` has come. The clock may still show a little less.
     mutating func woke(for time: Instant) { if wakesAt == time { wakesAt = nil } }
 
-    /// Why letters have been waiting for long; nil if none have.
+    /// Why letters have been waiting for long, or that many wait; nil if neither.
     func problem(now: Instant) -> String? {
         let late = routes.compactMap { route, progress in
             progress.failure.flatMap { now - $0.since >= Self.patience ? (route: route, failure: $0) : nil }
         }
-        guard let (route, failure) = late.min(by: { $0.route < $1.route }) else { return nil }
+        guard let (route, failure) = late.min(by: { $0.route < $1.route }) else {
+            return crowded.map {
+                "\($0.count) messages between actors with \($0.bytes) bytes wait for group \($0.route.destination), which is over half the limit; is there a loop?"
+            }
+        }
         let others = late.count > 1 ? " and \(late.count - 1) others" : ""
         return "messages between actors wait for group \(route.destination)\(others): \(failure.reason)"
     }

@@ -30,10 +30,11 @@ struct Letter: Sendable {
         return TrapSubject(.command, key: "\(receiver.kind)/\(held)/\(receiver.id)", text: text)
     }
 
-    /// A decoder sees only the bytes, so only letters with the same bytes are held together.
+    /// A decoder sees only the bytes, so only letters with the same bytes are held together, until several have trapped.
     var decodingSubject: TrapSubject {
         let hash = StableHash.mix(StableHash.fnv(body), StableHash.fnv(purpose == .reply ? note : []))
-        return TrapSubject(.command, key: "\(receiver.kind)/\(name) \(hash)", text: "decoding \(text)")
+        let type = "\(receiver.kind)/\(name)"
+        return TrapSubject(.command, key: "\(type) \(hash)", family: "decoding \(type)", text: "decoding \(text)")
     }
 
     /// Why a leader must not propose it; nil if it may. A hang in `allows` does not count, because letters do not ask that.
@@ -67,6 +68,16 @@ struct Letter: Sendable {
 }
 
 extension Letter {
+    /// The sender as ``encoded`` has it.
+    static func mark(of sender: ActorAddress) -> [UInt8] {
+        var bytes: [UInt8] = []
+        bytes.put(short: sender.kind)
+        bytes.put(short: sender.id)
+        return bytes
+    }
+
+    static func isFrom(_ mark: [UInt8], _ encoded: [UInt8]) -> Bool { encoded.dropFirst(5).starts(with: mark) }
+
     init(decoding bytes: ArraySlice<UInt8>) throws(RaftError) {
         var rest = ByteReader(bytes, of: "message between actors")
         let number = try rest.take(UInt8.self)

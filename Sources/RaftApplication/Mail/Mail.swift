@@ -16,17 +16,36 @@ struct Mail: Sendable {
         }
 
         func count(through last: MailPosition) -> Int { firstOffset(below: letters.count) { position(at: $0) > last } }
+
+        /// A tenth beyond the limit is kept for those who have sent little of the newest letters, so that a flood from a few
+        /// actors does not shut out the others.
+        func isFull(for sender: ActorAddress) -> Bool {
+            let limit = Mail.maximumBacklog
+            guard letters.count >= limit.count || byteCount >= limit.bytes else { return false }
+            guard letters.count < limit.count / 10 * 11, byteCount < limit.bytes / 10 * 11 else { return true }
+            let (newest, mark) = (letters.suffix(1000), Letter.mark(of: sender))
+            var room = max(newest.count / 50, 1)
+            for (_, bytes) in newest.reversed() where Letter.isFrom(mark, bytes) {
+                room -= 1
+                if room == 0 { return true }
+            }
+            return false
+        }
     }
 
     /// A route with so much takes no new messages. It still takes replies and returned letters, which have no way back.
     static let maximumBacklog = (count: 100_000, bytes: 64 << 20)
+    /// Above the largest entry that any configuration allows. A smaller letter is left to the leader's own limit.
+    static let maximumBodyBytes = 4 << 20
 
     /// Both in the order of their routes.
     private(set) var outboxes: [Outbox] = []
     private(set) var inboxes: [MailMarks.Inbox] = []
     private(set) var waitingCount = 0
-    /// Replies and returned letters that have arrived during a hold. They have no way back, so they wait for its end.
+    /// Replies and returned letters that have arrived during a hold. They have no way back, so they wait for an
+    /// operator: a leader cannot tell whether the other members can apply them by now.
     private(set) var held: [(group: UInt8, bytes: [UInt8])] = []
+    private var heldByteCount = 0
     /// The version of the service at the first message. A group with an earlier one may have members that know no letters.
     private var firstVersion: UInt32?
 
@@ -42,13 +61,24 @@ struct Mail: Sendable {
 
     /// Sends an actor's message, or returns it at once.
     mutating func send(_ letter: Letter, on route: MailRoute, in entry: Stamp, version: UInt32) {
-        let (home, limit) = (MailRoute(source: route.source, destination: route.source), Self.maximumBacklog)
+        let home = MailRoute(source: route.source, destination: route.source)
+        // It must not take the room of those that can arrive.
+        guard letter.body.count <= Self.maximumBodyBytes else {
+            var short = letter
+            short.body = []
+            let reason = "it has \(letter.body.count) bytes, far above the limit (maximumCommandBytes)"
+            return sendBack(short, because: reason, on: home, in: entry)
+        }
         guard letter.requiredVersion <= version else {
             let reason = "it needs version \(letter.requiredVersion), and the sender's group has version \(version)"
             return sendBack(letter, because: reason, on: home, in: entry)
         }
-        if let outbox = outboxes[route], outbox.letters.count >= limit.count || outbox.byteCount >= limit.bytes {
+        if let outbox = outboxes[route], outbox.isFull(for: letter.sender) {
             let reason = "\(outbox.letters.count) messages with \(outbox.byteCount) bytes wait for the receiver's group"
+            return sendBack(letter, because: reason, on: home, in: entry)
+        }
+        if !letter.note.isEmpty, isHoldFull, held.suffix(100).contains(where: { Self.isFor(letter.sender, $0.bytes) }) {
+            let reason = "the sender's group keeps \(held.count) replies with \(heldByteCount) bytes after a trap"
             return sendBack(letter, because: reason, on: home, in: entry)
         }
         var letter = letter
@@ -64,15 +94,30 @@ struct Mail: Sendable {
         if letter.purpose != .returned { post(letter.returned(because: reason), on: route, in: entry) }
     }
 
-    mutating func hold(_ letter: ArraySlice<UInt8>, in group: UInt8) { held.append((group, Array(letter))) }
+    mutating func hold(_ letter: ArraySlice<UInt8>, in group: UInt8) {
+        held.append((group, Array(letter)))
+        heldByteCount += letter.count
+    }
+
+    /// The actors whose replies are being held can then ask for no more.
+    private var isHoldFull: Bool {
+        held.count >= Self.maximumBacklog.count || heldByteCount >= Self.maximumBacklog.bytes
+    }
+
+    private static func isFor(_ receiver: ActorAddress, _ letter: [UInt8]) -> Bool {
+        (try? Letter(decoding: letter[...]))?.receiver == receiver
+    }
 
     mutating func retryHeld(in entry: Stamp) throws(RaftError) {
         // The first one has caused the hold. If it traps again, the others have arrived.
-        let all = exchange(&held, with: [])
+        let all = held
+        dropHeld()
         for (group, bytes) in all.dropFirst() + all.prefix(1) {
             post(try Letter(decoding: bytes[...]), on: MailRoute(source: group, destination: group), in: entry)
         }
     }
+
+    mutating func dropHeld() { (held, heldByteCount) = ([], 0) }
 
     /// The entry that is being applied.
     struct Stamp {
@@ -103,9 +148,10 @@ struct Mail: Sendable {
         waitingCount -= count
     }
 
-    /// The letters of one actor that are not known to have arrived.
+    /// The letters of one actor that are not known to have arrived, and those that are held for it.
     func backlog(of sender: ActorAddress) -> Int {
         outboxes.lazy.flatMap(\.letters).count { (try? Letter(decoding: $0.bytes[...]))?.sender == sender }
+            + held.count { Self.isFor(sender, $0.bytes) }
     }
 
     // MARK: Receiving
@@ -185,7 +231,10 @@ extension Mail {
             waitingCount += outbox.letters.count
             outboxes.append(outbox)
         }
-        while !rest.rest.isEmpty { held.append((try rest.take(UInt8.self), try rest.takeCounted())) }
+        while !rest.rest.isEmpty {
+            let group = try rest.take(UInt8.self)
+            hold(try rest.takeCounted()[...], in: group)
+        }
     }
 }
 

@@ -12,7 +12,15 @@ package protocol MailReceiver: AnyObject, Sendable {
     func receive(
         _ entries: [[UInt8]], on loop: any Loop, _ done: @escaping @Sendable (Result<[UInt8], RaftError>) -> Void)
 
-    /// The first step of a backup: takes and forgets no letters until ``saveAndResume(_:)``, or for a few seconds.
+    func setRelay(_ relay: @escaping MailCarrier)
+
+    /// Takes a parcel to this group's leader, for a sender that cannot reach it. Returns false if that is not possible.
+    func passOn(_ entries: [[UInt8]], _ done: @escaping @Sendable (Result<[UInt8], RaftError>) -> Void) -> Bool
+
+    /// Returns the marks after all that is committed. A backup pauses no group until all have answered this.
+    func marks(_ done: @escaping @Sendable (Result<MailMarks, RaftError>) -> Void)
+
+    /// For a backup: takes and forgets no letters until ``saveAndResume(_:)``, or for a few seconds.
     ///
     /// If all groups pause before any is saved, then all that a snapshot has received was sent before the other snapshots.
     func pause(_ done: @escaping @Sendable (Result<MailMarks, RaftError>) -> Void)
@@ -34,9 +42,11 @@ final class MailDesk<Machine: Application>: MailReceiver {
     private static var longestPause: Duration { .seconds(5) }
 
     let maximumBytes: Int
+    let pace: LetterPace
     let onResume = LockedFunction<Void>()
     private weak let node: RaftNode<HostedApplication<Machine>>?
     private let program = Machine.self as? any HasMail.Type
+    private let relay = Locked<MailCarrier?>(nil)
     private let pauses = Locked(Pause())
     /// The last letter of each route that took long to check. This member may hand over meanwhile, and so would each leader
     /// in each attempt.
@@ -44,6 +54,7 @@ final class MailDesk<Machine: Application>: MailReceiver {
 
     init(_ node: RaftNode<HostedApplication<Machine>>, maximumBytes: Int) {
         (self.node, self.maximumBytes) = (node, maximumBytes)
+        pace = LetterPace { [loop = node.loop] in loop.now }
     }
 
     private static var stopped: RaftError { RaftError(.stopped, "the node has stopped") }
@@ -69,7 +80,17 @@ final class MailDesk<Machine: Application>: MailReceiver {
         }
     }
 
-    /// Returns the entries up to the first that must wait, or through the first slow one. Each can be applied by every member.
+    func setRelay(_ relay: @escaping MailCarrier) { self.relay.withLock { $0 = relay } }
+
+    func passOn(_ entries: [[UInt8]], _ done: @escaping @Sendable (Result<[UInt8], RaftError>) -> Void) -> Bool {
+        guard let relay = relay.withLock({ $0 }), let first = entries.first,
+            case .delivery(let own)? = try? MailEntry(command: first[...])
+        else { return false }
+        relay(Int(own.route.destination), entries, done)
+        return true
+    }
+
+    /// Returns the first entries; the sender repeats the rest. Each can be applied by every member.
     private func admit(_ entries: [[UInt8]], _ node: RaftNode<HostedApplication<Machine>>) throws -> [EncodedCommand] {
         guard let program else { throw RaftError(.invalidConfiguration, "\(Machine.self) has no actors") }
         let (id, leader, version) = node.withStatus { ($0.id, $0.leader, $0.applicationVersion) }
@@ -86,7 +107,7 @@ final class MailDesk<Machine: Application>: MailReceiver {
         return try traps.run(subject) {
             var commands: [EncodedCommand] = []
             commands.reserveCapacity(entries.count)
-            for (position, entry) in entries.enumerated() {
+            for (position, entry) in entries.prefix(pace.limit).enumerated() {
                 current.enter(position)
                 guard case .delivery(var delivery) = try MailEntry(command: entry[...]) else {
                     throw RaftError(.corrupt, "a parcel holds an entry that is no message")
@@ -147,6 +168,10 @@ final class MailDesk<Machine: Application>: MailReceiver {
     // MARK: Backups
 
     var isPaused: Bool { pauses.withLock { $0.waiting != nil } }
+
+    func marks(_ done: @escaping @Sendable (Result<MailMarks, RaftError>) -> Void) {
+        look(failing: done) { machine, _ in done(.success(machine.context.mail.marks)) }
+    }
 
     func pause(_ done: @escaping @Sendable (Result<MailMarks, RaftError>) -> Void) {
         look(failing: done) { [self] machine, node in

@@ -103,8 +103,11 @@ enum MailEntry: Sendable {
     case confirmations([Confirmation])
     /// Sends the ``Mail/held`` letters again.
     case retry
+    /// Gives them up.
+    case drop
 
     private static let retryTag: UInt8 = 0x81
+    private static let dropTag: UInt8 = 0x82
     private static let confirmationsTag: UInt8 = 0x80
 
     /// Splits confirmations into entries of at most `limit` bytes.
@@ -116,6 +119,7 @@ enum MailEntry: Sendable {
     func encode(into bytes: inout [UInt8]) {
         switch self {
         case .retry: bytes.append(Self.retryTag)
+        case .drop: bytes.append(Self.dropTag)
         case .confirmations(let all):
             bytes.append(Self.confirmationsTag)
             for confirmation in all {
@@ -145,8 +149,8 @@ enum MailEntry: Sendable {
             self = .confirmations(all)
             return
         }
-        guard flags != Self.retryTag else {
-            self = .retry
+        guard flags != Self.retryTag, flags != Self.dropTag else {
+            self = flags == Self.retryTag ? .retry : .drop
             return
         }
         guard flags < 32 else {
@@ -183,6 +187,7 @@ enum MailEntry: Sendable {
 
     var text: String {
         if case .retry = self { return "try the held replies and undelivered messages again" }
+        if case .drop = self { return "drop the held replies and undelivered messages" }
         guard case .delivery(let own) = self else { return "forget messages that other actors have received" }
         let letter = (try? Letter(decoding: own.letter))?.text ?? "a damaged message"
         return own.refusal.map { "return \(letter): \($0)" } ?? letter

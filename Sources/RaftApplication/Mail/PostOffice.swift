@@ -28,6 +28,8 @@ final class PostOffice<Machine: Application>: Sendable {
     let receive: Receive
     /// Hears that a snapshot has taken its view of the state.
     let onSnapshot = LockedFunction<Void>()
+    /// Nil until the node has led.
+    let pace = Locked<LetterPace?>(nil)
 
     init(holdsAllGroups: Bool, receive: @escaping Receive) {
         self.holdsAllGroups = holdsAllGroups
@@ -51,6 +53,9 @@ extension ApplicationContext {
             let stamp = stamp
             try mail.retryHeld(in: stamp)
             return nil
+        case .drop:
+            mail.dropHeld()
+            return nil
         case .delivery(let delivery):
             let stamp = stamp
             let (isNext, receipt) = mail.accept(delivery, at: stamp.time)
@@ -60,6 +65,8 @@ extension ApplicationContext {
                 mail.hold(delivery.letter, in: delivery.route.destination)
             } else if let reason = delivery.refusal {
                 mail.sendBack(letter, because: reason, on: delivery.route.reversed, in: stamp)
+            } else if let pace = office.pace.withLock({ $0 }) {
+                try pace.measure { try office.receive(&application, letter, delivery.route, &self) }
             } else {
                 try office.receive(&application, letter, delivery.route, &self)
             }

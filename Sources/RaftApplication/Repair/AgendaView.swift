@@ -10,6 +10,8 @@ package struct AgendaView<Machine: Application>: Sendable {
         /// All held timers for nil.
         case resumeTimer(String?)
         case resetTime(movesTimers: Bool)
+        /// For the replies and undelivered messages that the group keeps. Without any, they do nothing.
+        case retryReplies, dropReplies
     }
     private typealias Entry = HostedCommand<Machine.Command>
 
@@ -43,6 +45,10 @@ package struct AgendaView<Machine: Application>: Sendable {
 
     /// - Parameter done: gets the error, or nil once the entry is applied.
     package func carryOut(_ order: Order, done: @escaping @Sendable (RaftError?) -> Void) {
+        switch order {
+        case .retryReplies, .dropReplies: if context.mail.held.isEmpty { return done(nil) }
+        default: break
+        }
         let entry: Entry
         do { entry = Entry(try content(for: order), requiredVersion: Machine.firstVersion) } catch {
             return done(error)
@@ -65,6 +71,8 @@ package struct AgendaView<Machine: Application>: Sendable {
                 throw Self.refusal("no effect \(text) is pending; `raft effect list` shows the ids")
             }
             return .upkeep(.unstamped, done: context.effects.report([id], through: context.entry.index))
+        case .retryReplies: return .mail(.unstamped, .retry)
+        case .dropReplies: return .mail(.unstamped, .drop)
         case .dropTimer(let id): repair = .dropTimer(encoded: try timer(id).bytes)
         case .resumeTimer(nil):
             guard context.timers.heldCount > 0 else { throw Self.refusal("no timer is held") }

@@ -71,21 +71,25 @@ public final class ActorHost<Service: ActorService>: Sendable {
 
     /// Takes the messages of the groups that this host leads to their receivers. Returns when the task is cancelled.
     func carryMessages() async {
-        let (departures, ready) = AsyncStream.makeStream(of: (group: Int, jobs: [ShipmentQueue.Job]).self)
-        let queues = groups.map { _ in Locked(ShipmentQueue()) }
-        application.setCarrier { group, entries, done in
-            guard queues.indices.contains(group),
-                let jobs = queues[group].withLock({ $0.add(.init(parcel: Parcel(entries: entries), done: done)) })
-            else { return }
-            ready.yield((group, jobs))
+        typealias Departure = (group: Int, method: Method, queue: Locked<ShipmentQueue>, jobs: [ShipmentQueue.Job])
+        let (departures, ready) = AsyncStream.makeStream(of: Departure.self)
+        func carrier(_ method: Method) -> MailCarrier {
+            let queues = groups.map { _ in Locked(ShipmentQueue()) }
+            return { group, entries, done in
+                guard queues.indices.contains(group),
+                    let jobs = queues[group].withLock({ $0.add(.init(parcel: Parcel(entries: entries), done: done)) })
+                else { return }
+                ready.yield((group, method, queues[group], jobs))
+            }
         }
+        application.setCarrier(carrier(Shipment.method), relay: carrier(Shipment.passingOn))
         await withDiscardingTaskGroup { tasks in
-            for await (group, first) in departures {
+            for await (group, method, queue, first) in departures {
                 tasks.addTask { [router = groups[group].router] in
                     var next: [ShipmentQueue.Job]? = first
                     while let jobs = next {
-                        let receipts = await Shipment(parcels: jobs.map(\.parcel)).send(through: router)
-                        next = queues[group].withLock { $0.ended() }
+                        let receipts = await Shipment(parcels: jobs.map(\.parcel)).send(by: method, through: router)
+                        next = queue.withLock { $0.ended() }
                         for (job, receipt) in zip(jobs, receipts) { job.done(receipt) }
                     }
                 }

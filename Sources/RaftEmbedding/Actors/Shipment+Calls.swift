@@ -1,13 +1,15 @@
 extension Shipment {
     /// Called within ``HostWire/inGroup``, and only by hosts.
-    static let method = Method(id: 100, name: "raft.host.v1.Group/Deliver", purpose: .client, roles: [.peer])
+    static let method = Method(id: methodID, name: "raft.host.v1.Group/Deliver", purpose: .client, roles: [.peer])
+    /// For the host between two that cannot reach each other. It is never forwarded, so no parcel goes in a circle.
+    static let passingOn = Method(id: 101, name: "raft.host.v1.Group/PassOn", purpose: .client, roles: [.peer])
     /// The couriers repeat their parcels afterwards.
     private static let timeout = Duration.seconds(5)
 
     /// Returns the receipt of each parcel.
-    func send(through router: CallRouter) async -> [Result<[UInt8], RaftError>] {
+    func send(by method: Method, through router: CallRouter) async -> [Result<[UInt8], RaftError>] {
         do {
-            return try await router.call(Self.method, encoded(), isRead: false, Self.timeout) {
+            return try await router.call(method, encoded(), isRead: false, Self.timeout) {
                 bytes throws(RPCStatus) in
                 let results = try BatchResponse(decoding: bytes).results
                 guard results.count == parcels.count else {
@@ -20,23 +22,32 @@ extension Shipment {
         }
     }
 
-    static func serve(_ call: ServerCall, _ request: [UInt8], to receiver: any MailReceiver, on loop: any Loop) {
+    static func serve(
+        _ call: ServerCall, _ request: [UInt8], on host: NodeID, to receiver: any MailReceiver, on loop: any Loop
+    ) {
         loop.post(
             Block {
-                call.answering { () throws(RPCStatus) in try Shipment(decoding: request).serve(call, receiver, loop) }
+                call.answering { () throws(RPCStatus) in
+                    let shipment = try Shipment(decoding: request)
+                    shipment.serve(call, receiver, loop, passesOn: shipment.forwards && call.principal.node != host)
+                }
             })
     }
 
-    private func serve(_ call: ServerCall, _ receiver: any MailReceiver, _ loop: any Loop) {
+    private func serve(_ call: ServerCall, _ receiver: any MailReceiver, _ loop: any Loop, passesOn: Bool) {
         guard !parcels.isEmpty else { return Self.answer(call, []) }
         let receipts = Locked([Result<[UInt8], RaftError>?](repeating: nil, count: parcels.count))
         for (position, parcel) in parcels.enumerated() {
-            receiver.receive(parcel.entries, on: loop) { receipt in
+            let done: @Sendable (Result<[UInt8], RaftError>) -> Void = { receipt in
                 let all = receipts.withLock { receipts in
                     receipts[position] = receipt
                     return receipts.contains { $0 == nil } ? nil : receipts.compactMap { $0 }
                 }
                 if let all { Self.answer(call, all) }
+            }
+            receiver.receive(parcel.entries, on: loop) { receipt in
+                let knowsLeader = receipt.failure?.code == .notLeader && receipt.failure?.leader != nil
+                if !(passesOn && knowsLeader && receiver.passOn(parcel.entries, done)) { done(receipt) }
             }
         }
     }

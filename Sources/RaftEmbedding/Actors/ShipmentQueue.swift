@@ -12,7 +12,7 @@ struct ShipmentQueue {
     /// A single parcel may be larger.
     static let maximumShipment = (entryCount: 256, bytes: 256 << 10)
 
-    /// At most one for each route and term, because a courier waits for the end of its parcel.
+    /// Few for each route, because a courier waits for the end of its parcel.
     private var waiting: [Job] = []
     private var callCount = 0
 

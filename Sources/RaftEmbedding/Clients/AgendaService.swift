@@ -78,6 +78,8 @@ struct AgendaService<Machine: Application>: Sendable {
         case .resumeAllTimers: (.resumeTimer(nil), "resume all held timers")
         case .resetTime: (.resetTime(movesTimers: true), "reset the time")
         case .resetTimeOnly: (.resetTime(movesTimers: false), "reset the time, and keep the due times")
+        case .retryReplies: (.retryReplies, "retry the held replies")
+        case .dropReplies: (.dropReplies, "drop the held replies")
         }
     }
 }

@@ -11,7 +11,14 @@ public final class ApplicationHost<Machine: Application>: Sendable {
     private let replicas: LocalReplicas<ApplicationNode<Machine>>
     /// Performers are set under this lock, so that a replica that begins meanwhile gets the current one.
     private let effects = Locked<Effects?>(nil)
-    private struct Carrier { let carry: MailCarrier }
+    private struct Carrier {
+        let carry, relay: MailCarrier
+
+        func serve(_ node: ApplicationNode<Machine>) {
+            node.setCarrier(carry)
+            node.mailReceiver?.setRelay(relay)
+        }
+    }
     private let carrier = Locked<Carrier?>(nil)
 
     /// Call it before the host starts.
@@ -19,13 +26,14 @@ public final class ApplicationHost<Machine: Application>: Sendable {
         (raft, replicas) = (RaftHost(server), server.replicas)
         replicas.onNew.set { [effects, carrier] name, node in
             effects.withLock { Self.give($0, to: node, of: name) }
-            if let carrier = carrier.withLock({ $0 }) { node.setCarrier(carrier.carry) }
+            carrier.withLock { $0 }?.serve(node)
         }
     }
 
-    func setCarrier(_ carry: @escaping MailCarrier) {
-        carrier.withLock { $0 = Carrier(carry: carry) }
-        for node in replicas.all.values { node.setCarrier(carry) }
+    func setCarrier(_ carry: @escaping MailCarrier, relay: @escaping MailCarrier) {
+        let new = Carrier(carry: carry, relay: relay)
+        carrier.withLock { $0 = new }
+        for node in replicas.all.values { new.serve(node) }
     }
 
     /// The id of this host, which is that of its node in every group.

@@ -9,7 +9,7 @@ final class GroupCollector<Machine: StateMachine>: BackupSource {
 
     private(set) var manifest: SnapshotManifest
     var summary: String {
-        "with \(saved.count) groups" + (gaps.first.map { " (since a recovery, \($0))" } ?? "")
+        "with \(saved.count) groups" + (gaps.isEmpty ? "" : " (since a recovery, \(gaps.joined(separator: "; ")))")
     }
 
     private let service: HostBackupService<Machine>
@@ -125,8 +125,10 @@ final class GroupCollector<Machine: StateMachine>: BackupSource {
             }
             leaders.append((name, leader))
         }
-        guard let earlier = try marks(of: leaders, after: .pause, within: Self.callTimeout),
-            !earlier.allSatisfy(\.isEmpty), let marks = try marks(of: leaders, after: .cut, within: Self.buildTimeout)
+        // A group that cannot answer must not keep the others paused through attempt after attempt.
+        guard try marks(of: leaders, after: .look, within: Self.callTimeout)?.allSatisfy(\.isEmpty) == false,
+            let earlier = try marks(of: leaders, after: .pause, within: Self.callTimeout),
+            let marks = try marks(of: leaders, after: .cut, within: Self.buildTimeout)
         else { return }
         guard let gaps = MailMarks.gaps(in: marks, after: earlier) else {
             throw RaftError(.unavailable, "messages between actors have arrived meanwhile, as after an election")

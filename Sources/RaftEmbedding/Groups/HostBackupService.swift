@@ -103,6 +103,8 @@ final class HostBackupService<Machine: StateMachine>: BackupOrigin {
                     })
             case .build: build(request.group, for: caller, reply)
             case .read: read(try ReadSnapshotRequest(decoding: request.body), for: caller, reply)
+            case .look:
+                try receiver(of: request.group).marks { reply($0.map(\.encoded).mapError { RPCStatus($0) }) }
             case .pause:
                 try receiver(of: request.group).pause { reply($0.map(\.encoded).mapError { RPCStatus($0) }) }
             case .cut: try cut(request.group, for: caller, reply)

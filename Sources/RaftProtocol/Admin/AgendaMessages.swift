@@ -68,7 +68,7 @@ package struct ListAgendaResponse: Hashable, MappedMessage {
 package struct RepairAgendaRequest: Hashable, MappedMessage {
     package enum Action: UInt32, Sendable {
         case dropEffect = 1
-        case dropTimer, resumeTimer, resumeAllTimers, resetTime, resetTimeOnly
+        case dropTimer, resumeTimer, resumeAllTimers, resetTime, resetTimeOnly, retryReplies, dropReplies
     }
     package var action: Action
     package var id: String

@@ -6,7 +6,7 @@ package import Raft
 package struct HostBackupRequest: Hashable, MappedMessage {
     package enum Kind: UInt32, Sendable {
         case turn = 1
-        case list, build, read, pause, cut, open
+        case list, build, read, pause, cut, open, look
     }
 
     /// Nil for one of a later release.

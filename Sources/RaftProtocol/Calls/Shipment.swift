@@ -4,7 +4,12 @@ internal import Raft
 
 /// `raft.host.v1.Shipment`: what the groups of one host send to the leader of a group.
 package struct Shipment: Hashable, MappedMessage {
+    /// Its method among those of a group.
+    package static let methodID: UInt16 = 100
+
     package var parcels: [Parcel]
+    /// The caller cannot reach the leader.
+    package var forwards = false
 
     package init(parcels: [Parcel]) { self.parcels = parcels }
 
@@ -12,6 +17,7 @@ package struct Shipment: Hashable, MappedMessage {
         raft__host__v1__shipment__init, Self(parcels: []), budget: ClientMethods.unpackBudget)
     package mutating func map(_ message: inout Raft__Host__V1__Shipment, _ field: FieldMapper) {
         field.messages(&parcels, &message.parcels, &message.n_parcels)
+        field(&forwards, &message.forwards)
     }
 }
 
