@@ -98,8 +98,7 @@ package enum ClientMethods {
 
     /// Whether a node can forward a call of this method.
     package static func canForward(_ method: Method) -> Bool {
-        guard method.purpose == .client else { return false }
-        return method.id < 64 ? forwardedBits >> UInt64(method.id) & 1 == 1 : method.id == Shipment.methodID
+        method.purpose == .client && method.id < 64 && forwardedBits >> UInt64(method.id) & 1 == 1
     }
 
     /// Returns the request of such a method with the field that asks for it. The field has the same number, and is the last

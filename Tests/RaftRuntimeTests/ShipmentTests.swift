@@ -1,4 +1,5 @@
 import Foundation
+import RaftRouting
 import RaftRuntime
 import TestSupport
 import Testing
@@ -6,7 +7,6 @@ import Testing
 @testable import Raft
 @testable import RaftApplication
 @testable import RaftEmbedding
-@testable import RaftRouting
 
 private struct Inbox: ReplicatedActor {
     static let kind = "inbox"
@@ -148,22 +148,21 @@ struct ShipmentTests {
                 let followers = hosts.withLock { $0.values }.filter {
                     (try? $0.application.group("actors-0-of-1"))?.status.role == .follower
                 }
-                guard followers.count == 2, let address = addresses[followers[1].id] else { return false }
+                guard followers.count == 2 else { return false }
                 let router = followers[0].application.client(of: "actors-0-of-1").router
-                let place = try await NodeFinder(router, .client, .anyNode, first: address).next()
-                func call(_ request: [UInt8]) async -> [UInt8]? {
-                    try? await place.channel.call(Shipment.method, request, timeout: .seconds(20), endsInDoubt: false)
+                func call(forwards: Bool) async -> BatchResponse? {
+                    let request = Shipment(parcels: [parcel], forwards: forwards).encoded()
+                    return try? await router.ask(
+                        followers[1].id.endpoint, Shipment.method, request, .seconds(20),
+                        decode: BatchResponse.init(decoding:))
                 }
-                let request = Shipment(parcels: [parcel]).encoded()
-                guard place.endpoint == address, await call(request) == nil,
-                    let answer = await call(ClientMethods.forwarding(request)),
-                    case .success(let receipt)? = try BatchResponse(decoding: answer).results.first
+                guard await call(forwards: false) == nil,
+                    case .success(let receipt)? = await call(forwards: true)?.results.first
                 else { return false }
                 var bytes = ByteReader(receipt[...], of: "receipt")
                 return try bytes.takeReceipt().last.number == 1
             }
         }
-        #expect(ClientMethods.canForward(Shipment.method) && !ClientMethods.canForward(Shipment.passingOn))
     }
 
     @Test("A leader checks a slow message only once, so that handing over meanwhile cannot block its route for good")

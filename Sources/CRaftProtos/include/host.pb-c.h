@@ -354,7 +354,7 @@ struct  Raft__Host__V1__Shipment
   size_t n_parcels;
   Raft__Host__V1__Parcel **parcels;
   /*
-   * Whether a host that does not lead passes it on to the leader, by method 101, which is otherwise the same.
+   * Whether a host that does not lead passes it on to the leader, without this flag.
    */
   protobuf_c_boolean forwards;
 };

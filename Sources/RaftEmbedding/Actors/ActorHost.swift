@@ -6,6 +6,7 @@ public final class ActorHost<Service: ActorService>: Sendable {
 
     /// The host underneath, for its groups and their local replicas.
     public let application: ApplicationHost<ActorGroup<Service>>
+    private let names: [String]
     private let groups: [ClusterClient<ActorGroup<Service>>]
     private let inspector: ActorInspector<Service>
     /// By kind.
@@ -15,7 +16,8 @@ public final class ActorHost<Service: ActorService>: Sendable {
 
     init(_ application: ApplicationHost<ActorGroup<Service>>, _ layout: GroupLayout) {
         self.application = application
-        groups = layout.names.map(application.client)
+        names = layout.names
+        groups = names.map(application.client)
         inspector = ActorInspector(layout) { [router = application.raft.client.client] in router }
     }
 
@@ -71,30 +73,42 @@ public final class ActorHost<Service: ActorService>: Sendable {
 
     /// Takes the messages of the groups that this host leads to their receivers. Returns when the task is cancelled.
     func carryMessages() async {
-        typealias Departure = (group: Int, method: Method, queue: Locked<ShipmentQueue>, jobs: [ShipmentQueue.Job])
+        typealias Departure = (group: Int, isRelay: Bool, queue: Locked<ShipmentQueue>, jobs: [ShipmentQueue.Job])
         let (departures, ready) = AsyncStream.makeStream(of: Departure.self)
-        func carrier(_ method: Method) -> MailCarrier {
+        func carrier(isRelay: Bool) -> MailCarrier {
             let queues = groups.map { _ in Locked(ShipmentQueue()) }
             return { group, entries, done in
                 guard queues.indices.contains(group),
                     let jobs = queues[group].withLock({ $0.add(.init(parcel: Parcel(entries: entries), done: done)) })
                 else { return }
-                ready.yield((group, method, queues[group], jobs))
+                ready.yield((group, isRelay, queues[group], jobs))
             }
         }
-        application.setCarrier(carrier(Shipment.method), relay: carrier(Shipment.passingOn))
+        application.setCarrier(carrier(isRelay: false), relay: carrier(isRelay: true))
         await withDiscardingTaskGroup { tasks in
-            for await (group, method, queue, first) in departures {
-                tasks.addTask { [router = groups[group].router] in
+            for await (group, isRelay, queue, first) in departures {
+                tasks.addTask { [self, router = groups[group].router] in
                     var next: [ShipmentQueue.Job]? = first
                     while let jobs = next {
-                        let receipts = await Shipment(parcels: jobs.map(\.parcel)).send(by: method, through: router)
+                        // What is passed on takes no detour of its own, so no parcel goes in a circle.
+                        let receipts = await Shipment(parcels: jobs.map(\.parcel))
+                            .send(through: router, detour: isRelay ? nil : detour(to: group))
                         next = queue.withLock { $0.ended() }
                         for (job, receipt) in zip(jobs, receipts) { job.done(receipt) }
                     }
                 }
             }
         }
+    }
+
+    private func detour(to group: Int) -> Shipment.Detour? {
+        let unreachable = status.unreachableHosts
+        guard !unreachable.isEmpty else { return nil }
+        let own = try? application.group(names[group])
+        let known = own.map { [$0] } ?? names.compactMap { try? application.group($0) }
+        let voters = Set(known.flatMap { $0.raft.withStatus { $0.configuration?.voters ?? [] } })
+        let isCutOff = own?.raft.withStatus { $0.leader.map { unreachable.contains($0.id) } ?? true }
+        return Shipment.Detour(hosts: Array(voters.subtracting(unreachable + [id])), comesFirst: isCutOff ?? false)
     }
 
     /// Returns when the task is cancelled.

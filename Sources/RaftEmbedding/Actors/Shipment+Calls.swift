@@ -1,40 +1,45 @@
 extension Shipment {
     /// Called within ``HostWire/inGroup``, and only by hosts.
-    static let method = Method(id: methodID, name: "raft.host.v1.Group/Deliver", purpose: .client, roles: [.peer])
-    /// For the host between two that cannot reach each other. It is never forwarded, so no parcel goes in a circle.
-    static let passingOn = Method(id: 101, name: "raft.host.v1.Group/PassOn", purpose: .client, roles: [.peer])
+    static let method = Method(id: 100, name: "raft.host.v1.Group/Deliver", purpose: .client, roles: [.peer])
     /// The couriers repeat their parcels afterwards.
     private static let timeout = Duration.seconds(5)
 
     /// Returns the receipt of each parcel.
-    func send(by method: Method, through router: CallRouter) async -> [Result<[UInt8], RaftError>] {
-        do {
-            return try await router.call(method, encoded(), isRead: false, Self.timeout) {
-                bytes throws(RPCStatus) in
-                let results = try BatchResponse(decoding: bytes).results
-                guard results.count == parcels.count else {
-                    throw RPCStatus(.internal, "the answer has \(results.count) results for \(parcels.count) parcels")
-                }
-                return results.map { $0.mapError { RaftError(.unavailable, $0.message) } }
+    func send(through router: CallRouter, detour: Detour?) async -> [Result<[UInt8], RaftError>] {
+        func decode(_ bytes: [UInt8]) throws(RPCStatus) -> [Result<[UInt8], RaftError>] {
+            let results = try BatchResponse(decoding: bytes).results
+            guard results.count == parcels.count else {
+                throw RPCStatus(.internal, "the answer has \(results.count) results for \(parcels.count) parcels")
             }
-        } catch {
+            return results.map { $0.mapError { RaftError(.unavailable, $0.message) } }
+        }
+        func sendAround() async -> [Result<[UInt8], RaftError>]? {
+            guard let host = detour?.hosts.randomElement() else { return nil }
+            let request = Shipment(parcels: parcels, forwards: true).encoded()
+            return try? await router.ask(host.endpoint, Self.method, request, Self.timeout, decode: decode)
+        }
+        if detour?.comesFirst == true, let receipts = await sendAround() { return receipts }
+        do { return try await router.call(Self.method, encoded(), isRead: false, Self.timeout, decode: decode) } catch {
+            if detour?.comesFirst == false, let receipts = await sendAround() { return receipts }
             return Array(repeating: .failure(RaftError(.unavailable, error.message)), count: parcels.count)
         }
     }
 
-    static func serve(
-        _ call: ServerCall, _ request: [UInt8], on host: NodeID, to receiver: any MailReceiver, on loop: any Loop
-    ) {
+    /// The way through a third host, while this one cannot reach all others.
+    struct Detour {
+        let hosts: [NodeID]
+        /// Whether this host has a replica of the group that hears no leader.
+        let comesFirst: Bool
+    }
+
+    static func serve(_ call: ServerCall, _ request: [UInt8], to receiver: any MailReceiver, on loop: any Loop) {
         loop.post(
             Block {
-                call.answering { () throws(RPCStatus) in
-                    let shipment = try Shipment(decoding: request)
-                    shipment.serve(call, receiver, loop, passesOn: shipment.forwards && call.principal.node != host)
-                }
+                call.answering { () throws(RPCStatus) in try Shipment(decoding: request).serve(call, receiver, loop) }
             })
     }
 
-    private func serve(_ call: ServerCall, _ receiver: any MailReceiver, _ loop: any Loop, passesOn: Bool) {
+    private func serve(_ call: ServerCall, _ receiver: any MailReceiver, _ loop: any Loop) {
         guard !parcels.isEmpty else { return Self.answer(call, []) }
         let receipts = Locked([Result<[UInt8], RaftError>?](repeating: nil, count: parcels.count))
         for (position, parcel) in parcels.enumerated() {
@@ -47,7 +52,7 @@ extension Shipment {
             }
             receiver.receive(parcel.entries, on: loop) { receipt in
                 let knowsLeader = receipt.failure?.code == .notLeader && receipt.failure?.leader != nil
-                if !(passesOn && knowsLeader && receiver.passOn(parcel.entries, done)) { done(receipt) }
+                if !(forwards && knowsLeader && receiver.passOn(parcel.entries, done)) { done(receipt) }
             }
         }
     }

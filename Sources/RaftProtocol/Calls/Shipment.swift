@@ -4,14 +4,11 @@ internal import Raft
 
 /// `raft.host.v1.Shipment`: what the groups of one host send to the leader of a group.
 package struct Shipment: Hashable, MappedMessage {
-    /// Its method among those of a group.
-    package static let methodID: UInt16 = 100
-
     package var parcels: [Parcel]
     /// The caller cannot reach the leader.
-    package var forwards = false
+    package var forwards: Bool
 
-    package init(parcels: [Parcel]) { self.parcels = parcels }
+    package init(parcels: [Parcel], forwards: Bool = false) { (self.parcels, self.forwards) = (parcels, forwards) }
 
     package static let format = MessageFormat(
         raft__host__v1__shipment__init, Self(parcels: []), budget: ClientMethods.unpackBudget)
