@@ -48,13 +48,13 @@ struct HeldTable {
     /// Stands in the place of an id, which is hexadecimal.
     static let replies = "replies"
 
-    /// A group that keeps replies reports a problem, so the others are not asked.
+    /// Asks every group, because a new leader reports its kept replies only after it has caught up.
     static func repairReplies(_ action: RepairAgendaRequest.Action, _ verb: String, _ options: ClientOptions)
         async throws
     {
         let rows = try await options.withAdmin(saysWaiting: false) { try? await GroupTable($0, $1).rows }
         var failure: Failure?
-        for group in rows?.filter({ $0.problem != nil }).map(\.replica.group) ?? [""] {
+        for group in rows?.map(\.replica.group) ?? [""] {
             do { try await repair(.init(action), in: group, options) } catch let error as Failure {
                 failure = Failure(error.code, (group.isEmpty ? "" : "group \(group): ") + error.message)
             }
