@@ -55,10 +55,8 @@ struct Letter: Sendable {
         bytes.reserveCapacity(64 + body.count + note.count)
         bytes.append(purpose.rawValue)
         bytes.put(requiredVersion)
-        bytes.put(short: sender.kind)
-        bytes.put(short: sender.id)
-        bytes.put(short: receiver.kind)
-        bytes.put(short: receiver.id)
+        bytes.put(sender)
+        bytes.put(receiver)
         bytes.put(short: name)
         bytes.put(UInt32(truncatingIfNeeded: note.count))
         bytes += note
@@ -71,8 +69,7 @@ extension Letter {
     /// The sender as ``encoded`` has it.
     static func mark(of sender: ActorAddress) -> [UInt8] {
         var bytes: [UInt8] = []
-        bytes.put(short: sender.kind)
-        bytes.put(short: sender.id)
+        bytes.put(sender)
         return bytes
     }
 
@@ -95,6 +92,11 @@ extension Letter {
 }
 
 extension [UInt8] {
+    fileprivate mutating func put(_ address: ActorAddress) {
+        put(short: address.kind)
+        put(short: address.id)
+    }
+
     /// What it cuts is too long to be a name or an id, and stays so.
     mutating func put(short text: String) {
         var text = text

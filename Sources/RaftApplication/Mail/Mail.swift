@@ -150,7 +150,8 @@ struct Mail: Sendable {
 
     /// The letters of one actor that are not known to have arrived, and those that are held for it.
     func backlog(of sender: ActorAddress) -> Int {
-        outboxes.lazy.flatMap(\.letters).count { (try? Letter(decoding: $0.bytes[...]))?.sender == sender }
+        let mark = Letter.mark(of: sender)
+        return outboxes.lazy.flatMap(\.letters).count { Letter.isFrom(mark, $0.bytes) }
             + held.count { Self.isFor(sender, $0.bytes) }
     }
 
