@@ -13,6 +13,7 @@ final class FakeCluster: Connector, ClientClock {
         var answers: [String: Answer] = [:]
         var serves: [String: Serve] = [:]
         var unreachable: [String: RPCStatus] = [:]
+        var lateRefusals: [String: RPCStatus] = [:]
         var asked: [String] = []
         var connected: [String] = []
         var pauses: [Duration] = []
@@ -102,6 +103,12 @@ final class FakeCluster: Connector, ClientClock {
         state.withLock { $0.unreachable[endpoint] = RPCStatus(code, message, wasSent: false) }
     }
 
+    /// Makes connections to this node open, and close before they are used.
+    func refuseLate(_ endpoint: String, _ message: String) {
+        state.withLock { $0.lateRefusals[endpoint] = RPCStatus(.unauthenticated, message, wasSent: false) }
+    }
+    fileprivate func lateRefusal(_ endpoint: String) -> RPCStatus? { state.withLock { $0.lateRefusals[endpoint] } }
+
     /// Breaks every connection, or those to one node.
     func disconnect(_ endpoint: String? = nil) {
         let open = state.withLock { state in
@@ -166,6 +173,11 @@ final class FakeChannel: Channel, DirectChannel {
     }
 
     var isOpen: Bool { isBroken.withLock { !$0 } }
+    /// A late refusal arrives just after the first look at this.
+    var failure: RPCStatus? {
+        guard let refusal = cluster.lateRefusal(endpoint) else { return nil }
+        return isBroken.withLock { exchange(&$0, with: true) } ? refusal : nil
+    }
     var isInDoubt: Bool { cluster.doubts(endpoint) }
     var roundTrip: Duration? { cluster.distance(endpoint) }
     var node: NodeID? { UInt64(endpoint).map { NodeID($0) } }

@@ -238,6 +238,15 @@ struct KeyValueClientTests {
         #expect(error?.message.contains("certificate expired") == true)
     }
 
+    @Test("A refusal counts also if it arrives between connecting and asking")
+    func lateRefusal() async throws {
+        cluster.refuseLate("a", "certificate expired")
+        let error = await error { _ = try await cluster.client(["a"]).get([1]) }
+        #expect(error?.code == .notAuthorized)
+        #expect(error?.message.contains("certificate expired") == true)
+        #expect(cluster.connected == ["a"])
+    }
+
     @Test("A closed connection is reopened")
     func reconnects() async throws {
         cluster.node("a") { _, _, _ in Self.done }

@@ -7,7 +7,26 @@ final class ConnectionPool: Sendable {
         let endpoint: String
         let purpose: Purpose
     }
-    private typealias Attempt = SharedAttempt<Result<any Channel, RPCStatus>>
+    fileprivate typealias Attempt = SharedAttempt<Result<any Channel, RPCStatus>>
+
+    /// An attempt to connect, which may still be under way.
+    struct Dial {
+        let endpoint: String
+        /// Nil if the connection was open already.
+        fileprivate let attempt: Attempt?
+
+        var isPending: Bool { attempt != nil && attempt?.result == nil }
+
+        /// Why the attempt has failed, or why its connection has closed since.
+        var failure: RPCStatus? {
+            switch attempt?.result {
+            case .success(let channel): channel.failure
+            case .failure(let status): status
+            case nil: nil
+            }
+        }
+    }
+
     private enum Slot {
         case connecting(Attempt)
         case open(any Channel)
@@ -80,23 +99,23 @@ final class ConnectionPool: Sendable {
     /// Connects to several nodes, until the connection to one of them is open. They are dialled in this order, slightly
     /// staggered (like the addresses of a host in RFC 8305). Attempts that have begun continue in the background.
     ///
-    /// - Returns: the nodes that were dialled, each with its error. It is nil for those whose connection is open.
+    /// - Returns: the attempts that have begun.
     /// - Throws: an ``RPCStatus`` of code `cancelled` if the caller's task is cancelled or the client is closed.
     func connect(
         toAnyOf endpoints: [String], purpose: Purpose, within limit: Duration
-    ) async throws(RPCStatus) -> [(endpoint: String, error: RPCStatus?)] {
+    ) async throws(RPCStatus) -> [Dial] {
         let end = clock.now + limit
         var left = endpoints[...]
         var attempts: [(endpoint: String, attempt: Attempt)] = []
         while true {
-            let results = attempts.map { ($0.endpoint, $0.attempt.result) }
-            let isOpen = results.contains { if case .success? = $0.1 { true } else { false } }
-            let isOver = left.isEmpty && results.allSatisfy { $0.1 != nil }
+            let results = attempts.map(\.attempt.result)
+            let isOpen = results.contains { if case .success? = $0 { true } else { false } }
+            let isOver = left.isEmpty && results.allSatisfy { $0 != nil }
             let rest = end - clock.now
-            if isOpen || isOver || rest <= .zero { return results.map { ($0, Self.error($1, after: limit)) } }
+            if isOpen || isOver || rest <= .zero { return attempts.map { Dial(endpoint: $0, attempt: $1) } }
             if let endpoint = left.popFirst() {
                 switch find(Key(endpoint: endpoint, purpose: purpose)) {
-                case .open: return [(endpoint, nil)]
+                case .open: return [Dial(endpoint: endpoint, attempt: nil)]
                 case .connecting(let attempt): attempts.append((endpoint, attempt))
                 case nil: throw RPCStatus(.cancelled, "the client is closed", wasSent: false)
                 }
@@ -107,15 +126,6 @@ final class ConnectionPool: Sendable {
             for (_, attempt) in pending { attempt.whenEnded { change.end(true) } }
             _ = await change.value(within: left.isEmpty ? rest : min(rest, Self.stagger), on: clock)
             if Task.isCancelled { throw RPCStatus(.cancelled, "the caller cancelled", wasSent: false) }
-        }
-    }
-
-    private static func error(_ result: Result<any Channel, RPCStatus>?, after limit: Duration) -> RPCStatus? {
-        switch result {
-        // The node may have refused the certificate just after the connection was opened.
-        case .success(let channel): channel.failure
-        case .failure(let status): status
-        case nil: RPCStatus(.deadlineExceeded, "no connection within \(limit.milliseconds) ms", wasSent: false)
         }
     }
 

@@ -23,6 +23,9 @@ package final class NodeFinder {
     private var hasFailed = false
     private var route: Route
     private var errors = CallErrors()
+    /// The last attempt at each node, unless it has failed. In TLS 1.3, a node refuses a certificate only after the
+    /// connection has opened.
+    private var dials: [ConnectionPool.Dial] = []
     private var pause: Duration
     /// Whether this call looks for a new leader for all others.
     private var isSearching = false
@@ -58,6 +61,7 @@ package final class NodeFinder {
     ///   node accepts the certificate, and ``RaftClientError/Code/cancelled``.
     package func next() async throws(RaftClientError) -> Place {
         while true {
+            try noteLateRefusals()
             guard left > .zero else { throw RaftClientError(.unavailable, errors.text, reason: errors.reason) }
             let view = client.survey(purpose)
             switch route.next(view) {
@@ -89,18 +93,34 @@ package final class NodeFinder {
     }
 
     private func connect(to endpoints: [String], isBrief: Bool) async throws(RaftClientError) {
-        let dialled: [(endpoint: String, error: RPCStatus?)]
+        let limit = isBrief ? min(left, Self.briefTimeout) : left
+        let begun: [ConnectionPool.Dial]
         do throws(RPCStatus) {
-            dialled = try await client.pool.connect(
-                toAnyOf: endpoints, purpose: purpose, within: isBrief ? min(left, Self.briefTimeout) : left)
+            begun = try await client.pool.connect(toAnyOf: endpoints, purpose: purpose, within: limit)
         } catch {
             throw RaftClientError(.cancelled, error.message)
         }
-        for (endpoint, error) in dialled {
-            route.tried(toConnectTo: endpoint)
-            guard let error else { continue }
-            errors.note(error, at: endpoint)
-            if error.code == .unauthenticated { try refused(endpoint) }
+        for dial in begun {
+            route.tried(toConnectTo: dial.endpoint)
+            dials.removeAll { $0.endpoint == dial.endpoint }
+            if let error = dial.failure {
+                errors.note(error, at: dial.endpoint)
+                if error.code == .unauthenticated { try refused(dial.endpoint) }
+                continue
+            }
+            dials.append(dial)
+            guard dial.isPending else { continue }
+            let text = "no connection within \(limit.milliseconds) ms"
+            errors.note(RPCStatus(.deadlineExceeded, text, wasSent: false), at: dial.endpoint)
+        }
+    }
+
+    private func noteLateRefusals() throws(RaftClientError) {
+        for dial in dials {
+            guard let error = dial.failure, error.code == .unauthenticated else { continue }
+            dials.removeAll { $0.endpoint == dial.endpoint }
+            errors.note(error, at: dial.endpoint)
+            try refused(dial.endpoint)
         }
     }
 
@@ -153,7 +173,7 @@ package final class NodeFinder {
     /// A watch has begun to receive from this node. If it ends, all others are tried first.
     package func succeeded(at endpoint: String) {
         pause = client.options.minimumPause
-        route = Route(servers)
+        (route, dials) = (Route(servers), [])
         route.asked(endpoint)
     }
 
