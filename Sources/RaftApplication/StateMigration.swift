@@ -9,7 +9,9 @@ public struct StateMigration<State>: Sendable {
     let version: UInt32
     let change: @Sendable (inout State) -> Void
 
-    /// - Parameter version: above 0, and that of the first release with this migration.
+    /// - Parameters:
+    ///   - version: above 0, and that of the first release with this migration.
+    ///   - change: converts the state.
     public init(to version: UInt32, _ change: @escaping @Sendable (inout State) -> Void) {
         self.version = version
         self.change = change

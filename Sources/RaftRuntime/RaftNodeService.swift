@@ -1,8 +1,7 @@
 internal import RaftLifecycle
 public import ServiceLifecycle
 
-/// The node of ``withRaftNode(id:directory:machine:listen:tls:members:configure:logger:_:)`` as a service of
-/// swift-service-lifecycle, beside a web server perhaps.
+/// The node of `withRaftNode` as a service of swift-service-lifecycle, beside a web server perhaps.
 ///
 /// ```swift
 /// let raft = try await RaftNodeService(
@@ -25,7 +24,7 @@ public final class RaftNodeService<Machine: StateMachine>: Service {
     /// directory stays open.
     ///
     /// The parameters and errors are those of
-    /// ``withRaftNode(id:directory:machine:listen:tls:members:configure:logger:_:)``.
+    /// `withRaftNode`.
     public convenience init(
         id: NodeID, directory: String, machine: sending Machine, listen: String, tls: TLSFiles, members: InitialMembers,
         configure: (inout Configuration) -> Void = { _ in }, logger: Logger = Logger(label: "raft")

@@ -18,7 +18,7 @@ public struct ActorReference<Service: ActorService, Target: ReplicatedActor>: Se
         try await send(message, optionalKey: nil, timeout)
     }
 
-    /// Sends a message with an idempotency key of 1 to 255 bytes. For ``ActorService/keyLifetime``, this caller's further
+    /// Sends a message with an idempotency key of 1 to 255 bytes. For `ActorService.keyLifetime`, this caller's further
     /// messages with that key to this actor are not applied, and get the first one's reply. So it is safe to call this again
     /// after any error, and after a restart.
     ///

@@ -7,7 +7,7 @@ internal import RaftKeyValue
 internal import RaftStorage
 package import RaftTransport
 
-/// One node as a service: the key-value state machine and its clients' protocols, on the ``NodeServer`` that every durable node has.
+/// One node as a service: the key-value state machine and its clients' protocols, on the `NodeServer` that every durable node has.
 ///
 /// A start first checks everything that can be checked without creating anything. A failed start closes everything that
 /// it has opened.
