@@ -70,6 +70,8 @@ public enum ProtobufCodec {
         withUnsafePointer(to: message) { pointer in
             let base = UnsafeRawPointer(pointer).assumingMemoryBound(to: ProtobufCMessage.self)
             let size = protobuf_c_message_get_packed_size(base)
+            // Without any capacity, the initializer writes to the storage that all empty arrays share.
+            guard size + reserve > 0 else { return [] }
             return [UInt8](unsafeUninitializedCapacity: size + reserve) { buffer, count in
                 count = size == 0 ? 0 : protobuf_c_message_pack(base, buffer.baseAddress)
             }

@@ -26,6 +26,7 @@ struct Zstandard: Sendable {
 
     /// Returns the compressed bytes, or nil if they would save less than an eighth.
     func compressed(_ bytes: [UInt8]) -> [UInt8]? {
+        guard !bytes.isEmpty else { return nil }
         let maximum = bytes.count - bytes.count / 8
         let result = [UInt8](unsafeUninitializedCapacity: maximum) { buffer, count in
             let size = bytes.withUnsafeBytes {
@@ -40,6 +41,7 @@ struct Zstandard: Sendable {
 
     /// Returns exactly `count` bytes, or nil if `bytes` are not the compressed form of so many.
     func expanded(_ bytes: ArraySlice<UInt8>, to count: Int) -> [UInt8]? {
+        guard count > 0 else { return [] }
         let result = [UInt8](unsafeUninitializedCapacity: count) { buffer, initialized in
             let size = bytes.withUnsafeBytes { expand(buffer.baseAddress, count, $0.baseAddress, $0.count) }
             initialized = isError(size) == 0 ? size : 0
