@@ -46,7 +46,7 @@ struct HostRestoreTests {
 
     @Test("An interrupted restore starts over, a complete one is not overwritten, and no single node is restored")
     func repeated() throws {
-        var generator = SystemRandomNumberGenerator()
+        var generator = RandomSource(seed: .random(in: 0...UInt64.max))
         let data = directory.file("data")
         _ = try plan((1...3).flatMap { group("old\($0)") } + (1...2000).flatMap { HostBackup.record(of: "\($0)", nil) })
             .apply(for: 1, into: data, using: &generator)

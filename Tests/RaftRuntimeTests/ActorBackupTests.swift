@@ -137,7 +137,7 @@ struct ActorBackupTests {
             #require(try HostBackup(SavedSnapshot("\(folder)/\(name)"))), cluster: "test",
             hosts: ClusterConfiguration(voters: [.init(id: 1, address: address(1))]), attempt: 1,
             Succession(supersedesSource: false))
-        var generator = SystemRandomNumberGenerator()
+        var generator = RandomSource(seed: .random(in: 0...UInt64.max))
         _ = try restore.apply(for: 1, into: lab.data(1) + "new", using: &generator)
 
         try await host(1, isRestored: true) { host in

@@ -64,7 +64,7 @@ struct HostBackupTests {
             #require(try HostBackup(SavedSnapshot(file))), cluster: "test",
             hosts: ClusterConfiguration(voters: ids.map { .init(id: $0, address: address($0)) }), attempt: 1,
             Succession(supersedesSource: supersedes))
-        var generator = SystemRandomNumberGenerator()
+        var generator = RandomSource(seed: .random(in: 0...UInt64.max))
         for id in ids { _ = try restore.apply(for: id, into: lab.data(id) + site, using: &generator) }
     }
 

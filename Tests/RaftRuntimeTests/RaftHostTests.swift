@@ -200,7 +200,7 @@ struct RaftHostTests {
                 return try first.group("a").status.cluster
             }
         }
-        var generator = SystemRandomNumberGenerator()
+        var generator = RandomSource(seed: .random(in: 0...UInt64.max))
         let directory = try DataDirectory.open(
             lab.data(1), cluster: SharedLog.identity(of: String(cluster.dropLast(2))), node: 1, mode: .existing,
             using: &generator)

@@ -11,7 +11,7 @@ struct RestoredWitnessTests {
         let lab = try RuntimeLab(nodes: 1...2)
         let members: InitialMembers = [1: "127.0.0.1:9", 2: "127.0.0.2:9"]
         func restore(from node: NodeID) throws -> OfflineRestore {
-            var generator = SystemRandomNumberGenerator()
+            var generator = RandomSource(seed: .random(in: 0...UInt64.max))
             let file = try #require(try SnapshotDirectory.inspect(lab.data(node), verifies: false).first).path
             let list = try ClusterConfiguration(voters: [
                 .init(id: 1, address: "127.0.0.1:9"), .init(id: 2, address: "127.0.0.2:9"),
@@ -33,7 +33,7 @@ struct RestoredWitnessTests {
         let restored = #expect(throws: RaftError.self) { try restore(from: 2) }
         #expect(restored?.message.contains("a restored witness") == true)
         let recovered = #expect(throws: RaftError.self) {
-            var generator = SystemRandomNumberGenerator()
+            var generator = RandomSource(seed: .random(in: 0...UInt64.max))
             _ = try OfflineRecovery(data: lab.data(2), using: &generator)
         }
         #expect(recovered?.message.contains("node 2 is a witness") == true)

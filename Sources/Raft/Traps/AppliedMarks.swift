@@ -9,7 +9,7 @@ package final class AppliedMarks: @unchecked Sendable {
 
     private let memory: UnsafeMutableRawPointer
     private let release: () -> Void
-    private let lock = Locked(())
+    private let lock = Locked(0)  // With `()`, ThreadSanitizer reports false races.
 
     /// - Parameter memory: ``byteCount`` bytes, valid until `release` is called.
     package init(_ memory: UnsafeMutableRawPointer, release: @escaping () -> Void) {

@@ -9,7 +9,7 @@ package final class ReplayMarkFile: Sendable {
     private let incarnation: Incarnation
     private let fileSystem: any FileSystem = POSIXFileSystem()
     private let waiting = Locked<ReplayMark?>(nil)
-    private let writing = Locked(())
+    private let writing = Locked(0)  // With `()`, ThreadSanitizer reports false races.
 
     package init(in directory: String, of incarnation: Incarnation) {
         path = withoutTrailingSlashes(directory) + "/applied"

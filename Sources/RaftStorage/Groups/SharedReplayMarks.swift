@@ -5,7 +5,7 @@ package final class SharedReplayMarks: Sendable {
     private let path: String
     private let fileSystem: any FileSystem = POSIXFileSystem()
     private let state = Locked((marks: [Incarnation: [UInt8]](), isChanged: false))
-    private let writing = Locked(())
+    private let writing = Locked(0)  // With `()`, ThreadSanitizer reports false races.
 
     package init(in directory: String) { path = withoutTrailingSlashes(directory) + "/applied" }
 

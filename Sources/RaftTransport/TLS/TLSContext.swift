@@ -31,7 +31,7 @@ public final class TLSContext: Sendable {
     let revocations: Locked<RevocationSet>
     private let state: Locked<State>
     /// Held while files are read, so that the result of the later of two reloads is kept.
-    private let loading = Locked(())
+    private let loading = Locked(0)  // With `()`, ThreadSanitizer reports false races.
     let live = LiveConnections()
 
     /// - Throws: `RaftError.Code.transport`, naming the file, what is wrong with it, and what to do.

@@ -28,7 +28,7 @@ struct ServingGateTests {
         if isOutvoted {
             try await lab.withService { _, client in _ = try await client.put([1], [1]) }
             try ServingMarks(in: configuration.data).set(isOutvoted: true)
-            var generator = SystemRandomNumberGenerator()
+            var generator = RandomSource(seed: .random(in: 0...UInt64.max))
             let error = #expect(throws: RaftError.self) {
                 try OfflineRecovery(data: configuration.data, using: &generator)
             }

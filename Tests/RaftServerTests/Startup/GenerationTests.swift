@@ -33,7 +33,7 @@ struct GenerationTests {
         _ backup: String, as name: String, floor: UInt64 = 0, members: [NodeID] = [1],
         _ succession: Succession = Succession(supersedesSource: false)
     ) throws -> ServerConfiguration {
-        var (generator, succession) = (SystemRandomNumberGenerator(), succession)
+        var (generator, succession) = (RandomSource(seed: .random(in: 0...UInt64.max)), succession)
         succession.revisionFloor = floor
         let list = try ClusterConfiguration(voters: members.map { .init(id: $0, address: "127.0.0.\($0):9") })
         let restore = try OfflineRestore(

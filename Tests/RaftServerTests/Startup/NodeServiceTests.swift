@@ -91,7 +91,7 @@ struct NodeServiceTests {
             await admin.close()
         }
         var again = try configuration()
-        var generator = SystemRandomNumberGenerator()
+        var generator = RandomSource(seed: .random(in: 0...UInt64.max))
         again.data = directory.file("again")
         let restore = try OfflineRestore(
             file, cluster: "test", node: 1, members: try #require(again.members), using: &generator)

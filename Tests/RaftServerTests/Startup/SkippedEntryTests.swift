@@ -16,7 +16,7 @@ struct SkippedEntryTests {
 
     /// Appends a command to the log of the stopped node.
     private func poison(_ data: String) throws -> LogID {
-        var generator = SystemRandomNumberGenerator()
+        var generator = RandomSource(seed: .random(in: 0...UInt64.max))
         let directory = try DataDirectory.open(data, cluster: "test", node: 1, mode: .existing, using: &generator)
         defer { directory.close() }
         let log = try SegmentedLog(directory: directory)
