@@ -25,7 +25,10 @@ let wholeModule = [
     "-whole-module-optimization", "-disable-batch-mode", "-no-emit-module-separately-wmo", "-num-threads", "1",
     "-Xfrontend", "-gnone",
 ]
-let testSettings: [SwiftSetting] = chosenTests == nil ? [.unsafeFlags(wholeModule, .when(configuration: .debug))] : []
+/// A release build tests the optimized modules. Optimizing the tests too would take over ten minutes for `RaftTests` alone.
+let testSettings: [SwiftSetting] =
+    [.unsafeFlags(["-Onone"], .when(configuration: .release))]
+    + (chosenTests == nil ? [.unsafeFlags(wholeModule, .when(configuration: .debug))] : [])
 
 /// What only nodes need that speak over a network, and their programs. `traits: []` beside the dependency on this package
 /// leaves it out: then SwiftPM fetches nothing but swift-collections and swift-log.
