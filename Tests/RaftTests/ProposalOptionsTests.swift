@@ -5,7 +5,9 @@ import Testing
 /// Its output cannot be sent between nodes.
 private struct Echo: StateMachine {
     struct Output { let amount: Int64 }
-    func apply(_ command: Counter.Add, at id: LogID) -> Output { Output(amount: command.amount) }
+    /// ThreadSanitizer reports false races for a machine without any property.
+    var factor: Int64 = 1
+    func apply(_ command: Counter.Add, at id: LogID) -> Output { Output(amount: command.amount * factor) }
 }
 
 @Suite("Options of a proposal", .live, .onBothPaths, .timeLimit(.minutes(20)))
