@@ -9,7 +9,7 @@ package final class AppliedMarks: @unchecked Sendable {
 
     private let memory: UnsafeMutableRawPointer
     private let release: () -> Void
-    private let lock = Locked(0)  // With `()`, ThreadSanitizer reports false races.
+    private let lock = CriticalSection()
 
     /// - Parameter memory: ``byteCount`` bytes, valid until `release` is called.
     package init(_ memory: UnsafeMutableRawPointer, release: @escaping () -> Void) {
@@ -24,7 +24,7 @@ package final class AppliedMarks: @unchecked Sendable {
     /// - Parameter logEnd: an entry is durable before it is applied, so without a mark this is the bound.
     func slot(of cluster: String, logEnd: LogIndex) -> UnsafeMutablePointer<UInt64>? {
         let (name, count) = (max(StableHash.of(cluster), 1), Self.byteCount / Self.slotSize)
-        return lock.withLock { _ -> Int? in
+        return lock.withLock { () -> Int? in
             for step in 0..<count {
                 let offset = (Int(name % UInt64(count)) + step) % count * Self.slotSize
                 let found = memory.load(fromByteOffset: offset, as: UInt64.self)

@@ -9,7 +9,7 @@ package final class ReplayMarkFile: Sendable {
     private let incarnation: Incarnation
     private let fileSystem: any FileSystem = POSIXFileSystem()
     private let waiting = Locked<ReplayMark?>(nil)
-    private let writing = Locked(0)  // With `()`, ThreadSanitizer reports false races.
+    private let writing = CriticalSection()
 
     package init(in directory: String, of incarnation: Incarnation) {
         path = withoutTrailingSlashes(directory) + "/applied"
@@ -48,7 +48,7 @@ package final class ReplayMarkFile: Sendable {
     package func set(_ mark: ReplayMark) { waiting.withLock { $0 = mark } }
 
     package func flush() throws {
-        try writing.withLock { _ in
+        try writing.withLock {
             guard let mark = waiting.withLock({ $0.take() }) else { return }
             try fileSystem.replace(path, with: Self.encode(mark, of: incarnation))
         }

@@ -5,7 +5,7 @@ package final class SharedReplayMarks: Sendable {
     private let path: String
     private let fileSystem: any FileSystem = POSIXFileSystem()
     private let state = Locked((marks: [Incarnation: [UInt8]](), isChanged: false))
-    private let writing = Locked(0)  // With `()`, ThreadSanitizer reports false races.
+    private let writing = CriticalSection()
 
     package init(in directory: String) { path = withoutTrailingSlashes(directory) + "/applied" }
 
@@ -34,7 +34,7 @@ package final class SharedReplayMarks: Sendable {
 
     /// Writes the file if a mark has changed, without the replicas that have ended.
     package func flush(keeping exists: (Incarnation) -> Bool) throws {
-        try writing.withLock { _ in
+        try writing.withLock {
             let (marks, isChanged) = state.withLock { ($0.marks, exchange(&$0.isChanged, with: false)) }
             guard isChanged else { return }
             var bytes: [UInt8] = []

@@ -31,7 +31,7 @@ public final class TLSContext: Sendable {
     let revocations: Locked<RevocationSet>
     private let state: Locked<State>
     /// Held while files are read, so that the result of the later of two reloads is kept.
-    private let loading = Locked(0)  // With `()`, ThreadSanitizer reports false races.
+    private let loading = CriticalSection()
     let live = LiveConnections()
 
     /// - Throws: `RaftError.Code.transport`, naming the file, what is wrong with it, and what to do.
@@ -100,7 +100,7 @@ public final class TLSContext: Sendable {
 
     /// - Returns: the closed connections, or nil if nothing was loaded; and what is wrong with the files.
     func load() -> (dropped: [DroppedConnection]?, failure: RaftError?) {
-        loading.withLock { _ in
+        loading.withLock {
             let old = current
             state.withLock { $0.hasNewLists = false }
             var reading = TLSReading(files, after: old.contents)
