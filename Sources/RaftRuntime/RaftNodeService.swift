@@ -23,8 +23,7 @@ public final class RaftNodeService<Machine: StateMachine>: Service {
     /// Opens the directory and the listening address. Give the service to a group then: until ``run()`` has returned the
     /// directory stays open.
     ///
-    /// The parameters and errors are those of
-    /// `withRaftNode`.
+    /// The parameters and errors are those of `withRaftNode`.
     public convenience init(
         id: NodeID, directory: String, machine: sending Machine, listen: String, tls: TLSFiles, members: InitialMembers,
         configure: (inout Configuration) -> Void = { _ in }, logger: Logger = Logger(label: "raft")

@@ -106,24 +106,24 @@ final class ConnectionPool: Sendable {
     ) async throws(RPCStatus) -> [Dial] {
         let end = clock.now + limit
         var left = endpoints[...]
-        var attempts: [(endpoint: String, attempt: Attempt)] = []
+        var dials: [Dial] = []
         while true {
-            let results = attempts.map(\.attempt.result)
+            let results = dials.map { $0.attempt?.result }
             let isOpen = results.contains { if case .success? = $0 { true } else { false } }
             let isOver = left.isEmpty && results.allSatisfy { $0 != nil }
             let rest = end - clock.now
-            if isOpen || isOver || rest <= .zero { return attempts.map { Dial(endpoint: $0, attempt: $1) } }
+            if isOpen || isOver || rest <= .zero { return dials }
             if let endpoint = left.popFirst() {
                 switch find(Key(endpoint: endpoint, purpose: purpose)) {
                 case .open: return [Dial(endpoint: endpoint, attempt: nil)]
-                case .connecting(let attempt): attempts.append((endpoint, attempt))
+                case .connecting(let attempt): dials.append(Dial(endpoint: endpoint, attempt: attempt))
                 case nil: throw RPCStatus(.cancelled, "the client is closed", wasSent: false)
                 }
             }
-            let pending = attempts.filter { $0.attempt.result == nil }
+            let pending = dials.filter(\.isPending)
             guard !pending.isEmpty else { continue }
             let change = SharedAttempt<Bool>(on: executor)
-            for (_, attempt) in pending { attempt.whenEnded { change.end(true) } }
+            for dial in pending { dial.attempt?.whenEnded { change.end(true) } }
             _ = await change.value(within: left.isEmpty ? rest : min(rest, Self.stagger), on: clock)
             if Task.isCancelled { throw RPCStatus(.cancelled, "the caller cancelled", wasSent: false) }
         }

@@ -104,8 +104,7 @@ package final class NodeFinder {
             route.tried(toConnectTo: dial.endpoint)
             dials.removeAll { $0.endpoint == dial.endpoint }
             if let error = dial.failure {
-                errors.note(error, at: dial.endpoint)
-                if error.code == .unauthenticated { try refused(dial.endpoint) }
+                try note(error, dialling: dial.endpoint)
                 continue
             }
             dials.append(dial)
@@ -119,9 +118,13 @@ package final class NodeFinder {
         for dial in dials {
             guard let error = dial.failure, error.code == .unauthenticated else { continue }
             dials.removeAll { $0.endpoint == dial.endpoint }
-            errors.note(error, at: dial.endpoint)
-            try refused(dial.endpoint)
+            try note(error, dialling: dial.endpoint)
         }
+    }
+
+    private func note(_ error: RPCStatus, dialling endpoint: String) throws(RaftClientError) {
+        errors.note(error, at: endpoint)
+        if error.code == .unauthenticated { try refused(endpoint) }
     }
 
     private func refused(_ endpoint: String) throws(RaftClientError) {
