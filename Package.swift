@@ -277,6 +277,49 @@ if let chosenTests, chosenTests != ["all"] {
     package.targets.removeAll { $0.isTest && !chosenTests.contains($0.name[...]) }
 }
 
+// MARK: Complete lists of dependencies
+
+// SwiftPM compiles a module again only when one that it names has changed. A module further up would keep the old layout
+// of a struct, and corrupt memory. So each target and each product names all that lies beneath it. .ci/checks/build-plan
+// checks the result.
+let graph = ModuleGraph(package.targets)
+for target in package.targets {
+    target.dependencies = graph.dependencies(beneath: [target.name]).map(dependency)
+}
+package.products = package.products.map { product in
+    guard let library = product as? Product.Library else { return product }
+    let beneath = graph.dependencies(beneath: library.targets).filter(graph.libraries.contains)
+    return .library(name: library.name, type: library.type, targets: library.targets + beneath)
+}
+
+struct ModuleGraph {
+    /// The targets that a library product can contain.
+    let libraries: Set<String>
+    private var direct: [String: [String]] = [:]
+
+    init(_ targets: [Target]) {
+        libraries = Set(targets.filter { $0.type == .regular }.map(\.name))
+        for target in targets {
+            direct[target.name] = target.dependencies.map { dependency in
+                switch dependency {
+                case .targetItem(let name, _), .byNameItem(let name, _), .productItem(let name, _, _, _): name
+                @unknown default: fatalError("\(target.name) has an unknown kind of dependency")
+                }
+            }
+        }
+    }
+
+    /// Our targets and other packages' products that `roots` need, directly or not.
+    func dependencies(beneath roots: [String]) -> [String] {
+        var found: Set<String> = []
+        var waiting = roots
+        while let next = waiting.popLast() {
+            waiting += direct[next, default: []].filter { found.insert($0).inserted }
+        }
+        return found.sorted()
+    }
+}
+
 // MARK: Kinds of targets
 
 func dependency(_ name: String) -> Target.Dependency {

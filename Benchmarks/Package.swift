@@ -14,6 +14,17 @@ let settings: [SwiftSetting] =
         .enableUpcomingFeature("InferIsolatedConformances"),
     ] + (Context.environment["RAFT_WERROR"] == nil ? [] : [.treatAllWarnings(as: .error)])
 
+/// The targets above `Benchmarking` name these too, because SwiftPM notices changes only in what a target names.
+let beneathBenchmarking: [Target.Dependency] = [
+    "CBareFloors",
+    "CBareTLS",
+    .product(name: "RaftClient", package: "swift-raft"),
+    .product(name: "Logging", package: "swift-log"),
+    .product(name: "NIOCore", package: "swift-nio"),
+    .product(name: "NIOPosix", package: "swift-nio"),
+    .product(name: "NIOHPACK", package: "swift-nio-http2"),
+]
+
 let package = Package(
     name: "swift-raft-benchmarks",
     products: [
@@ -37,40 +48,25 @@ let package = Package(
         // Code that the commands share: processes, load, baselines and statistics.
         .target(
             name: "Benchmarking",
-            dependencies: [
-                "CBareFloors",
-                "CBareTLS",
-                .product(name: "Raft", package: "swift-raft"),
-                .product(name: "RaftClient", package: "swift-raft"),
-                .product(name: "RaftTransport", package: "swift-raft"),
-                .product(name: "NIOCore", package: "swift-nio"),
-                .product(name: "NIOPosix", package: "swift-nio"),
-                .product(name: "NIOHPACK", package: "swift-nio-http2"),
-            ],
-            swiftSettings: settings),
+            dependencies: beneathBenchmarking, swiftSettings: settings),
         // One folder for each command.
         .executableTarget(
             name: "RaftBenchmark",
-            dependencies: [
+            dependencies: beneathBenchmarking + [
                 "Benchmarking",
-                .product(name: "Raft", package: "swift-raft"),
-                .product(name: "RaftApplication", package: "swift-raft"),
-                .product(name: "RaftClient", package: "swift-raft"),
                 .product(name: "RaftKeyValue", package: "swift-raft"),
-                .product(name: "RaftKeyValueModel", package: "swift-raft"),
                 .product(name: "RaftRuntime", package: "swift-raft"),
-                .product(name: "RaftStorage", package: "swift-raft"),
-                .product(name: "RaftTransport", package: "swift-raft"),
-                .product(name: "Logging", package: "swift-log"),
-                .product(name: "NIOCore", package: "swift-nio"),
-                .product(name: "NIOPosix", package: "swift-nio"),
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
             ],
             swiftSettings: settings),
         // The costs of replicated actors. It imports only what a user's program would.
         .executableTarget(
-            name: "ActorBenchmark", dependencies: [.product(name: "RaftRuntime", package: "swift-raft")],
+            name: "ActorBenchmark",
+            dependencies: [
+                .product(name: "RaftRuntime", package: "swift-raft"), .product(name: "Logging", package: "swift-log"),
+            ],
             swiftSettings: settings),
-        .testTarget(name: "BenchmarkingTests", dependencies: ["Benchmarking"], swiftSettings: settings),
+        .testTarget(
+            name: "BenchmarkingTests", dependencies: beneathBenchmarking + ["Benchmarking"], swiftSettings: settings),
     ]
 )

@@ -19,6 +19,19 @@ let settings: [SwiftSetting] = [
     .enableUpcomingFeature("InferIsolatedConformances"),
 ]
 
+/// Both targets name all of these, because SwiftPM notices changes only in what a target names.
+let products: [Target.Dependency] = [
+    .product(name: "RaftActors", package: "swift-raft"),
+    .product(name: "RaftServer", package: "swift-raft"),
+    .product(name: "RaftSimulation", package: "swift-raft"),
+    .product(name: "ArgumentParser", package: "swift-argument-parser"),
+    .product(name: "Logging", package: "swift-log"),
+    .product(name: "NIOCore", package: "swift-nio"),
+    .product(name: "NIOEmbedded", package: "swift-nio"),
+    .product(name: "NIOHPACK", package: "swift-nio-http2"),
+    .product(name: "NIOHTTP2", package: "swift-nio-http2"),
+]
+
 let package = Package(
     name: "swift-raft-fuzzing",
     products: [.executable(name: "raft-fuzz", targets: ["RaftFuzz"])],
@@ -36,41 +49,11 @@ let package = Package(
         // no package can depend on a program, or on a module that only the program uses.
         .target(
             name: "RaftCommandParts",
-            dependencies: [
-                .product(name: "Raft", package: "swift-raft"),
-                .product(name: "RaftActors", package: "swift-raft"),  // For RaftCommandLine.
-                .product(name: "RaftClient", package: "swift-raft"),
-                .product(name: "RaftEtcd", package: "swift-raft"),
-                .product(name: "RaftKeyValueModel", package: "swift-raft"),
-                .product(name: "RaftServer", package: "swift-raft"),
-                .product(name: "RaftStorage", package: "swift-raft"),
-                .product(name: "RaftTransport", package: "swift-raft"),
-                .product(name: "ArgumentParser", package: "swift-argument-parser"),
-                .product(name: "NIOCore", package: "swift-nio"),
-                .product(name: "NIOHPACK", package: "swift-nio-http2"),
-                .product(name: "NIOHTTP2", package: "swift-nio-http2"),
-            ],
+            dependencies: products,
             packageAccess: false, swiftSettings: settings),
         .executableTarget(
             name: "RaftFuzz",
-            dependencies: [
-                "CFuzzer", "RaftCommandParts",
-                .product(name: "Raft", package: "swift-raft"),
-                .product(name: "RaftApplication", package: "swift-raft"),
-                .product(name: "RaftClient", package: "swift-raft"),
-                .product(name: "RaftCodable", package: "swift-raft"),
-                .product(name: "RaftEtcd", package: "swift-raft"),
-                .product(name: "RaftKeyValue", package: "swift-raft"),
-                .product(name: "RaftKeyValueModel", package: "swift-raft"),
-                .product(name: "RaftServer", package: "swift-raft"),
-                .product(name: "RaftSimulation", package: "swift-raft"),
-                .product(name: "RaftStorage", package: "swift-raft"),
-                .product(name: "RaftTransport", package: "swift-raft"),
-                .product(name: "ArgumentParser", package: "swift-argument-parser"),
-                .product(name: "Logging", package: "swift-log"),
-                .product(name: "NIOCore", package: "swift-nio"),
-                .product(name: "NIOEmbedded", package: "swift-nio"),
-            ],
+            dependencies: products + ["CFuzzer", "RaftCommandParts"],
             packageAccess: false, swiftSettings: settings),
     ]
 )
