@@ -15,9 +15,25 @@ let language: [SwiftSetting] = [
 /// depends on this package ever meets it.
 let settings = language + (Context.environment["RAFT_WERROR"] == nil ? [] : [.treatAllWarnings(as: .error)])
 
-/// `swift test --filter` still builds every test. `RAFT_TEST_TARGETS=RaftTests,PaperTests` leaves the others out, and `all`
-/// none. The chosen ones are built incrementally and with debug information.
-let chosenTests = Context.environment["RAFT_TEST_TARGETS"]?.split(separator: ",")
+/// Adds what only CI builds. It changes no other target, so an existing build only gains some.
+let buildsCompatibility = Context.environment["RAFT_COMPATIBILITY"] != nil
+
+/// `swift test --filter` compiles every test, which takes longer than running them. So `RAFT_TEST_TARGETS` chooses here.
+enum TestChoice: Equatable {
+    /// The default: those in `essentialTests`.
+    case essential
+    /// `RAFT_TEST_TARGETS=all`
+    case all
+    /// `RAFT_TEST_TARGETS=RaftTests,PaperTests` keeps only these targets and what they need. They are built incrementally
+    /// and with debug information.
+    case only([String])
+}
+let testChoice: TestChoice =
+    switch Context.environment["RAFT_TEST_TARGETS"] ?? "" {
+    case "": buildsCompatibility ? .all : .essential
+    case "all": .all
+    case let list: .only(list.split { $0 == "," || $0.isWhitespace }.map(String.init))
+    }
 
 /// Saves a third of the first build: each compiler process expands the macros of Swift Testing anew, and debug information
 /// writes each expansion to a file.
@@ -28,7 +44,7 @@ let wholeModule = [
 /// A release build tests the optimized modules. Optimizing the tests too would take over ten minutes for `RaftTests` alone.
 let testSettings: [SwiftSetting] =
     [.unsafeFlags(["-Onone"], .when(configuration: .release))]
-    + (chosenTests == nil ? [.unsafeFlags(wholeModule, .when(configuration: .debug))] : [])
+    + ([.essential, .all].contains(testChoice) ? [.unsafeFlags(wholeModule, .when(configuration: .debug))] : [])
 
 /// What only nodes need that speak over a network, and their programs. `traits: []` beside the dependency on this package
 /// leaves it out: then SwiftPM fetches nothing but swift-collections and swift-log.
@@ -230,7 +246,8 @@ package.targets += [
     tests("ScenarioTests", ["RaftCampaigns"], exclude: ["mutants.txt"]),  // Runs Tests/Data/Scenarios.
     tests("CorpusTests", ["RaftCommand", "RaftSimulation", "NIOEmbedded"]),  // Runs Tests/Tools/Fuzzing/Corpus.
     // Real processes.
-    tests("IntegrationTests", ["RaftCommand", "RaftAdminCommand", "RaftSimulation"] + examples.map(\.name)),
+    tests("FailoverTests", ["RaftCommand"]),
+    tests("IntegrationTests", ["RaftCommand", "RaftAdminCommand", "RaftSimulateCommand"] + examples.map(\.name)),
     tests(
         "ExamplesTests",
         ["RaftSimulation"]
@@ -239,8 +256,7 @@ package.targets += [
 
 // MARK: What only CI builds
 
-// `RAFT_COMPATIBILITY=1` adds targets and changes no other one, so an existing build only gains them.
-if Context.environment["RAFT_COMPATIBILITY"] != nil {
+if buildsCompatibility {
     package.targets += [
         released("Counter", ["Raft"]),
         released("Lock", ["Raft"]),
@@ -268,13 +284,43 @@ if Context.environment["RAFT_COMPATIBILITY"] != nil {
                 "RaftLifecycle", "RaftServer", "RaftSimulation", "ReleasedElection", "ReleasedSQLite", "TestSupport",
             ],
             path: "Tests/Data/Compatibility/Interface", packageAccess: false, swiftSettings: language + testSettings),
-        // Runs the released programs and the recorded data, with the launchers of the other tests of processes.
-        tests("CompatibilityTests", ["IntegrationTests"]),
     ]
+    // Runs the released programs and the recorded data, with the launchers of the other tests of processes.
+    let programs = package.targets.filter { $0.type == .executable && $0.name.hasPrefix("Released") }
+    package.targets.append(tests("CompatibilityTests", ["IntegrationTests"] + programs.map(\.name)))
 }
 
-if let chosenTests, chosenTests != ["all"] {
-    package.targets.removeAll { $0.isTest && !chosenTests.contains($0.name[...]) }
+// MARK: The choice of tests
+
+/// What `swift test` builds and runs.
+let essentialTests = [
+    "RaftTests", "PaperTests",  // Rules, roles and the supervisor.
+    "RaftStorageTests",
+    "RaftTransportTests",  // Frames, calls and mutual TLS.
+    "ScenarioTests",  // Simulated clusters.
+    "RaftApplicationTests",  // Actors, timers and effects.
+    "FailoverTests",
+]
+
+let graph = ModuleGraph(package.targets)
+switch testChoice {
+case .all:
+    break
+case .essential:
+    package.targets.removeAll { $0.isTest && !essentialTests.contains($0.name) }
+case .only(let names):
+    for name in names where !package.targets.contains(where: { $0.name == name }) {
+        let known = package.targets.filter(\.isTest).map(\.name).joined(separator: ", ")
+        fatalError("RAFT_TEST_TARGETS names \(name), which is no target; give `all`, or some of these: \(known)")
+    }
+    var needed = Set(names + graph.dependencies(beneath: names))
+    // `raft chaos` preloads it into nodes, and must not be linked with it.
+    if needed.contains("RaftCommand") { needed.insert("CDropUnsynced") }
+    package.targets.removeAll { !needed.contains($0.name) }
+    package.products.removeAll { product in
+        let targets = (product as? Product.Library)?.targets ?? (product as? Product.Executable)?.targets ?? []
+        return !needed.isSuperset(of: targets)
+    }
 }
 
 // MARK: Complete lists of dependencies
@@ -282,7 +328,6 @@ if let chosenTests, chosenTests != ["all"] {
 // SwiftPM compiles a module again only when one that it names has changed. A module further up would keep the old layout
 // of a struct, and corrupt memory. So each target and each product names all that lies beneath it. .ci/checks/build-plan
 // checks the result.
-let graph = ModuleGraph(package.targets)
 for target in package.targets {
     target.dependencies = graph.dependencies(beneath: [target.name]).map(dependency)
 }

@@ -1,28 +1,27 @@
-import Foundation
-import TestSupport
+package import Foundation
 
 /// Runs the `raft` program that was built beside these tests.
-enum RaftProgram {
-    static var path: String { path(of: "raft") }
+package enum RaftProgram {
+    package static var path: String { path(of: "raft") }
 
     /// The path of any program that was built beside these tests, or in the folder `RAFT_PROGRAMS`.
-    static func path(of program: String) -> String {
+    package static func path(of program: String) -> String {
         let folder =
             ProcessInfo.processInfo.environment["RAFT_PROGRAMS"]
             ?? TestProgram.folder
         return program.hasPrefix("/") ? program : "\(folder)/\(program)"
     }
 
-    struct Ending {
-        let code: Int32
-        let output: Data
-        let errors: String
-        var text: String { String(decoding: output, as: UTF8.self) }
+    package struct Ending {
+        package let code: Int32
+        package let output: Data
+        package let errors: String
+        package var text: String { String(decoding: output, as: UTF8.self) }
     }
 
     /// Runs `raft` until it ends, for at most three minutes. Its input and output are files, so that no pipe can fill
     /// up.
-    static func run(
+    package static func run(
         _ arguments: [String], program: String = "raft", input: Data = Data(), environment: [String: String] = [:],
         in directory: String
     ) async throws -> Ending {
@@ -37,7 +36,7 @@ enum RaftProgram {
     }
 
     /// Runs a shell script until it ends. `$RAFT` is the program.
-    static func shell(_ script: String, environment: [String: String] = [:], in directory: String) async throws
+    package static func shell(_ script: String, environment: [String: String] = [:], in directory: String) async throws
         -> Ending
     {
         try await run(
@@ -47,7 +46,7 @@ enum RaftProgram {
     /// Starts `raft` and returns at once.
     ///
     /// - Parameter openFiles: the program's limit on open files, or nil for the limit of these tests.
-    static func start(
+    package static func start(
         _ arguments: [String], program: String = "raft", input: Data? = nil, environment: [String: String] = [:],
         in directory: String, log: String? = nil, openFiles: Int? = nil
     ) throws -> RunningProgram {
@@ -87,7 +86,7 @@ enum RaftProgram {
 }
 
 /// A running `raft` process. It is ended together with this object.
-final class RunningProgram: @unchecked Sendable {
+package final class RunningProgram: @unchecked Sendable {
     // @unchecked: `process` is only signalled and asked for its end, and Foundation locks both.
     private let process: Process
     private let outputFile: String
@@ -106,16 +105,16 @@ final class RunningProgram: @unchecked Sendable {
 
     deinit { if process.isRunning { kill(process.processIdentifier, SIGKILL) } }
 
-    var pid: Int32 { process.processIdentifier }
-    var isRunning: Bool { process.isRunning }
-    var output: String { (try? String(contentsOfFile: outputFile, encoding: .utf8)) ?? "" }
-    var errors: String { (try? String(contentsOfFile: errorFile, encoding: .utf8)) ?? "" }
+    package var pid: Int32 { process.processIdentifier }
+    package var isRunning: Bool { process.isRunning }
+    package var output: String { (try? String(contentsOfFile: outputFile, encoding: .utf8)) ?? "" }
+    package var errors: String { (try? String(contentsOfFile: errorFile, encoding: .utf8)) ?? "" }
 
     /// Sends a signal. Does nothing if the process has ended, because its id may belong to another process.
-    func signal(_ number: Int32) { if process.isRunning { kill(pid, number) } }
+    package func signal(_ number: Int32) { if process.isRunning { kill(pid, number) } }
 
     /// Waits until the process has ended.
-    func ending() async throws -> RaftProgram.Ending {
+    package func ending() async throws -> RaftProgram.Ending {
         for await _ in ended {}
         let code = process.terminationReason == .exit ? process.terminationStatus : 128 + process.terminationStatus
         return .init(
@@ -125,5 +124,5 @@ final class RunningProgram: @unchecked Sendable {
 
 extension RaftProgram.Ending {
     /// Whether the command may succeed later. One that asks every node exits with 1 if only some still catch up.
-    var isTemporary: Bool { [4, 5].contains(code) || (code == 1 && errors.contains("serves no clients")) }
+    package var isTemporary: Bool { [4, 5].contains(code) || (code == 1 && errors.contains("serves no clients")) }
 }

@@ -1,22 +1,20 @@
-import Foundation
-import TestSupport
-import Testing
+package import Foundation
 
 /// A `raft dev` cluster in its own directory, on ports that the kernel chose.
-final class DevCluster {
-    let directory: TemporaryDirectory
-    private(set) var program: RunningProgram
+package final class DevCluster {
+    package let directory: TemporaryDirectory
+    package private(set) var program: RunningProgram
     private let options: [String]
 
-    var data: String { directory.file("dev") }
-    var context: String { data + "/context.json" }
+    package var data: String { directory.file("dev") }
+    package var context: String { data + "/context.json" }
 
     /// Short, because tests wait for elections, but long enough for debug builds on an overloaded machine: if a leader
     /// steps down during a put, the outcome is unknown, as it should be.
     private static let environment = ["RAFT_ELECTION_TIMEOUT": "1s", "RAFT_HEARTBEAT": "100ms"]
 
     /// Starts the cluster and returns once it has a leader.
-    init(_ options: [String] = []) async throws {
+    package init(_ options: [String] = []) async throws {
         directory = try TemporaryDirectory()
         self.options = options
         program = try Self.launch(directory, ["--base-port", "0"] + options)
@@ -41,24 +39,24 @@ final class DevCluster {
     }
 
     /// Sends Ctrl-C and returns how the program ended.
-    func stop() async throws -> RaftProgram.Ending {
+    package func stop() async throws -> RaftProgram.Ending {
         program.signal(SIGINT)
         return try await program.ending()
     }
 
     /// Runs the same command again.
-    func startAgain() async throws {
+    package func startAgain() async throws {
         program = try Self.launch(directory, options)
         try await waitForReport()
     }
 
     /// Runs a client command against this cluster.
-    func run(_ arguments: String..., input: Data = Data()) async throws -> RaftProgram.Ending {
+    package func run(_ arguments: String..., input: Data = Data()) async throws -> RaftProgram.Ending {
         try await RaftProgram.run(arguments + ["--context", context], input: input, in: directory.path)
     }
 
     /// The process id of a node, found by its arguments as an operator would find it.
-    func processID(of node: Int) -> Int32? {
+    package func processID(of node: Int) -> Int32? {
         let data = "\(self.data)/node-\(node)"
         #if os(Linux)
             let names = (try? FileManager.default.contentsOfDirectory(atPath: "/proc")) ?? []
@@ -78,39 +76,40 @@ final class DevCluster {
         #endif
     }
 
-    struct NodeLine: Decodable {
-        let id: Int?
-        let role: String?
-        let applied: Int?
-        let commit: Int?
-        let reachable: Bool
-        let unavailableReason: String?
+    package struct NodeLine: Decodable {
+        package let id: Int?
+        package let role: String?
+        package let applied: Int?
+        package let commit: Int?
+        package let reachable: Bool
+        package let unavailableReason: String?
     }
-    struct StatusLine: Decodable {
-        let leader: Int?
-        let term: Int
-        let nodes: [NodeLine]
+    package struct StatusLine: Decodable {
+        package let leader: Int?
+        package let term: Int
+        package let nodes: [NodeLine]
     }
 
-    func status() async throws -> StatusLine {
+    package func status() async throws -> StatusLine {
         let ending = try await run("status", "-o", "json", "--timeout", "2s")
         guard ending.code == 0 else { throw Unexpected("status: \(ending.code) \(ending.errors)") }
         return try JSONDecoder().decode(StatusLine.self, from: ending.output)
     }
 
-    func leader() async throws -> Int {
-        var leader: Int?
+    package func leader() async throws -> Int {
+        var leader = 0
         try await eventually("there is a leader") {
-            leader = try await self.status().leader
-            return leader != nil
+            guard let found = try await self.status().leader else { return false }
+            leader = found
+            return true
         }
-        return try #require(leader)
+        return leader
     }
 
     /// Waits until every node serves and has applied as much as the leader.
     ///
     /// - Parameter writing: whether writes continue, so that only nodes far behind can be distinguished from others.
-    func waitUntilAllCaughtUp(writing: Bool = false) async throws {
+    package func waitUntilAllCaughtUp(writing: Bool = false) async throws {
         try await eventually("every node has caught up") {
             let nodes = try await self.status().nodes
             let applied = nodes.map { $0.applied ?? -1 }
@@ -120,13 +119,13 @@ final class DevCluster {
         }
     }
 
-    func endpoints() throws -> [String] {
+    package func endpoints() throws -> [String] {
         struct Context: Decodable { let endpoints: [String] }
         return try JSONDecoder().decode(Context.self, from: Data(contentsOf: URL(fileURLWithPath: context))).endpoints
     }
 
     /// Sets a key. Retries as long as nothing happened or the outcome is unknown.
-    func putUntilDone(_ key: String, _ value: String) async throws {
+    package func putUntilDone(_ key: String, _ value: String) async throws {
         try await eventually("put \(key) is acknowledged") {
             try await self.run("put", key, value, "--timeout", "3s").code == 0
         }
