@@ -21,7 +21,7 @@ struct SessionTests {
             command.encode(into: &bytes)
             builder.append(.command, bytes)
         }
-        guard let batch = builder.finish() else { return }
+        guard let batch = builder.finish() else { throw Unexpected("no commands to apply") }
         var outputs: [KeyValueOutput] = []
         try machine.apply(CommandBatch([batch]), into: &outputs) { outputs in
             #expect(outputs.count == commands.count)

@@ -89,7 +89,9 @@ struct NestedTransactionTests {
         #expect(try reason(grant, at: 2) == "leaseExists")
         #expect(try reason(NestedTransaction(then: [.put([1], [1], lease: 6)]), at: 3) == "noLease")
         try machine.run(from: 4, [.put("a", "1")])
-        guard case .granted(let other) = try machine.run(from: 5, [.grant(milliseconds: 6000)])[0] else { return }
+        guard case .granted(let other) = try machine.run(from: 5, [.grant(milliseconds: 6000)])[0] else {
+            throw Unexpected("the lease was not granted")
+        }
         #expect(other != 5 && other > 0)
         #expect(try machine.leaseMilliseconds(5) == 5000 && machine.leaseMilliseconds(other) == 6000)
         let restored = try KeyValueMachine(in: directory, "restored")
@@ -142,7 +144,9 @@ struct NestedTransactionTests {
     func past() throws {
         try machine.run(from: 1, [.put("a", "1"), .put("a", "2")])
         let read = NestedTransaction(then: [.read(KeyQuery(KeyRange(), revision: 1)), .read(KeyQuery(KeyRange()))])
-        guard case .transaction(let result) = try machine.read(KeyValueTransaction(read)) else { return }
+        guard case .transaction(let result) = try machine.read(KeyValueTransaction(read)) else {
+            throw Unexpected("the read returned no transaction result")
+        }
         #expect(result.nested?.results.map { $0.found?.entries.map(\.value) } == [[[49]], [[50]]])
         var write = read
         write.then.append(.put([1], [1]))

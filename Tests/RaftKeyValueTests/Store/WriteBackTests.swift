@@ -122,12 +122,19 @@ struct WriteBackTests {
         }
     }
 
-    @Test("The system's count of written bytes includes writes through a memory map")
-    func count() throws {
+    /// Whether the system counts writes to temporary files. It does not if they are only in memory.
+    static func countsWrites() throws -> Bool {
+        let directory = try TemporaryDirectory()
+        defer { withExtendedLifetime(directory) {} }
         let start = WriteBack.System().writtenBytes()
         try Data(count: 1 << 20).write(to: URL(fileURLWithPath: directory.file("plain")))
-        // Nothing is counted if the files are only in memory.
-        guard WriteBack.System().writtenBytes() > start else { return }
+        return WriteBack.System().writtenBytes() > start
+    }
+
+    @Test(
+        "The system's count of written bytes includes writes through a memory map",
+        .enabled("this system does not count writes to temporary files") { try WriteBackTests.countsWrites() })
+    func count() throws {
         let machine = try KeyValueMachine(in: directory, mapBytes: 16 << 20)
         let before = WriteBack.System().writtenBytes()
         try machine.run(from: 1, [.put("a", String(repeating: "1", count: 1 << 20))])

@@ -56,7 +56,9 @@ struct KeyValueFrontendTests {
         relay.set(front)
         try await node.start()
         _ = try await node.untilLeader(within: .seconds(10))
-        guard case .done(let revision, _) = try await node.propose(.put(key: [1], value: [1])) else { return }
+        guard case .done(let revision, _) = try await node.propose(.put(key: [1], value: [1])) else {
+            throw Unexpected("the put was not done")
+        }
 
         let service = DirectService(
             front.table, principal: try Principal(cluster: "c", role: .client, name: "a"))
@@ -74,7 +76,9 @@ struct KeyValueFrontendTests {
         // The first watch accepts nothing more until it says so. The second one comes from a node that is ahead.
         let (stream, told) = try await watch(ChangePosition(revision: revision))
         let ahead = try await watch(ChangePosition(revision: revision + 5, ordinal: 0))
-        guard case .done(let next, _) = try await node.propose(.put(key: [2], value: [2])) else { return }
+        guard case .done(let next, _) = try await node.propose(.put(key: [2], value: [2])) else {
+            throw Unexpected("the put was not done")
+        }
         #expect(told.changes.isEmpty)
         stream.deliver(WatchProgress(takenBytes: told.bytes).encoded())
         while told.count < 2 { try await Task.sleep(for: .milliseconds(1)) }

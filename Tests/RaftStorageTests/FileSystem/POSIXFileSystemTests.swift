@@ -137,9 +137,8 @@ struct POSIXFileSystemTests {
         }
     }
 
-    @Test("A full disk is reported as such")
+    @Test("A full disk is reported as such", .enabled(if: access("/dev/full", F_OK) == 0, "there is no /dev/full"))
     func full() throws {
-        guard try files.kind(of: "/dev/full") == .other else { return }
         let file = try files.open("/dev/full", .readWrite)
         let refusal = error(.outOfSpace) { try file.write([1], at: 0) }
         #expect(refusal?.message.contains("No space left") == true)

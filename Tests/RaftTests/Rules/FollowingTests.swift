@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import Raft
@@ -176,9 +177,10 @@ struct FollowingTests {
         let desk = Self.follower()
         desk.step([desk.request(.heartbeat(Self.beat()))])
         #expect(desk.effects.count == 1)
-        if case .reply(let held)? = desk.effects.first, case .heartbeat(let reply) = held.reply {
-            #expect(!reply.takesPassedOn, "this path serves one reply only")
+        guard case .reply(let first)? = desk.effects.first, case .heartbeat(let single) = first.reply else {
+            throw Unexpected("the heartbeat got no reply")
         }
+        #expect(!single.takesPassedOn, "this path serves one reply only")
     }
 
     // MARK: Snapshots

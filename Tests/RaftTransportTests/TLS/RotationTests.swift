@@ -248,9 +248,12 @@ struct RotationTests {
         while lab.tls.certificate.fingerprint == before { try await Task.sleep(for: .milliseconds(5)) }
         #expect(lines.withLock { $0 }.count { $0.contains("kept the certificates in use") } == 1)
         // A requested reload happens at once and is answered.
-        let asked = await withCheckedContinuation { reply in
+        let asked: Int = try await withCheckedThrowingContinuation { reply in
             watcher.reload("a test asked") { result in
-                if case .success(let dropped) = result { reply.resume(returning: dropped.count) }
+                switch result {
+                case .success(let dropped): reply.resume(returning: dropped.count)
+                case .failure(let error): reply.resume(throwing: error)
+                }
             }
         }
         #expect(asked == 0)

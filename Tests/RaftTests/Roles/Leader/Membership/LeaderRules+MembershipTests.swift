@@ -38,7 +38,10 @@ struct LeaderRulesMembershipTests {
     }
 
     static func hold(_ peer: NodeID, _ desk: LeaderDesk, through index: LogIndex? = nil, stream: StreamID? = nil) {
-        guard let progress = desk.rules.progress.first(where: { $0.peer == peer }) else { return }
+        guard let progress = desk.rules.progress.first(where: { $0.peer == peer }) else {
+            Issue.record("the leader does not replicate to node \(peer)")
+            return
+        }
         let through = index ?? desk.state.log.last.index
         let sequence = progress.inflight.last?.sequence ?? 0
         desk.step([
@@ -56,7 +59,8 @@ struct LeaderRulesMembershipTests {
     static func settle(_ desk: LeaderDesk, _ peers: [NodeID]) {
         for _ in 0..<4 {
             if let write = desk.lastWrite { desk.step([.durable(write)]) }
-            for peer in peers { hold(peer, desk) }
+            // A change that commits meanwhile may remove a peer.
+            for peer in peers where desk.rules.progress.contains(where: { $0.peer == peer }) { hold(peer, desk) }
         }
     }
 
