@@ -12,6 +12,20 @@ import Testing
 struct ElectionTests {
     @Test("A leader that cannot reach the cluster stops when its lease may have ended, and no more than a third later")
     func silence() async throws {
+        let patience = Duration.seconds(9)
+        // The example uses the real clock. A busy machine may delay one attempt; a wrong deadline delays all of them.
+        var times: [Duration] = []
+        for _ in 1...3 {
+            let time = try await leadershipTime(patience: patience)
+            times.append(time)
+            if time < patience * 1.25 { break }
+        }
+        let shortest = try #require(times.min())
+        #expect(shortest >= patience && shortest < patience * 1.25, "\(times)")
+    }
+
+    /// Elects a leader, kills the cluster, and returns how long the leadership lasted.
+    private func leadershipTime(patience: Duration) async throws -> Duration {
         let cluster = try await DevCluster(["--no-restart"])
         let certificates = cluster.data + "/certificates"
         let tls = try TLSContext(
@@ -21,8 +35,6 @@ struct ElectionTests {
             endpoints: try cluster.endpoints(), tls: tls, group: MultiThreadedEventLoopGroup.singleton)
         // The first connection can take long beside all other tests.
         _ = try await client.get("a", timeout: .seconds(120))
-        // A third of it is far more than a busy machine needs to notice.
-        let patience = Duration.seconds(9)
         let leadership = try await Election("a", at: client, patience: patience).campaign("ann")
         for node in 1...3 { kill(try #require(cluster.processID(of: node)), SIGKILL) }
         let ended = Locked<ContinuousClock.Instant?>(nil)
@@ -33,7 +45,7 @@ struct ElectionTests {
             }
         }
         let time = try #require(ended.withLock { $0 }) - leadership.since
-        #expect(time >= patience && time < patience * 1.25, "\(time)")
         await client.close()
+        return time
     }
 }

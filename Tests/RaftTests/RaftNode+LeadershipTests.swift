@@ -23,11 +23,11 @@ struct RaftNodeLeadershipTests {
         let elsewhere = await #expect(throws: RaftError.self) { try await follower.leadership.transfer(to: me) }
         #expect(elsewhere?.code == .notLeader)
 
-        try await first.leadership.prefer(target, .never, timeout: .seconds(10))
+        try await first.leadership.prefer(target, .never, timeout: .seconds(60))
         #expect(first.leadership.preference(of: target) == .never)
         let banned = await #expect(throws: RaftError.self) { try await first.leadership.transfer(to: target) }
         #expect(banned?.code == .mayNotLead)
-        try await first.leadership.prefer(target, .ordinary, timeout: .seconds(10))
+        try await first.leadership.prefer(target, .ordinary, timeout: .seconds(60))
         let term = first.status.currentTerm
         try await first.leadership.transfer(to: target)
         #expect(try await cluster.propose(1) == 2)

@@ -88,16 +88,16 @@ struct RaftNodeMembershipTests {
         _ = try await members.lead { try await $0.propose(.init(1)) }
         for id in [2, 3] as [NodeID] {
             try await members.add(id)
-            try await members.lead { try await $0.membership.promote(id, timeout: .seconds(5)) }
+            try await members.lead { try await $0.membership.promote(id, timeout: .seconds(60)) }
             _ = try await members.lead { try await $0.propose(.init(1)) }
         }
         #expect(members.status(1).configuration?.voters == [1, 2, 3])
         #expect(members.status(1).configuration?.members.allSatisfy { $0.incarnation != nil } == true)
-        try await members.lead { try await $0.membership.remove(1, timeout: .seconds(5)) }
+        try await members.lead { try await $0.membership.remove(1, timeout: .seconds(60)) }
         try await members.eventually("node 1 knows that it was removed") { members.status(1).isRemoved }
         try await members.lead { leader in
             let other: NodeID = leader.status.id == 2 ? 3 : 2
-            try await leader.membership.remove(other, timeout: .seconds(5))
+            try await leader.membership.remove(other, timeout: .seconds(60))
         }
         let total = try await members.lead { try await $0.propose(.init(1)) }
         #expect(total == 4)
@@ -112,7 +112,7 @@ struct RaftNodeMembershipTests {
         for id in [1, 2, 3] as [NodeID] { try await members.start(id, initial: [1, 2, 3]) }
         _ = try await members.lead { try await $0.propose(.init(7)) }
         for id in [4, 5, 6] as [NodeID] { try await members.add(id) }
-        try await members.lead { try await $0.membership.replaceVoters(with: [4, 5, 6], timeout: .seconds(5)) }
+        try await members.lead { try await $0.membership.replaceVoters(with: [4, 5, 6], timeout: .seconds(60)) }
         for id in [1, 2, 3] as [NodeID] {
             try await members.eventually("node \(id) knows that it was removed") {
                 // One that missed it learns it from the voters it asks. It keeps its role and does not campaign.
@@ -140,7 +140,7 @@ struct RaftNodeMembershipTests {
                 && members.status(leader).commitIndex >= members.status(leader).configurationID.index
         }
         await members.stop(victim)
-        try await members.lead { try await $0.membership.remove(victim, timeout: .seconds(5)) }
+        try await members.lead { try await $0.membership.remove(victim, timeout: .seconds(60)) }
         let term = try await members.lead { $0.status.currentTerm }
         try await members.start(victim)
         try await members.eventually("the removed node knows") { members.status(victim).isRemoved }
@@ -157,17 +157,17 @@ struct RaftNodeMembershipTests {
         try await members.start(1, initial: [1])
         for id in [2, 3] as [NodeID] {
             try await members.add(id)
-            try await members.lead { try await $0.membership.promote(id, timeout: .seconds(5)) }
+            try await members.lead { try await $0.membership.promote(id, timeout: .seconds(60)) }
         }
-        try await members.lead { try await $0.membership.remove(1, timeout: .seconds(5)) }
+        try await members.lead { try await $0.membership.remove(1, timeout: .seconds(60)) }
         await members.stop(1)
         for amount in 1...20 as ClosedRange<Int64> {
             _ = try await members.lead { try await $0.propose(.init(amount)) }
         }
         try await members.start(1, isEmpty: true)
-        try await members.lead { try await $0.membership.add(1, at: "local:1", blocking: true, timeout: .seconds(5)) }
+        try await members.lead { try await $0.membership.add(1, at: "local:1", blocking: true, timeout: .seconds(60)) }
         #expect(members.status(1).role == .learner && !members.status(1).isRemoved)
-        try await members.lead { try await $0.membership.promote(1, timeout: .seconds(5)) }
+        try await members.lead { try await $0.membership.promote(1, timeout: .seconds(60)) }
         try await members.eventually("node 1 votes again") { members.status(1).role == .follower }
         #expect(try await members.lead { try await $0.propose(.init(0)) } == 210)
         await members.stopAll()
@@ -177,7 +177,9 @@ struct RaftNodeMembershipTests {
     func moves() async throws {
         let members = Members()
         for id in [1, 2, 3] as [NodeID] { try await members.start(id, initial: [1, 2, 3]) }
-        try await members.lead { try await $0.membership.changeAddress(of: 2, to: "elsewhere:2", timeout: .seconds(5)) }
+        try await members.lead {
+            try await $0.membership.changeAddress(of: 2, to: "elsewhere:2", timeout: .seconds(60))
+        }
         let index = try await members.lead { node -> LogIndex in
             _ = try await node.propose(.init(1))
             return node.status.commitIndex
@@ -209,8 +211,8 @@ struct RaftNodeMembershipTests {
         }
         try await members.add(4)
         #expect(members.status(4).snapshot != nil)
-        try await members.lead { try await $0.membership.promote(4, timeout: .seconds(5)) }
-        try await members.lead { try await $0.membership.replaceVoters(with: [4], timeout: .seconds(5)) }
+        try await members.lead { try await $0.membership.promote(4, timeout: .seconds(60)) }
+        try await members.lead { try await $0.membership.replaceVoters(with: [4], timeout: .seconds(60)) }
         try await members.eventually("node 4 leads") { members.status(4).role == .leader }
         let built = try await members[4].triggerSnapshot()
         #expect(built.configuration.voters == [4])

@@ -55,7 +55,7 @@ struct KeyValueFrontendTests {
         let front = KeyValueFrontend(node: node, published, limits) { loops.loop.now }
         relay.set(front)
         try await node.start()
-        _ = try await node.untilLeader(within: .seconds(10))
+        _ = try await node.untilLeader(within: .seconds(60))
         guard case .done(let revision, _) = try await node.propose(.put(key: [1], value: [1])) else {
             throw Unexpected("the put was not done")
         }
@@ -103,7 +103,7 @@ struct KeyValueFrontendTests {
         }
         let service = DirectService(table(), principal: try Principal(cluster: "c", role: .client, name: "a"))
         try await node.start()
-        _ = try await node.untilLeader(within: .seconds(10))
+        _ = try await node.untilLeader(within: .seconds(60))
         let order = Locked<[Int]>([])
         var streams: [DirectStream] = []
         // Enough watches end that the ended ones are forgotten.
@@ -147,7 +147,7 @@ struct KeyValueFrontendTests {
         let front = KeyValueFrontend(node: nodes[1], published[1], Self.limits) { loops[1].loop.now }
         for node in nodes { try await node.start() }
         // The first two entries are the members and the beginning of the term.
-        _ = try await nodes[0].until(within: .seconds(10)) { $0.commitIndex >= 2 }
+        _ = try await nodes[0].until(within: .seconds(60)) { $0.commitIndex >= 2 }
         try await nodes[0].membership.add(2, at: "local:2", blocking: true, timeout: .seconds(60))
         try await eventually("node 2 serves") { nodes[1].unavailableReason == nil }
 

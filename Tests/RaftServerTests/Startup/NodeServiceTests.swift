@@ -335,10 +335,10 @@ struct NodeServiceTests {
         configuration.backup = BackupSettings(directory: directory.file("missing"))
         try await withService(configuration) { service, _ in
             let admin = try self.client("admin", service)
-            let end = ContinuousClock.now + .seconds(20)
             var problem: String?
-            while problem == nil, .now < end {
+            try await eventually("the status names a problem") {
                 problem = try await admin.status(of: "127.0.0.1:\(service.port)").backups?.problem
+                return problem != nil
             }
             #expect(problem?.hasPrefix("there is no folder \(configuration.backup!.directory)") == true)
             await admin.close()

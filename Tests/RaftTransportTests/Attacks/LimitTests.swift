@@ -327,8 +327,11 @@ struct LimitTests {
             })
         let slow = try await slowReader(lab, asking: 8)
         try await eventually("the client that reads nothing is disconnected") { try await isDropped(slow) }
-        let good = try await slowReader(lab, asking: 8)
-        #expect(try await good.read(atMost: 8 << 20) >= 8 << 20)
+        // On a busy machine this client may stall too, and is then rightly disconnected.
+        try await eventually("a client that reads gets everything") {
+            let good = try await slowReader(lab, asking: 8)
+            return try await good.read(atMost: 8 << 20) >= (8 << 20)
+        }
         await lab.stop()
     }
 

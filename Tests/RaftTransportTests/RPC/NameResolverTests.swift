@@ -74,6 +74,7 @@ struct NameResolverTests {
             #expect(status.code == .deadlineExceeded && !status.wasSent)
             #expect(status.message.contains("slow.example:1: the host name was not resolved within"))
         }
+        try await eventually("the lookup has begun") { nameServer.askedCount.withLock { $0 } > 0 }
         #expect(nameServer.askedCount.withLock { $0 } == 1, "one lookup serves all")
         nameServer.speak()
     }

@@ -199,12 +199,25 @@ struct RotationTests {
         await lab.stop()
     }
 
+    /// Connects with a certificate that expires soon. On a busy machine it may expire during the handshake; the next
+    /// one is then valid for longer.
+    private func connect(to lab: AttackLab, validSeconds: Int) async throws -> RPCConnection {
+        // A certificate's times are rounded down to seconds.
+        let earliestExpiry = ContinuousClock.now + .seconds(validSeconds - 1)
+        let pair = try lab.files(Forge.leaf("URI:raft://test/client/brief", by: lab.root, notAfter: validSeconds))
+        do {
+            let tls = try TLSContext(certificate: pair.certificate, key: pair.key, ca: lab.files.ca)
+            return try await lab.connect(.client, tls: tls)
+        } catch {
+            guard ContinuousClock.now >= earliestExpiry else { throw error }
+            return try await connect(to: lab, validSeconds: validSeconds * 2)
+        }
+    }
+
     @Test("A connection ends when the certificate it was opened with expires")
     func expires() async throws {
         let lab = try AttackLab()
-        let pair = try lab.files(Forge.leaf("URI:raft://test/client/brief", by: lab.root, notAfter: 2))
-        let tls = try TLSContext(certificate: pair.certificate, key: pair.key, ca: lab.files.ca)
-        let brief = try await lab.connect(.client, tls: tls)
+        let brief = try await connect(to: lab, validSeconds: 2)
         let long = try await lab.connect(.client)
         let loop = ThreadLoop(name: "certificates")
         let watcher = CertificateWatcher(
