@@ -86,9 +86,4 @@ struct EffectTests {
         }
         #expect(try run() == run())
     }
-
-    @Test("The simulator finds no violation with timers and effects", arguments: 0..<2 as Range<UInt64>)
-    func simulation(seed: UInt64) throws {
-        _ = try Simulation(seed: seed, profile: SimulationProfile(ofApplicationRun: seed)).run(events: 4000)
-    }
 }

@@ -1,34 +1,12 @@
-import Foundation
 import Raft
 import TestSupport
 import Testing
 
 @testable import RaftSimulation
 
-/// The seeds to run: a count, or a first seed and a count, as in `RAFT_SIMULATION_SEEDS=1000` or
-/// `RAFT_SIMULATION_SEEDS=5000+1000`.
-private let seeds: Range<UInt64> = {
-    let parts = (ProcessInfo.processInfo.environment["RAFT_SIMULATION_SEEDS"] ?? "6").split(separator: "+")
-    let numbers = parts.compactMap { UInt64($0) }
-    let (first, count) = numbers.count == 2 ? (numbers[0], numbers[1]) : (0, numbers.first ?? 6)
-    return first..<(first + count)
-}()
-
-/// Tests/Tools/LongRuns has more seeds and profiles.
+/// Tests/Tools/LongRuns runs random seeds, optimized.
 @Suite("Simulating a cluster in one thread from one seed", .heavy)
 struct SimulationTests {
-    @Test("Clusters of every size keep all invariants under every fault")
-    func keepsPromises() throws {
-        for seed in seeds {
-            do {
-                let report = try Simulation(seed: seed).run(events: 4000)
-                #expect(report.events >= 4000)
-            } catch {
-                Issue.record("seed \(seed), 4000 events: \(error)")
-            }
-        }
-    }
-
     @Test("Batches that are split, repeated and cut by elections apply each command once, with its own reply")
     func batches() throws {
         var (splitCount, repeatedCount, cutCount) = (0, 0, 0)
