@@ -7,7 +7,7 @@ on:
   workflow_dispatch:
     inputs:
       long:
-        description: Also run the stage that a release runs
+        description: Also run the stages that a release runs
         type: boolean
 
 permissions:
@@ -32,6 +32,7 @@ jobs:
     steps:
       - run: apt-get update && apt-get install -y curl git libzstd1 perl procps python3 python3-pip xz-utils
       - name: Install micromamba, which fetches Kubernetes
+        if: inputs.long
         uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
@@ -49,8 +50,6 @@ jobs:
       - run: .ci/run tests
       - run: .ci/run interface
       - run: .ci/run optimized
-      - run: .ci/run system
       - run: .ci/run upgrade
-      - run: .ci/run costs
       - if: inputs.long
-        run: .ci/run long
+        run: .ci/run library system costs long
