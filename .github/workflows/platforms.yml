@@ -35,7 +35,7 @@ jobs:
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v4
-      - name: Select the newest Xcode 26, which has Swift 6.2 or later
+      - name: Select the newest Xcode 26, which has Swift 6.2.3 or later
         run: sudo xcode-select --switch "$(printf '%s\n' /Applications/Xcode_26*.app | sort -V | tail -n 1)"
       - run: brew install pkgconf openssl@3 protobuf-c lmdb sqlite
       - run: ulimit -n 10240 && swift test
