@@ -270,6 +270,7 @@ if buildsCompatibility {
         released("Election", ["ExamplesSupport"], packageAccess: true),
         released("ActorQueue", ["RaftActors"], settings: []),
         released("ActorBank", ["RaftActors"], settings: []),
+        released("ActorRelay", ["RaftActors"], settings: []),
         released("BankBackups", ["RaftRuntime"], settings: []),
         // Runs optimized.
         program("LongRuns", ["RaftCampaigns", "RaftKeyValueSimulation"], path: "Tests/Tools/LongRuns"),

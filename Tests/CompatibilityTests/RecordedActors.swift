@@ -49,11 +49,7 @@ enum RecordedActors {
         for data in ["data", "restored"] {
             let hosts = try await ServedCluster.ofActors("ReleasedActorQueue")
             let ledger: Ledger = try await archive.unpack(into: hosts.directory)
-            for id in 1...3 where data == "restored" {
-                try await hosts.require(
-                    "snapshot", "restore", "backup", "--id", "\(id)", "--cluster", "test", "--data", "restored-\(id)",
-                    "--members", hosts.members)
-            }
+            if data == "restored" { try await hosts.restoreEveryHost() }
             for id in 1...3 { try await hosts.start(id, data: "\(data)-\(id)", "--members", hosts.members) }
             let jobs = data == "restored" ? ledger.jobsInBackup : ledger.jobs
             for (queue, texts) in jobs {

@@ -6,9 +6,18 @@ import Testing
 
 /// What the programs of a release wrote, and a ledger of what their clients were told.
 ///
-/// All but the bundles are the directories of three killed members, with snapshots and later entries, and a backup.
+/// Most are the directories of three killed members, with snapshots and later entries, and a backup.
 enum RecordedData: String, CaseIterable {
-    case server, application, hosts, actors, bundles
+    case server, application, hosts, actors, bundles, work, revocation
+
+    /// The oldest release with such an archive. Those of 0.1.0 and 0.2.0 have another form.
+    var firstRelease: String {
+        switch self {
+        case .server, .application, .hosts: "0.3.0"
+        case .actors, .bundles: "0.4.0"
+        case .work, .revocation: "0.5.0"
+        }
+    }
 
     /// Runs the programs under test, and writes an archive into `folder`.
     func record(in folder: String) async throws {
@@ -20,10 +29,12 @@ enum RecordedData: String, CaseIterable {
         case .hosts: try await RecordedHosts.record(archive)
         case .actors: try await RecordedActors.record(archive)
         case .bundles: try await RecordedBundles.record(archive)
+        case .work: try await RecordedWork.record(archive)
+        case .revocation: try await RecordedRevocation.record(archive)
         }
     }
 
-    /// Starts the programs under test on the archive in `folder`, with new addresses. Only bundles bring certificates.
+    /// Starts the programs under test on the archive in `folder`, with new addresses.
     func verify(in folder: String) async throws {
         let archive = Archive(of: self, in: folder)
         switch self {
@@ -32,6 +43,8 @@ enum RecordedData: String, CaseIterable {
         case .hosts: try await RecordedHosts.verify(archive)
         case .actors: try await RecordedActors.verify(archive)
         case .bundles: try await RecordedBundles.verify(archive)
+        case .work: try await RecordedWork.verify(archive)
+        case .revocation: try await RecordedRevocation.verify(archive)
         }
     }
 

@@ -8,10 +8,9 @@ struct RecordedDataTests {
     func opens(_ data: RecordedData) async throws {
         let folder = ReleasedDataTests.folder
         let releases = try String(contentsOf: folder.appending(path: "../releases.txt"), encoding: .utf8)
-        // The first two have archives of another form, and the third had neither actors nor bundles.
-        for line in releases.split(separator: "\n").dropFirst([.actors, .bundles].contains(data) ? 3 : 2) {
-            try await data.verify(in: folder.appending(path: line.prefix { $0 != " " }).path)
-        }
+        let all = releases.split(separator: "\n").map { line in String(line.prefix { $0 != " " }) }
+        let first = try #require(all.firstIndex(of: data.firstRelease))
+        for release in all[first...] { try await data.verify(in: folder.appending(path: release).path) }
     }
 
     @Test(

@@ -17,6 +17,15 @@ extension ServedCluster {
         }
     }
 
+    /// Restores the file `backup` into a directory `restored-ID` for each host.
+    func restoreEveryHost() async throws {
+        for id in addresses.keys {
+            try await require(
+                "snapshot", "restore", "backup", "--id", "\(id)", "--cluster", "test", "--data", "restored-\(id)",
+                "--members", members)
+        }
+    }
+
     /// Starts one of the service's own commands.
     func startClient(_ arguments: [String]) throws -> RunningProgram {
         try RaftProgram.start(

@@ -10,6 +10,8 @@ final class ServedCluster {
     let addresses: [Int: String]
     /// The program of the nodes that are started next. A service of actors has the same flags as `raft serve`.
     var program = "raft"
+    /// Further variables of those nodes.
+    var environment: [String: String] = [:]
     private(set) var programs: [Int: RunningProgram] = [:]
     private let layout: DevLayout
     private let electionTimeout: Duration
@@ -89,7 +91,7 @@ final class ServedCluster {
             environment: [
                 "RAFT_ELECTION_TIMEOUT": "\(Int(electionTimeout / .milliseconds(1)))ms",
                 "RAFT_HEARTBEAT": "\(Int(electionTimeout / .milliseconds(8)))ms",
-            ], in: directory.path, openFiles: openFiles)
+            ].merging(environment) { $1 }, in: directory.path, openFiles: openFiles)
     }
 
     /// Starts the first nodes for the first time, each in a directory `data-ID`.
