@@ -1719,7 +1719,7 @@ const ProtobufCMessageDescriptor raft__client__v1__read_trace_response__descript
   (ProtobufCMessageInit) raft__client__v1__read_trace_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__client__v1__error_detail__field_descriptors[5] =
+static const ProtobufCFieldDescriptor raft__client__v1__error_detail__field_descriptors[6] =
 {
   {
     "code",
@@ -1781,9 +1781,22 @@ static const ProtobufCFieldDescriptor raft__client__v1__error_detail__field_desc
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "is_held",
+    6,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Client__V1__ErrorDetail, is_held),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__client__v1__error_detail__field_indices_by_name[] = {
   0,   /* field[0] = code */
+  5,   /* field[5] = is_held */
   3,   /* field[3] = leader_address */
   2,   /* field[2] = leader_id */
   1,   /* field[1] = outcome */
@@ -1792,7 +1805,7 @@ static const unsigned raft__client__v1__error_detail__field_indices_by_name[] = 
 static const ProtobufCIntRange raft__client__v1__error_detail__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 5 }
+  { 0, 6 }
 };
 const ProtobufCMessageDescriptor raft__client__v1__error_detail__descriptor =
 {
@@ -1802,7 +1815,7 @@ const ProtobufCMessageDescriptor raft__client__v1__error_detail__descriptor =
   "Raft__Client__V1__ErrorDetail",
   "raft.client.v1",
   sizeof(Raft__Client__V1__ErrorDetail),
-  5,
+  6,
   raft__client__v1__error_detail__field_descriptors,
   raft__client__v1__error_detail__field_indices_by_name,
   1,  raft__client__v1__error_detail__number_ranges,

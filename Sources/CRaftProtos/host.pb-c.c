@@ -322,6 +322,186 @@ void   raft__host__v1__memory__free_unpacked
   assert(message->base.descriptor == &raft__host__v1__memory__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
+void   raft__host__v1__move_ticket__init
+                     (Raft__Host__V1__MoveTicket         *message)
+{
+  static const Raft__Host__V1__MoveTicket init_value = RAFT__HOST__V1__MOVE_TICKET__INIT;
+  *message = init_value;
+}
+size_t raft__host__v1__move_ticket__get_packed_size
+                     (const Raft__Host__V1__MoveTicket *message)
+{
+  assert(message->base.descriptor == &raft__host__v1__move_ticket__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t raft__host__v1__move_ticket__pack
+                     (const Raft__Host__V1__MoveTicket *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &raft__host__v1__move_ticket__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t raft__host__v1__move_ticket__pack_to_buffer
+                     (const Raft__Host__V1__MoveTicket *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &raft__host__v1__move_ticket__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Raft__Host__V1__MoveTicket *
+       raft__host__v1__move_ticket__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Raft__Host__V1__MoveTicket *)
+     protobuf_c_message_unpack (&raft__host__v1__move_ticket__descriptor,
+                                allocator, len, data);
+}
+void   raft__host__v1__move_ticket__free_unpacked
+                     (Raft__Host__V1__MoveTicket *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &raft__host__v1__move_ticket__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   raft__host__v1__release_response__init
+                     (Raft__Host__V1__ReleaseResponse         *message)
+{
+  static const Raft__Host__V1__ReleaseResponse init_value = RAFT__HOST__V1__RELEASE_RESPONSE__INIT;
+  *message = init_value;
+}
+size_t raft__host__v1__release_response__get_packed_size
+                     (const Raft__Host__V1__ReleaseResponse *message)
+{
+  assert(message->base.descriptor == &raft__host__v1__release_response__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t raft__host__v1__release_response__pack
+                     (const Raft__Host__V1__ReleaseResponse *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &raft__host__v1__release_response__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t raft__host__v1__release_response__pack_to_buffer
+                     (const Raft__Host__V1__ReleaseResponse *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &raft__host__v1__release_response__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Raft__Host__V1__ReleaseResponse *
+       raft__host__v1__release_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Raft__Host__V1__ReleaseResponse *)
+     protobuf_c_message_unpack (&raft__host__v1__release_response__descriptor,
+                                allocator, len, data);
+}
+void   raft__host__v1__release_response__free_unpacked
+                     (Raft__Host__V1__ReleaseResponse *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &raft__host__v1__release_response__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   raft__host__v1__backup_step__init
+                     (Raft__Host__V1__BackupStep         *message)
+{
+  static const Raft__Host__V1__BackupStep init_value = RAFT__HOST__V1__BACKUP_STEP__INIT;
+  *message = init_value;
+}
+size_t raft__host__v1__backup_step__get_packed_size
+                     (const Raft__Host__V1__BackupStep *message)
+{
+  assert(message->base.descriptor == &raft__host__v1__backup_step__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t raft__host__v1__backup_step__pack
+                     (const Raft__Host__V1__BackupStep *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &raft__host__v1__backup_step__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t raft__host__v1__backup_step__pack_to_buffer
+                     (const Raft__Host__V1__BackupStep *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &raft__host__v1__backup_step__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Raft__Host__V1__BackupStep *
+       raft__host__v1__backup_step__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Raft__Host__V1__BackupStep *)
+     protobuf_c_message_unpack (&raft__host__v1__backup_step__descriptor,
+                                allocator, len, data);
+}
+void   raft__host__v1__backup_step__free_unpacked
+                     (Raft__Host__V1__BackupStep *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &raft__host__v1__backup_step__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   raft__host__v1__marks_response__init
+                     (Raft__Host__V1__MarksResponse         *message)
+{
+  static const Raft__Host__V1__MarksResponse init_value = RAFT__HOST__V1__MARKS_RESPONSE__INIT;
+  *message = init_value;
+}
+size_t raft__host__v1__marks_response__get_packed_size
+                     (const Raft__Host__V1__MarksResponse *message)
+{
+  assert(message->base.descriptor == &raft__host__v1__marks_response__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t raft__host__v1__marks_response__pack
+                     (const Raft__Host__V1__MarksResponse *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &raft__host__v1__marks_response__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t raft__host__v1__marks_response__pack_to_buffer
+                     (const Raft__Host__V1__MarksResponse *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &raft__host__v1__marks_response__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Raft__Host__V1__MarksResponse *
+       raft__host__v1__marks_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Raft__Host__V1__MarksResponse *)
+     protobuf_c_message_unpack (&raft__host__v1__marks_response__descriptor,
+                                allocator, len, data);
+}
+void   raft__host__v1__marks_response__free_unpacked
+                     (Raft__Host__V1__MarksResponse *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &raft__host__v1__marks_response__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
 void   raft__host__v1__backup_request__init
                      (Raft__Host__V1__BackupRequest         *message)
 {
@@ -604,7 +784,7 @@ const ProtobufCMessageDescriptor raft__host__v1__message__descriptor =
   (ProtobufCMessageInit) raft__host__v1__message__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__host__v1__beat__field_descriptors[17] =
+static const ProtobufCFieldDescriptor raft__host__v1__beat__field_descriptors[18] =
 {
   {
     "address",
@@ -787,6 +967,18 @@ static const ProtobufCFieldDescriptor raft__host__v1__beat__field_descriptors[17
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "attempt",
+    18,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__Beat, attempt),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "generation",
     155,
     PROTOBUF_C_LABEL_NONE,
@@ -813,9 +1005,10 @@ static const ProtobufCFieldDescriptor raft__host__v1__beat__field_descriptors[17
 };
 static const unsigned raft__host__v1__beat__field_indices_by_name[] = {
   0,   /* field[0] = address */
+  15,   /* field[15] = attempt */
   14,   /* field[14] = deleted_count */
   6,   /* field[6] = disk */
-  15,   /* field[15] = generation */
+  16,   /* field[16] = generation */
   12,   /* field[12] = group_count */
   11,   /* field[11] = has_stalled_group */
   3,   /* field[3] = is_draining */
@@ -826,7 +1019,7 @@ static const unsigned raft__host__v1__beat__field_indices_by_name[] = {
   10,   /* field[10] = outdated_run */
   9,   /* field[9] = position */
   7,   /* field[7] = run */
-  16,   /* field[16] = superseded */
+  17,   /* field[17] = superseded */
   5,   /* field[5] = unreachable */
   1,   /* field[1] = zone */
 };
@@ -834,8 +1027,8 @@ static const ProtobufCIntRange raft__host__v1__beat__number_ranges[3 + 1] =
 {
   { 1, 0 },
   { 15, 12 },
-  { 155, 15 },
-  { 0, 17 }
+  { 155, 16 },
+  { 0, 18 }
 };
 const ProtobufCMessageDescriptor raft__host__v1__beat__descriptor =
 {
@@ -845,7 +1038,7 @@ const ProtobufCMessageDescriptor raft__host__v1__beat__descriptor =
   "Raft__Host__V1__Beat",
   "raft.host.v1",
   sizeof(Raft__Host__V1__Beat),
-  17,
+  18,
   raft__host__v1__beat__field_descriptors,
   raft__host__v1__beat__field_indices_by_name,
   3,  raft__host__v1__beat__number_ranges,
@@ -903,7 +1096,63 @@ const ProtobufCMessageDescriptor raft__host__v1__close__descriptor =
   (ProtobufCMessageInit) raft__host__v1__close__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__host__v1__question__field_descriptors[12] =
+static const ProtobufCEnumValue raft__host__v1__question__request__enum_values_by_number[16] =
+{
+  { "UNKNOWN", "RAFT__HOST__V1__QUESTION__REQUEST__UNKNOWN", 0 },
+  { "INQUIRE", "RAFT__HOST__V1__QUESTION__REQUEST__INQUIRE", 1 },
+  { "CONFIRM", "RAFT__HOST__V1__QUESTION__REQUEST__CONFIRM", 2 },
+  { "FOUND", "RAFT__HOST__V1__QUESTION__REQUEST__FOUND", 3 },
+  { "CAMPAIGN", "RAFT__HOST__V1__QUESTION__REQUEST__CAMPAIGN", 4 },
+  { "JOIN", "RAFT__HOST__V1__QUESTION__REQUEST__JOIN", 5 },
+  { "MOVE", "RAFT__HOST__V1__QUESTION__REQUEST__MOVE", 6 },
+  { "END", "RAFT__HOST__V1__QUESTION__REQUEST__END", 7 },
+  { "BURY", "RAFT__HOST__V1__QUESTION__REQUEST__BURY", 8 },
+  { "CATCH_UP", "RAFT__HOST__V1__QUESTION__REQUEST__CATCH_UP", 9 },
+  { "CLAIM", "RAFT__HOST__V1__QUESTION__REQUEST__CLAIM", 10 },
+  { "SUPERSEDE", "RAFT__HOST__V1__QUESTION__REQUEST__SUPERSEDE", 11 },
+  { "PLACE", "RAFT__HOST__V1__QUESTION__REQUEST__PLACE", 12 },
+  { "KEEP_VOTERS", "RAFT__HOST__V1__QUESTION__REQUEST__KEEP_VOTERS", 13 },
+  { "LIST_DELETED", "RAFT__HOST__V1__QUESTION__REQUEST__LIST_DELETED", 14 },
+  { "RETIRE", "RAFT__HOST__V1__QUESTION__REQUEST__RETIRE", 15 },
+};
+static const ProtobufCIntRange raft__host__v1__question__request__value_ranges[] = {
+{0, 0},{0, 16}
+};
+static const ProtobufCEnumValueIndex raft__host__v1__question__request__enum_values_by_name[16] =
+{
+  { "BURY", 8 },
+  { "CAMPAIGN", 4 },
+  { "CATCH_UP", 9 },
+  { "CLAIM", 10 },
+  { "CONFIRM", 2 },
+  { "END", 7 },
+  { "FOUND", 3 },
+  { "INQUIRE", 1 },
+  { "JOIN", 5 },
+  { "KEEP_VOTERS", 13 },
+  { "LIST_DELETED", 14 },
+  { "MOVE", 6 },
+  { "PLACE", 12 },
+  { "RETIRE", 15 },
+  { "SUPERSEDE", 11 },
+  { "UNKNOWN", 0 },
+};
+const ProtobufCEnumDescriptor raft__host__v1__question__request__descriptor =
+{
+  PROTOBUF_C__ENUM_DESCRIPTOR_MAGIC,
+  "raft.host.v1.Question.Request",
+  "Request",
+  "Raft__Host__V1__Question__Request",
+  "raft.host.v1",
+  16,
+  raft__host__v1__question__request__enum_values_by_number,
+  16,
+  raft__host__v1__question__request__enum_values_by_name,
+  1,
+  raft__host__v1__question__request__value_ranges,
+  NULL,NULL,NULL,NULL   /* reserved[1234] */
+};
+static const ProtobufCFieldDescriptor raft__host__v1__question__field_descriptors[16] =
 {
   {
     "group",
@@ -1049,6 +1298,54 @@ static const ProtobufCFieldDescriptor raft__host__v1__question__field_descriptor
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "request",
+    13,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_ENUM,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__Question, request),
+    &raft__host__v1__question__request__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "moving_generation",
+    14,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__Question, moving_generation),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "other_voters",
+    15,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_UINT64,
+    offsetof(Raft__Host__V1__Question, n_other_voters),
+    offsetof(Raft__Host__V1__Question, other_voters),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_PACKED,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "skipped_count",
+    16,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__Question, skipped_count),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__host__v1__question__field_indices_by_name[] = {
   6,   /* field[6] = ballot */
@@ -1058,8 +1355,12 @@ static const unsigned raft__host__v1__question__field_indices_by_name[] = {
   0,   /* field[0] = group */
   9,   /* field[9] = kept */
   1,   /* field[1] = kind */
+  13,   /* field[13] = moving_generation */
+  14,   /* field[14] = other_voters */
   3,   /* field[3] = replaced */
+  12,   /* field[12] = request */
   11,   /* field[11] = retires */
+  15,   /* field[15] = skipped_count */
   4,   /* field[4] = source */
   5,   /* field[5] = target */
   8,   /* field[8] = voters */
@@ -1067,7 +1368,7 @@ static const unsigned raft__host__v1__question__field_indices_by_name[] = {
 static const ProtobufCIntRange raft__host__v1__question__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 12 }
+  { 0, 16 }
 };
 const ProtobufCMessageDescriptor raft__host__v1__question__descriptor =
 {
@@ -1077,14 +1378,14 @@ const ProtobufCMessageDescriptor raft__host__v1__question__descriptor =
   "Raft__Host__V1__Question",
   "raft.host.v1",
   sizeof(Raft__Host__V1__Question),
-  12,
+  16,
   raft__host__v1__question__field_descriptors,
   raft__host__v1__question__field_indices_by_name,
   1,  raft__host__v1__question__number_ranges,
   (ProtobufCMessageInit) raft__host__v1__question__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__host__v1__answer__field_descriptors[20] =
+static const ProtobufCFieldDescriptor raft__host__v1__answer__field_descriptors[21] =
 {
   {
     "code",
@@ -1326,10 +1627,23 @@ static const ProtobufCFieldDescriptor raft__host__v1__answer__field_descriptors[
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "deleted",
+    21,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_STRING,
+    offsetof(Raft__Host__V1__Answer, n_deleted),
+    offsetof(Raft__Host__V1__Answer, deleted),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__host__v1__answer__field_indices_by_name[] = {
   0,   /* field[0] = code */
   5,   /* field[5] = configuration */
+  20,   /* field[20] = deleted */
   19,   /* field[19] = deleted_names */
   13,   /* field[13] = ended */
   4,   /* field[4] = founding */
@@ -1352,7 +1666,7 @@ static const unsigned raft__host__v1__answer__field_indices_by_name[] = {
 static const ProtobufCIntRange raft__host__v1__answer__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 20 }
+  { 0, 21 }
 };
 const ProtobufCMessageDescriptor raft__host__v1__answer__descriptor =
 {
@@ -1362,7 +1676,7 @@ const ProtobufCMessageDescriptor raft__host__v1__answer__descriptor =
   "Raft__Host__V1__Answer",
   "raft.host.v1",
   sizeof(Raft__Host__V1__Answer),
-  20,
+  21,
   raft__host__v1__answer__field_descriptors,
   raft__host__v1__answer__field_indices_by_name,
   1,  raft__host__v1__answer__number_ranges,
@@ -1457,6 +1771,210 @@ const ProtobufCMessageDescriptor raft__host__v1__memory__descriptor =
   raft__host__v1__memory__field_indices_by_name,
   1,  raft__host__v1__memory__number_ranges,
   (ProtobufCMessageInit) raft__host__v1__memory__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor raft__host__v1__move_ticket__field_descriptors[1] =
+{
+  {
+    "number",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_FIXED64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__MoveTicket, number),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned raft__host__v1__move_ticket__field_indices_by_name[] = {
+  0,   /* field[0] = number */
+};
+static const ProtobufCIntRange raft__host__v1__move_ticket__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 1 }
+};
+const ProtobufCMessageDescriptor raft__host__v1__move_ticket__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "raft.host.v1.MoveTicket",
+  "MoveTicket",
+  "Raft__Host__V1__MoveTicket",
+  "raft.host.v1",
+  sizeof(Raft__Host__V1__MoveTicket),
+  1,
+  raft__host__v1__move_ticket__field_descriptors,
+  raft__host__v1__move_ticket__field_indices_by_name,
+  1,  raft__host__v1__move_ticket__number_ranges,
+  (ProtobufCMessageInit) raft__host__v1__move_ticket__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor raft__host__v1__release_response__field_descriptors[1] =
+{
+  {
+    "outline",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BYTES,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__ReleaseResponse, outline),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned raft__host__v1__release_response__field_indices_by_name[] = {
+  0,   /* field[0] = outline */
+};
+static const ProtobufCIntRange raft__host__v1__release_response__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 1 }
+};
+const ProtobufCMessageDescriptor raft__host__v1__release_response__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "raft.host.v1.ReleaseResponse",
+  "ReleaseResponse",
+  "Raft__Host__V1__ReleaseResponse",
+  "raft.host.v1",
+  sizeof(Raft__Host__V1__ReleaseResponse),
+  1,
+  raft__host__v1__release_response__field_descriptors,
+  raft__host__v1__release_response__field_indices_by_name,
+  1,  raft__host__v1__release_response__number_ranges,
+  (ProtobufCMessageInit) raft__host__v1__release_response__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor raft__host__v1__backup_step__field_descriptors[5] =
+{
+  {
+    "generation",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__BackupStep, generation),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "group",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__BackupStep, group),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "turn",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__BackupStep, turn),
+    &raft__admin__v1__request_backup_turn_request__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "read",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__BackupStep, read),
+    &raft__admin__v1__read_snapshot_request__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "marks",
+    5,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BYTES,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__BackupStep, marks),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned raft__host__v1__backup_step__field_indices_by_name[] = {
+  0,   /* field[0] = generation */
+  1,   /* field[1] = group */
+  4,   /* field[4] = marks */
+  3,   /* field[3] = read */
+  2,   /* field[2] = turn */
+};
+static const ProtobufCIntRange raft__host__v1__backup_step__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 5 }
+};
+const ProtobufCMessageDescriptor raft__host__v1__backup_step__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "raft.host.v1.BackupStep",
+  "BackupStep",
+  "Raft__Host__V1__BackupStep",
+  "raft.host.v1",
+  sizeof(Raft__Host__V1__BackupStep),
+  5,
+  raft__host__v1__backup_step__field_descriptors,
+  raft__host__v1__backup_step__field_indices_by_name,
+  1,  raft__host__v1__backup_step__number_ranges,
+  (ProtobufCMessageInit) raft__host__v1__backup_step__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor raft__host__v1__marks_response__field_descriptors[1] =
+{
+  {
+    "marks",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BYTES,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__MarksResponse, marks),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned raft__host__v1__marks_response__field_indices_by_name[] = {
+  0,   /* field[0] = marks */
+};
+static const ProtobufCIntRange raft__host__v1__marks_response__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 1 }
+};
+const ProtobufCMessageDescriptor raft__host__v1__marks_response__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "raft.host.v1.MarksResponse",
+  "MarksResponse",
+  "Raft__Host__V1__MarksResponse",
+  "raft.host.v1",
+  sizeof(Raft__Host__V1__MarksResponse),
+  1,
+  raft__host__v1__marks_response__field_descriptors,
+  raft__host__v1__marks_response__field_indices_by_name,
+  1,  raft__host__v1__marks_response__number_ranges,
+  (ProtobufCMessageInit) raft__host__v1__marks_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
 static const ProtobufCFieldDescriptor raft__host__v1__backup_request__field_descriptors[4] =

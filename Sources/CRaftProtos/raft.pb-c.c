@@ -52,6 +52,96 @@ void   raft__peer__v1__hello__free_unpacked
   assert(message->base.descriptor == &raft__peer__v1__hello__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
+void   raft__peer__v1__generation__init
+                     (Raft__Peer__V1__Generation         *message)
+{
+  static const Raft__Peer__V1__Generation init_value = RAFT__PEER__V1__GENERATION__INIT;
+  *message = init_value;
+}
+size_t raft__peer__v1__generation__get_packed_size
+                     (const Raft__Peer__V1__Generation *message)
+{
+  assert(message->base.descriptor == &raft__peer__v1__generation__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t raft__peer__v1__generation__pack
+                     (const Raft__Peer__V1__Generation *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &raft__peer__v1__generation__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t raft__peer__v1__generation__pack_to_buffer
+                     (const Raft__Peer__V1__Generation *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &raft__peer__v1__generation__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Raft__Peer__V1__Generation *
+       raft__peer__v1__generation__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Raft__Peer__V1__Generation *)
+     protobuf_c_message_unpack (&raft__peer__v1__generation__descriptor,
+                                allocator, len, data);
+}
+void   raft__peer__v1__generation__free_unpacked
+                     (Raft__Peer__V1__Generation *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &raft__peer__v1__generation__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   raft__peer__v1__hello_refusal__init
+                     (Raft__Peer__V1__HelloRefusal         *message)
+{
+  static const Raft__Peer__V1__HelloRefusal init_value = RAFT__PEER__V1__HELLO_REFUSAL__INIT;
+  *message = init_value;
+}
+size_t raft__peer__v1__hello_refusal__get_packed_size
+                     (const Raft__Peer__V1__HelloRefusal *message)
+{
+  assert(message->base.descriptor == &raft__peer__v1__hello_refusal__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t raft__peer__v1__hello_refusal__pack
+                     (const Raft__Peer__V1__HelloRefusal *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &raft__peer__v1__hello_refusal__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t raft__peer__v1__hello_refusal__pack_to_buffer
+                     (const Raft__Peer__V1__HelloRefusal *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &raft__peer__v1__hello_refusal__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Raft__Peer__V1__HelloRefusal *
+       raft__peer__v1__hello_refusal__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Raft__Peer__V1__HelloRefusal *)
+     protobuf_c_message_unpack (&raft__peer__v1__hello_refusal__descriptor,
+                                allocator, len, data);
+}
+void   raft__peer__v1__hello_refusal__free_unpacked
+                     (Raft__Peer__V1__HelloRefusal *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &raft__peer__v1__hello_refusal__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
 void   raft__peer__v1__revocations__init
                      (Raft__Peer__V1__Revocations         *message)
 {
@@ -862,7 +952,7 @@ void   raft__peer__v1__peer_reply__free_unpacked
   assert(message->base.descriptor == &raft__peer__v1__peer_reply__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
-static const ProtobufCFieldDescriptor raft__peer__v1__hello__field_descriptors[15] =
+static const ProtobufCFieldDescriptor raft__peer__v1__hello__field_descriptors[17] =
 {
   {
     "cluster",
@@ -1021,6 +1111,30 @@ static const ProtobufCFieldDescriptor raft__peer__v1__hello__field_descriptors[1
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "generation",
+    14,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__Hello, generation),
+    &raft__peer__v1__generation__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "asks_about_recovery",
+    15,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__Hello, asks_about_recovery),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "is_rejoining",
     65,
     PROTOBUF_C_LABEL_NONE,
@@ -1047,27 +1161,29 @@ static const ProtobufCFieldDescriptor raft__peer__v1__hello__field_descriptors[1
 };
 static const unsigned raft__peer__v1__hello__field_indices_by_name[] = {
   11,   /* field[11] = application_version */
+  14,   /* field[14] = asks_about_recovery */
   3,   /* field[3] = bootstrap */
   0,   /* field[0] = cluster */
   6,   /* field[6] = configuration_index */
   5,   /* field[5] = configuration_term */
+  13,   /* field[13] = generation */
   4,   /* field[4] = has_bootstrap */
   7,   /* field[7] = history */
   2,   /* field[2] = incarnation */
   8,   /* field[8] = is_history_committed */
-  13,   /* field[13] = is_rejoining */
+  15,   /* field[15] = is_rejoining */
   12,   /* field[12] = is_witness */
   1,   /* field[1] = node */
-  14,   /* field[14] = superseded */
+  16,   /* field[16] = superseded */
   9,   /* field[9] = takes_compressed */
   10,   /* field[10] = version */
 };
 static const ProtobufCIntRange raft__peer__v1__hello__number_ranges[3 + 1] =
 {
   { 1, 0 },
-  { 65, 13 },
-  { 125, 14 },
-  { 0, 15 }
+  { 65, 15 },
+  { 125, 16 },
+  { 0, 17 }
 };
 const ProtobufCMessageDescriptor raft__peer__v1__hello__descriptor =
 {
@@ -1077,11 +1193,165 @@ const ProtobufCMessageDescriptor raft__peer__v1__hello__descriptor =
   "Raft__Peer__V1__Hello",
   "raft.peer.v1",
   sizeof(Raft__Peer__V1__Hello),
-  15,
+  17,
   raft__peer__v1__hello__field_descriptors,
   raft__peer__v1__hello__field_indices_by_name,
   3,  raft__peer__v1__hello__number_ranges,
   (ProtobufCMessageInit) raft__peer__v1__hello__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor raft__peer__v1__generation__field_descriptors[3] =
+{
+  {
+    "id",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_FIXED64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__Generation, id),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "attempt",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__Generation, attempt),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "superseded",
+    3,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_FIXED64,
+    offsetof(Raft__Peer__V1__Generation, n_superseded),
+    offsetof(Raft__Peer__V1__Generation, superseded),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_PACKED,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned raft__peer__v1__generation__field_indices_by_name[] = {
+  1,   /* field[1] = attempt */
+  0,   /* field[0] = id */
+  2,   /* field[2] = superseded */
+};
+static const ProtobufCIntRange raft__peer__v1__generation__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 3 }
+};
+const ProtobufCMessageDescriptor raft__peer__v1__generation__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "raft.peer.v1.Generation",
+  "Generation",
+  "Raft__Peer__V1__Generation",
+  "raft.peer.v1",
+  sizeof(Raft__Peer__V1__Generation),
+  3,
+  raft__peer__v1__generation__field_descriptors,
+  raft__peer__v1__generation__field_indices_by_name,
+  1,  raft__peer__v1__generation__number_ranges,
+  (ProtobufCMessageInit) raft__peer__v1__generation__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor raft__peer__v1__hello_refusal__field_descriptors[5] =
+{
+  {
+    "is_removed",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__HelloRefusal, is_removed),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "is_recovered",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__HelloRefusal, is_recovered),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "generation",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__HelloRefusal, generation),
+    &raft__peer__v1__generation__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "asks_to_rejoin",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__HelloRefusal, asks_to_rejoin),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "rejoin_token",
+    5,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_FIXED64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__HelloRefusal, rejoin_token),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned raft__peer__v1__hello_refusal__field_indices_by_name[] = {
+  3,   /* field[3] = asks_to_rejoin */
+  2,   /* field[2] = generation */
+  1,   /* field[1] = is_recovered */
+  0,   /* field[0] = is_removed */
+  4,   /* field[4] = rejoin_token */
+};
+static const ProtobufCIntRange raft__peer__v1__hello_refusal__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 5 }
+};
+const ProtobufCMessageDescriptor raft__peer__v1__hello_refusal__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "raft.peer.v1.HelloRefusal",
+  "HelloRefusal",
+  "Raft__Peer__V1__HelloRefusal",
+  "raft.peer.v1",
+  sizeof(Raft__Peer__V1__HelloRefusal),
+  5,
+  raft__peer__v1__hello_refusal__field_descriptors,
+  raft__peer__v1__hello_refusal__field_indices_by_name,
+  1,  raft__peer__v1__hello_refusal__number_ranges,
+  (ProtobufCMessageInit) raft__peer__v1__hello_refusal__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
 static const ProtobufCFieldDescriptor raft__peer__v1__revocations__field_descriptors[3] =
@@ -2884,7 +3154,7 @@ const ProtobufCMessageDescriptor raft__peer__v1__forward_request__descriptor =
   (ProtobufCMessageInit) raft__peer__v1__forward_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__peer__v1__forward_reply__field_descriptors[7] =
+static const ProtobufCFieldDescriptor raft__peer__v1__forward_reply__field_descriptors[8] =
 {
   {
     "id",
@@ -2970,10 +3240,23 @@ static const ProtobufCFieldDescriptor raft__peer__v1__forward_reply__field_descr
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "is_held",
+    8,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__ForwardReply, is_held),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__peer__v1__forward_reply__field_indices_by_name[] = {
   2,   /* field[2] = code */
   0,   /* field[0] = id */
+  7,   /* field[7] = is_held */
   6,   /* field[6] = leader_address */
   5,   /* field[5] = leader_id */
   3,   /* field[3] = message */
@@ -2983,7 +3266,7 @@ static const unsigned raft__peer__v1__forward_reply__field_indices_by_name[] = {
 static const ProtobufCIntRange raft__peer__v1__forward_reply__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 7 }
+  { 0, 8 }
 };
 const ProtobufCMessageDescriptor raft__peer__v1__forward_reply__descriptor =
 {
@@ -2993,7 +3276,7 @@ const ProtobufCMessageDescriptor raft__peer__v1__forward_reply__descriptor =
   "Raft__Peer__V1__ForwardReply",
   "raft.peer.v1",
   sizeof(Raft__Peer__V1__ForwardReply),
-  7,
+  8,
   raft__peer__v1__forward_reply__field_descriptors,
   raft__peer__v1__forward_reply__field_indices_by_name,
   1,  raft__peer__v1__forward_reply__number_ranges,

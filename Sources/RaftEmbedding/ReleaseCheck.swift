@@ -55,13 +55,13 @@ struct ReleaseCheck: Sendable {
     private static func outline(of host: NodeID, at address: String, _ wire: HostWire) async -> [UInt8]? {
         guard let connection = try? await wire.connect(to: host, at: address, timeout: patience) else { return nil }
         let answer: [UInt8]? = await withCheckedContinuation { answered in
-            connection.call(HostWire.release, [], timeout: patience) { answered.resume(returning: try? $0.get()) }
+            connection.call(HostMethods.release, [], timeout: patience) { answered.resume(returning: try? $0.get()) }
         }
         await connection.close()
         return answer
     }
 
-    /// Answers ``HostWire/release``.
+    /// Answers ``HostMethods/release``.
     @Sendable func serve(_ call: ServerCall) { call.respond(encoded) }
 
     /// Records this program for the next start. Blocks.

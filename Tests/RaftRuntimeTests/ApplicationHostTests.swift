@@ -171,7 +171,7 @@ struct ApplicationHostTests {
             }
             let stranger = CallRouter(endpoints: [address(1)], tls: try TLSContext(lab.files(2)), options: .init())
             await expect(.notAuthorized, "not listed") {
-                try await stranger.call(HostWire.inGroup, [], isRead: true, patience) { $0.count }
+                try await stranger.call(HostMethods.inGroup, [], isRead: true, patience) { $0.count }
             }
             await stranger.close()
             let own = host.client(of: "private")

@@ -153,7 +153,7 @@ struct ShipmentTests {
                 func call(forwards: Bool) async -> BatchResponse? {
                     let request = Shipment(parcels: [parcel], forwards: forwards).encoded()
                     return try? await router.ask(
-                        followers[1].id.endpoint, Shipment.method, request, .seconds(20),
+                        followers[1].id.endpoint, HostMethods.deliver, request, .seconds(20),
                         decode: BatchResponse.init(decoding:))
                 }
                 guard await call(forwards: false) == nil,

@@ -1012,7 +1012,7 @@ struct  Raft__Admin__V1__RequestBackupTurnResponse
 
 
 /*
- * A call of one of the methods above, for one group of a host.
+ * A call of another method, for one group of a host.
  */
 struct  Raft__Admin__V1__InGroupRequest
 {

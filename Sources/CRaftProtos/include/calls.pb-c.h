@@ -306,10 +306,14 @@ struct  Raft__Client__V1__ErrorDetail
    * With compacted: the last revision that is gone. With futureRevision: the last one that the node has applied.
    */
   uint64_t revision;
+  /*
+   * Whether the call is held, because one like it has trapped or hangs. Missing before 0.6.0.
+   */
+  protobuf_c_boolean is_held;
 };
 #define RAFT__CLIENT__V1__ERROR_DETAIL__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__client__v1__error_detail__descriptor) \
-    , (char *)protobuf_c_empty_string, RAFT__CLIENT__V1__OUTCOME__NOTHING_HAPPENED, 0, (char *)protobuf_c_empty_string, 0 }
+    , (char *)protobuf_c_empty_string, RAFT__CLIENT__V1__OUTCOME__NOTHING_HAPPENED, 0, (char *)protobuf_c_empty_string, 0, 0 }
 
 
 /*

@@ -16,6 +16,8 @@ PROTOBUF_C__BEGIN_DECLS
 
 
 typedef struct Raft__Peer__V1__Hello Raft__Peer__V1__Hello;
+typedef struct Raft__Peer__V1__Generation Raft__Peer__V1__Generation;
+typedef struct Raft__Peer__V1__HelloRefusal Raft__Peer__V1__HelloRefusal;
 typedef struct Raft__Peer__V1__Revocations Raft__Peer__V1__Revocations;
 typedef struct Raft__Peer__V1__VoteRequest Raft__Peer__V1__VoteRequest;
 typedef struct Raft__Peer__V1__VoteReply Raft__Peer__V1__VoteReply;
@@ -114,17 +116,79 @@ struct  Raft__Peer__V1__Hello
    */
   protobuf_c_boolean is_rejoining;
   /*
-   * The generations that the caller's cluster has superseded: see SupersededList.swift.
+   * That of the caller, if it has superseded others.
+   */
+  Raft__Peer__V1__Generation *generation;
+  /*
+   * A node that is about to bootstrap sends only this field. Its hello is always refused, so no member records it.
+   */
+  protobuf_c_boolean asks_about_recovery;
+  /*
+   * Only in wire version 1: `generation`, encoded as in a settings frame.
    */
   ProtobufCBinaryData superseded;
 };
 #define RAFT__PEER__V1__HELLO__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__peer__v1__hello__descriptor) \
-    , (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, {0,NULL} }
+    , (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, NULL, 0, {0,NULL} }
 
 
 /*
- * The request and the answer of method 10, between nodes and between hosts: see RevocationExchange.swift.
+ * Each restore or recovery of a cluster begins a generation.
+ */
+struct  Raft__Peer__V1__Generation
+{
+  ProtobufCMessage base;
+  uint64_t id;
+  /*
+   * Of two generations that supersede the same one, the higher attempt wins. At least 1.
+   */
+  uint32_t attempt;
+  /*
+   * The generations whose members must stop.
+   */
+  size_t n_superseded;
+  uint64_t *superseded;
+};
+#define RAFT__PEER__V1__GENERATION__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&raft__peer__v1__generation__descriptor) \
+    , 0, 0, 0,NULL }
+
+
+/*
+ * The details of the status that refuses a hello.
+ */
+struct  Raft__Peer__V1__HelloRefusal
+{
+  ProtobufCMessage base;
+  /*
+   * The caller was removed from the cluster, and need not try again.
+   */
+  protobuf_c_boolean is_removed;
+  /*
+   * The answer to asks_about_recovery: the cluster lives on after a restore or a recovery.
+   */
+  protobuf_c_boolean is_recovered;
+  /*
+   * That of the refusing node, if it has superseded others.
+   */
+  Raft__Peer__V1__Generation *generation;
+  /*
+   * The node has damaged data, and asks whether it may set that aside. A leader that agrees calls TakeBack.
+   */
+  protobuf_c_boolean asks_to_rejoin;
+  /*
+   * Tells this question from earlier ones.
+   */
+  uint64_t rejoin_token;
+};
+#define RAFT__PEER__V1__HELLO_REFUSAL__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&raft__peer__v1__hello_refusal__descriptor) \
+    , 0, 0, NULL, 0, 0 }
+
+
+/*
+ * Passes revocation lists on, between nodes and between hosts.
  */
 struct  Raft__Peer__V1__Revocations
 {
@@ -543,10 +607,14 @@ struct  Raft__Peer__V1__ForwardReply
    */
   uint64_t leader_id;
   char *leader_address;
+  /*
+   * As in raft.client.v1.ErrorDetail.
+   */
+  protobuf_c_boolean is_held;
 };
 #define RAFT__PEER__V1__FORWARD_REPLY__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__peer__v1__forward_reply__descriptor) \
-    , 0, {0,NULL}, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, RAFT__PEER__V1__FORWARD_OUTCOME__FORWARD_NOTHING_HAPPENED, 0, (char *)protobuf_c_empty_string }
+    , 0, {0,NULL}, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, RAFT__PEER__V1__FORWARD_OUTCOME__FORWARD_NOTHING_HAPPENED, 0, (char *)protobuf_c_empty_string, 0 }
 
 
 typedef enum {
@@ -636,6 +704,44 @@ Raft__Peer__V1__Hello *
                       const uint8_t       *data);
 void   raft__peer__v1__hello__free_unpacked
                      (Raft__Peer__V1__Hello *message,
+                      ProtobufCAllocator *allocator);
+/* Raft__Peer__V1__Generation methods */
+void   raft__peer__v1__generation__init
+                     (Raft__Peer__V1__Generation         *message);
+size_t raft__peer__v1__generation__get_packed_size
+                     (const Raft__Peer__V1__Generation   *message);
+size_t raft__peer__v1__generation__pack
+                     (const Raft__Peer__V1__Generation   *message,
+                      uint8_t             *out);
+size_t raft__peer__v1__generation__pack_to_buffer
+                     (const Raft__Peer__V1__Generation   *message,
+                      ProtobufCBuffer     *buffer);
+Raft__Peer__V1__Generation *
+       raft__peer__v1__generation__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   raft__peer__v1__generation__free_unpacked
+                     (Raft__Peer__V1__Generation *message,
+                      ProtobufCAllocator *allocator);
+/* Raft__Peer__V1__HelloRefusal methods */
+void   raft__peer__v1__hello_refusal__init
+                     (Raft__Peer__V1__HelloRefusal         *message);
+size_t raft__peer__v1__hello_refusal__get_packed_size
+                     (const Raft__Peer__V1__HelloRefusal   *message);
+size_t raft__peer__v1__hello_refusal__pack
+                     (const Raft__Peer__V1__HelloRefusal   *message,
+                      uint8_t             *out);
+size_t raft__peer__v1__hello_refusal__pack_to_buffer
+                     (const Raft__Peer__V1__HelloRefusal   *message,
+                      ProtobufCBuffer     *buffer);
+Raft__Peer__V1__HelloRefusal *
+       raft__peer__v1__hello_refusal__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   raft__peer__v1__hello_refusal__free_unpacked
+                     (Raft__Peer__V1__HelloRefusal *message,
                       ProtobufCAllocator *allocator);
 /* Raft__Peer__V1__Revocations methods */
 void   raft__peer__v1__revocations__init
@@ -984,6 +1090,12 @@ void   raft__peer__v1__peer_reply__free_unpacked
 typedef void (*Raft__Peer__V1__Hello_Closure)
                  (const Raft__Peer__V1__Hello *message,
                   void *closure_data);
+typedef void (*Raft__Peer__V1__Generation_Closure)
+                 (const Raft__Peer__V1__Generation *message,
+                  void *closure_data);
+typedef void (*Raft__Peer__V1__HelloRefusal_Closure)
+                 (const Raft__Peer__V1__HelloRefusal *message,
+                  void *closure_data);
 typedef void (*Raft__Peer__V1__Revocations_Closure)
                  (const Raft__Peer__V1__Revocations *message,
                   void *closure_data);
@@ -1050,6 +1162,8 @@ extern const ProtobufCEnumDescriptor    raft__peer__v1__snapshot_outcome__descri
 extern const ProtobufCEnumDescriptor    raft__peer__v1__forward_kind__descriptor;
 extern const ProtobufCEnumDescriptor    raft__peer__v1__forward_outcome__descriptor;
 extern const ProtobufCMessageDescriptor raft__peer__v1__hello__descriptor;
+extern const ProtobufCMessageDescriptor raft__peer__v1__generation__descriptor;
+extern const ProtobufCMessageDescriptor raft__peer__v1__hello_refusal__descriptor;
 extern const ProtobufCMessageDescriptor raft__peer__v1__revocations__descriptor;
 extern const ProtobufCMessageDescriptor raft__peer__v1__vote_request__descriptor;
 extern const ProtobufCMessageDescriptor raft__peer__v1__vote_reply__descriptor;

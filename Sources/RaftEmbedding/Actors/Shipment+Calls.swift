@@ -1,6 +1,4 @@
 extension Shipment {
-    /// Called within ``HostWire/inGroup``, and only by hosts.
-    static let method = Method(id: 100, name: "raft.host.v1.Group/Deliver", purpose: .client, roles: [.peer])
     /// The couriers repeat their parcels afterwards.
     private static let timeout = Duration.seconds(5)
 
@@ -16,10 +14,12 @@ extension Shipment {
         func sendAround() async -> [Result<[UInt8], RaftError>]? {
             guard let host = detour?.hosts.randomElement() else { return nil }
             let request = Shipment(parcels: parcels, forwards: true).encoded()
-            return try? await router.ask(host.endpoint, Self.method, request, Self.timeout, decode: decode)
+            return try? await router.ask(host.endpoint, HostMethods.deliver, request, Self.timeout, decode: decode)
         }
         if detour?.comesFirst == true, let receipts = await sendAround() { return receipts }
-        do { return try await router.call(Self.method, encoded(), isRead: false, Self.timeout, decode: decode) } catch {
+        do {
+            return try await router.call(HostMethods.deliver, encoded(), isRead: false, Self.timeout, decode: decode)
+        } catch {
             if detour?.comesFirst == false, let receipts = await sendAround() { return receipts }
             return Array(repeating: .failure(RaftError(.unavailable, error.message)), count: parcels.count)
         }

@@ -143,13 +143,13 @@ final class GroupServer<Node: ServingNode>: Sendable {
             throw error
         }
         check.accept()
-        wire.serve(HostWire.release, check.serve)
+        wire.serve(HostMethods.release, check.serve)
     }
 
-    /// Serves ``HostWire/inGroup`` to this host's own program.
+    /// Serves ``HostMethods/inGroup`` to this host's own program.
     var localCalls: DirectService {
         var table = ServiceTable()
-        table.register(HostWire.inGroup, clients.serveHost)
+        table.register(HostMethods.inGroup, clients.serveHost)
         return DirectService(table, principal: shared.principal)
     }
 
@@ -157,9 +157,9 @@ final class GroupServer<Node: ServingNode>: Sendable {
     func start() async {
         shared.server.announce { [weak host] in host?.clusterGeneration }
         shared.serve(clients: clients.table)
-        wire.serve(HostWire.inGroup, clients.serveHost)
+        wire.serve(HostMethods.inGroup, clients.serveHost)
         let backupService = HostBackupService(host, wire) { [replicas] in replicas[$0]?.mailReceiver }
-        wire.serve(HostWire.backup, backupService.serve)
+        wire.serve(HostMethods.backup, backupService.serve)
         shared.every(.seconds(20)) { [replays, log = host.log, thread = shared.preparation] in
             thread.post(Block { replays.flush(for: log) })
         }

@@ -1,6 +1,6 @@
 internal import RaftStorage
 
-/// Both ends of ``HostWire/backup``. Every host answers it, also one that makes no backups itself.
+/// Both ends of ``HostMethods/backup``. Every host answers it, also one that makes no backups itself.
 final class HostBackupService<Machine: StateMachine>: BackupOrigin {
     typealias Reply = @Sendable (Result<[UInt8], RPCStatus>) -> Void
     private static var pageCount: Int { 4000 }
@@ -52,7 +52,7 @@ final class HostBackupService<Machine: StateMachine>: BackupOrigin {
         request.generation = host.generation.id
         guard other != host.id else { return serve(request, for: other, reply) }
         let send = { @Sendable [bytes = request.encoded(), connections] (connection: RPCConnection) in
-            connection.call(HostWire.backup, bytes, timeout: timeout) { result in
+            connection.call(HostMethods.backup, bytes, timeout: timeout) { result in
                 // Its address may lead to another process next time.
                 if result.failure?.code == .failedPrecondition { connections.withLock { $0[other] = nil } }
                 reply(result)

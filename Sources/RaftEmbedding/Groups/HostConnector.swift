@@ -44,7 +44,7 @@ private final class PeerChannel: ChannelWrapper, DirectChannel {
         completion: @escaping @Sendable (Result<[UInt8], RPCStatus>) -> Void
     ) {
         base.direct?.call(
-            HostWire.inGroup, InGroupRequest.adding(generation: generation(), to: request), timeout: timeout,
+            HostMethods.inGroup, InGroupRequest.adding(generation: generation(), to: request), timeout: timeout,
             endsInDoubt: endsInDoubt, completion: completion)
     }
 
@@ -52,7 +52,9 @@ private final class PeerChannel: ChannelWrapper, DirectChannel {
         -> [UInt8]
     {
         let request = InGroupRequest.adding(generation: generation(), to: request)
-        do { return try await base.call(HostWire.inGroup, request, timeout: timeout, endsInDoubt: endsInDoubt) } catch {
+        do {
+            return try await base.call(HostMethods.inGroup, request, timeout: timeout, endsInDoubt: endsInDoubt)
+        } catch {
             if error.code == .unimplemented {
                 throw RPCStatus(RaftError(.unavailable, "its release takes no calls from other hosts; upgrade it"))
             }

@@ -51,25 +51,19 @@ package struct RejoinWait: Sendable {
 
     /// A caller would take a refusal in the handshake for one of its certificate, and give up.
     private static func refuseCalls(at server: RPCServer, _ error: RaftError) {
-        var (clients, admins) = (ServiceTable(), ServiceTable())
-        let watches = [ClientMethods.watch, ClientMethods.watchWithOptions]
-        for id in 1..<64 as Range<UInt16> {
-            let client = Method(id: id, name: "Waiting", purpose: .client, roles: [.client, .clientRead])
-            if watches.contains(where: { $0.id == id }) {
-                clients.registerStream(client) { stream in
-                    stream.end(RPCStatus(error))
-                    return RefusedStream()
+        for purpose in [Purpose.client, .admin] {
+            var table = ServiceTable()
+            for declared in ClientMethods.all where declared.method.purpose == purpose {
+                switch declared.kind {
+                case .unary: table.register(declared.method) { $0.fail(RPCStatus(error)) }
+                case .stream:
+                    table.registerStream(declared.method) { stream in
+                        stream.end(RPCStatus(error))
+                        return RefusedStream()
+                    }
                 }
-            } else {
-                clients.register(client) { $0.fail(RPCStatus(error)) }
             }
-            admins.register(
-                Method(id: id, name: "Waiting", purpose: .admin, roles: [.admin], also: [.observer, .backup])
-            ) {
-                $0.fail(RPCStatus(error))
-            }
+            server.serve(purpose, table)
         }
-        server.serve(.client, clients)
-        server.serve(.admin, admins)
     }
 }

@@ -2,14 +2,11 @@ internal import Raft
 
 /// The calls by which two hosts agree that a new connection continues an open one.
 enum HostMoves {
-    private static let begin = Method(id: 6, name: "raft.host.v1.Host/BeginMove", purpose: .peer, roles: [.peer])
-    private static let resume = Method(id: 7, name: "raft.host.v1.Host/Resume", purpose: .peer, roles: [.peer])
-
     static func offer(_ table: inout ServiceTable) {
         let refusal = RPCStatus(.failedPrecondition, "there is no connection that can move now; try again later")
         let begun = Locked<[Principal: (ticket: [UInt8], session: HostWire.Session)]>([:])
         table.add(
-            begin,
+            HostMethods.beginMove,
             .connected { call, connection in
                 guard let session = connection.attachment as? HostWire.Session else { return call.fail(refusal) }
                 let ticket = Wire.bytes(UInt64.random(in: 0 ... .max))
@@ -17,7 +14,7 @@ enum HostMoves {
                 call.respond(ticket)
             })
         table.add(
-            resume,
+            HostMethods.resume,
             .connected { call, connection in
                 guard let (ticket, session) = begun.withLock({ $0.removeValue(forKey: call.principal) }),
                     ticket == call.request, connection.attachment == nil, session.listener != nil, !session.isMoving
@@ -31,9 +28,9 @@ enum HostMoves {
     static func enable(for session: HostWire.Session, timeout: Duration) {
         session.dialled?.moveBeforeExpiry { [weak session] next, done in
             guard let current = session?.dialled, session?.isMoving == false else { return done(false) }
-            current.call(begin, [], timeout: timeout) { result in
+            current.call(HostMethods.beginMove, [], timeout: timeout) { result in
                 guard case .success(let ticket) = result else { return done(false) }
-                next.call(resume, ticket, timeout: timeout) { done($0.failure == nil) }
+                next.call(HostMethods.resume, ticket, timeout: timeout) { done($0.failure == nil) }
             }
         } didMove: { [weak session] in
             session?.moved()

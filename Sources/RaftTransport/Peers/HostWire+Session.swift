@@ -1,5 +1,5 @@
 extension HostWire {
-    /// One connection. Its messages stay in order when it moves to a new socket; Protos/host.proto describes how.
+    /// One connection. Its messages stay in order when it moves to a new socket; Protos/services/host.proto describes how.
     package final class Session: RPCStreamHandler, @unchecked Sendable {
         // @unchecked: belongs to the wire's loop.
 
@@ -41,13 +41,13 @@ extension HostWire {
             dialled = nil
         }
 
-        private func lane(of stream: RPCStream) -> Lane { stream.method.id == HostWire.bulk.id ? bulk : light }
+        private func lane(of stream: RPCStream) -> Lane { stream.method.id == HostMethods.bulk.id ? bulk : light }
 
         // MARK: Moving
 
         /// The connection that this host has dialled has a new socket.
         func moved() {
-            for (lane, method) in [(light, HostWire.light), (bulk, HostWire.bulk)] {
+            for (lane, method) in [(light, HostMethods.light), (bulk, HostMethods.bulk)] {
                 lane.next = dialled?.open(method, self)
                 lane.stream?.finish()
             }

@@ -11,15 +11,6 @@ package final class HostWire: Sendable {
         func ended(_ reason: String, isBroken: Bool)
     }
 
-    static let light = Method(id: 4, name: "raft.host.v1.Host/Light", purpose: .peer, roles: [.peer])
-    static let bulk = Method(id: 5, name: "raft.host.v1.Host/Bulk", purpose: .peer, roles: [.peer])
-    /// A call of the program on one host for a group on another.
-    package static let inGroup = Method(id: 8, name: "raft.host.v1.Host/InGroup", purpose: .peer, roles: [.peer])
-    /// A step of a regular backup.
-    package static let backup = Method(id: 9, name: "raft.host.v1.Host/Backup", purpose: .peer, roles: [.peer])
-    /// Asks what a host's program stores.
-    package static let release = Method(id: 11, name: "raft.host.v1.Host/Release", purpose: .peer, roles: [.peer])
-
     private let calls = Locked<[(Method, ServiceTable.Handler)]>([])
     private let routes: PeerRoutes
     private let admitted: Set<NodeID>?
@@ -57,7 +48,7 @@ package final class HostWire: Sendable {
             $0.fail(RPCStatus(.failedPrecondition, "this is a host of many groups, and takes no single nodes"))
         }
         table.add(
-            Self.light,
+            HostMethods.light,
             .connectedStream { [admitted] stream, connection in
                 if let host = connection.principal.node, admitted?.contains(host) == false {
                     return .failure(RPCStatus(.permissionDenied, Self.unlisted(host)))
@@ -71,7 +62,7 @@ package final class HostWire: Sendable {
                 return .success(session)
             })
         table.add(
-            Self.bulk,
+            HostMethods.bulk,
             .connectedStream { stream, connection in
                 if let session = connection.attachment as? Session, session.successor === connection {
                     return session.adopt(stream) ? .success(session) : .failure(Self.disorder)
@@ -103,8 +94,8 @@ package final class HostWire: Sendable {
             case .success(let connection):
                 let session = Session()
                 (session.listener, session.dialled) = (listener, connection)
-                session.light.stream = connection.open(Self.light, session)
-                session.bulk.stream = connection.open(Self.bulk, session)
+                session.light.stream = connection.open(HostMethods.light, session)
+                session.bulk.stream = connection.open(HostMethods.bulk, session)
                 HostMoves.enable(for: session, timeout: self.limits.handshakeTimeout)
                 listener.opened(session)
             }

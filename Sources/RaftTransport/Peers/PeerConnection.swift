@@ -124,7 +124,7 @@ final class PeerConnection: @unchecked Sendable {
 
     private func make(_ call: Call, on connection: RPCConnection) {
         let left = Duration.nanoseconds(max(1_000_000, (call.deadline - .now()).nanoseconds))
-        connection.call(PeerService.forwardToLeader, call.request, timeout: left) { [self] result in
+        connection.call(PeerMethods.forwardToLeader, call.request, timeout: left) { [self] result in
             callCount -= 1
             endIfUnused()
             call.completion(result)

@@ -5,17 +5,12 @@ enum PeerService {
     /// The first call on every connection: the caller introduces itself. The answer introduces the server, or gives the
     /// reason of a refusal.
     static func hello(_ purpose: Purpose) -> Method {
-        Method(id: 1, name: "raft.peer.v1.Peer/Hello", purpose: purpose, roles: [.peer])
+        purpose == .snapshot ? PeerMethods.snapshotHello : PeerMethods.hello
     }
     /// A link: a stream with requests in one direction and replies in the other.
     static func link(_ purpose: Purpose) -> Method {
-        Method(id: 2, name: "raft.peer.v1.Peer/Link", purpose: purpose, roles: [.peer])
+        purpose == .snapshot ? PeerMethods.snapshotLink : PeerMethods.link
     }
-
-    /// Forwards a client's call from another member to the leader. The request is a `ForwardRequest` whose payload is
-    /// the client's request.
-    static let forwardToLeader = Method(
-        id: 3, name: "raft.peer.v1.Peer/ForwardToLeader", purpose: .peer, roles: [.peer])
 
     /// The details of a permanent refusal: the caller was removed from the cluster.
     static let removal = Array("removed".utf8)
@@ -59,10 +54,10 @@ enum PeerService {
                 }
                 return .success(LinkReceiver(admitted, receiver, purpose, connection))
             })
-        guard purpose == forwardToLeader.purpose else { return table }
+        guard purpose == PeerMethods.forwardToLeader.purpose else { return table }
         let members = receiver as? any KnowsMembers
         table.add(
-            forwardToLeader,
+            PeerMethods.forwardToLeader,
             .connected { call, connection in
                 do throws(RPCStatus) {
                     guard let admitted = connection.attachment as? Admitted,

@@ -6,8 +6,6 @@ internal import Raft
 /// leader that agrees calls `TakeBack` on the same connection. Earlier releases see an ordinary refusal.
 package enum RejoinQuestion {
     private static let title = Array("rejoin?".utf8)
-    /// Request and answer are empty.
-    private static let takeBack = Method(id: 4, name: "raft.peer.v1.Peer/TakeBack", purpose: .peer, roles: [.peer])
 
     /// Marks a connection that has carried the question.
     private final class Asked: Sendable {}
@@ -28,7 +26,7 @@ package enum RejoinQuestion {
                 call.fail(refusal)
             })
         table.add(
-            takeBack,
+            PeerMethods.takeBack,
             .connected { call, connection in
                 guard connection.attachment is Asked else {
                     return call.fail(RPCStatus(.failedPrecondition, "send a hello first"))
@@ -51,6 +49,6 @@ package enum RejoinQuestion {
             connection.server.cluster == receiver.hello.cluster,
             (receiver as? any RejoinAuthority)?.takesBack(peer, token: token) == true
         else { return }
-        connection.call(takeBack, [], timeout: timeout) { _ in withExtendedLifetime(connection) {} }
+        connection.call(PeerMethods.takeBack, [], timeout: timeout) { _ in withExtendedLifetime(connection) {} }
     }
 }

@@ -42,7 +42,6 @@ package final class RevocationExchange: Sendable {
         var lists: [UInt8] = []
     }
 
-    private static let method = Method(id: 10, name: "raft.peer.v1.Peer/Revocations", purpose: .peer, roles: [.peer])
     private static let interval = TimeAmount.seconds(1)
     /// How long clients wait at a start for members that do not answer.
     private static let patience = Duration.seconds(2)
@@ -112,7 +111,7 @@ package final class RevocationExchange: Sendable {
     // MARK: Connections
 
     func offer(in table: inout ServiceTable) {
-        table.register(Self.method) { [self] call in
+        table.register(PeerMethods.revocations) { [self] call in
             do throws(RPCStatus) {
                 let request = try Message.decode(call.request)
                 learn(request.lists, from: call.principal)
@@ -139,7 +138,8 @@ package final class RevocationExchange: Sendable {
         let (own, socket, server) = (own, sockets.current, sockets.server)
         let isNew = own.version != sent
         let request = Message(known: isNew ? 0 : known, version: own.version, lists: isNew ? own.lists : [])
-        let call = ClientCall(Self.method, request.encoded, deadline: .now() + .seconds(30), endsInDoubt: false)
+        let call = ClientCall(
+            PeerMethods.revocations, request.encoded, deadline: .now() + .seconds(30), endsInDoubt: false)
         call.onCompletion { [self, weak sockets, eventLoop = socket.channel.eventLoop] result in
             let answer = try? Message.decode(result.get())
             // Earlier releases have no such method.

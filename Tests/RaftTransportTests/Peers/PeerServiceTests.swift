@@ -70,7 +70,7 @@ struct PeerServiceTests {
                     caller: ForwardedCaller(identity: "raft://test/\(name)", method: method.name), payload: [])
                 let failure = await status {
                     try await connection.call(
-                        PeerService.forwardToLeader, PeerCodec.encode(.forward(request)), timeout: .seconds(20))
+                        PeerMethods.forwardToLeader, PeerCodec.encode(.forward(request)), timeout: .seconds(20))
                 }
                 #expect((failure == nil) == (place < count), "\(standing) for \(name)")
             }
